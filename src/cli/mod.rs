@@ -7,6 +7,7 @@ pub mod admin;
 pub mod api;
 pub mod args;
 pub mod certs;
+pub mod changes;
 pub mod cluster;
 pub mod completions;
 pub mod config;
@@ -119,6 +120,7 @@ fn dispatch(command: TopCommand, context: &mut CommandContext<'_>) -> Result<Exi
         TopCommand::Keys(keys) => block_on(keys.run(context)),
         TopCommand::Admin(admin) => block_on(admin.run(context)),
         TopCommand::Users(users) => block_on(users.run(context)),
+        TopCommand::Changes(changes) => block_on(changes.run(context)),
         TopCommand::Whoami(whoami) => block_on(whoami.run(context)),
         TopCommand::Cluster(cluster) => block_on(cluster.run(context)),
     }

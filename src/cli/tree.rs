@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use clap::{Args, CommandFactory as _, Parser, Subcommand};
 
 use super::admin::AdminCommand;
+use super::changes::ChangesCommand;
 use super::cluster::ClusterCommand;
 use super::completions::Completions;
 use super::config::ConfigCommand;
@@ -88,6 +89,9 @@ pub enum TopCommand {
     /// Import people, and reset second factors
     #[command(subcommand)]
     Users(UsersCommand),
+    /// See who changed what, and revert it
+    #[command(subcommand)]
+    Changes(ChangesCommand),
     Whoami(Whoami),
     /// Show and change the cluster, back it up and recover it
     #[command(subcommand)]

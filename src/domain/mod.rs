@@ -4,6 +4,7 @@ pub mod applications;
 pub mod audit;
 pub mod authorization_code;
 pub mod browser_session;
+pub mod change_id;
 pub mod client_secret;
 pub mod clock;
 pub mod color;

@@ -128,7 +128,7 @@ impl RouteSpec {
 
     /// What is wrong with the declaration, if anything. The router refuses such a route.
     ///
-    /// Every write under `/v1/admin/{tenants,keys,cluster}` belongs to the control plane and must be gated. The
+    /// Every write under `/v1/admin/{tenants,keys,cluster,changes}` belongs to the control plane and must be gated. The
     /// exceptions work on a user database or on this node alone: `user-store`, `revoke` and `cluster/snapshot`.
     pub fn fault(&self) -> Option<&'static str> {
         let segments: Vec<&str> = self.path.split('/').skip(1).collect();
@@ -151,7 +151,7 @@ impl RouteSpec {
         let expected = match admin_area {
             Some("tenants") if rest.contains(&"user-store") || rest.last() == Some(&"revoke") => Plane::User,
             Some("cluster") if rest == ["snapshot"] => Plane::User,
-            Some("tenants" | "keys" | "cluster") => Plane::Control,
+            Some("tenants" | "keys" | "cluster" | "changes") => Plane::Control,
             _ => Plane::User,
         };
         match (self.plane == expected, expected) {

@@ -99,6 +99,12 @@ codes! {
     MemberNotFound = "member_not_found", 2011, 404, 400 "invalid_request", "The node is no member of the cluster";
     /// The account has no such session, or the session has ended.
     SessionNotFound = "session_not_found", 2012, 404, 400 "invalid_request", "The session does not exist";
+    /// No write to the control plane has this id, or it is older than `AUDIT_RETENTION`.
+    ChangeNotFound = "change_not_found", 2013, 404, 400 "invalid_request", "The change does not exist";
+    /// A later change has touched a member that the revert would put back.
+    ChangedAgain = "changed_again", 2014, 409, 400 "invalid_request", "A later change is in the way";
+    /// The change is of a kind that has no revert.
+    NoRevert = "no_revert", 2015, 409, 400 "invalid_request", "The change cannot be reverted";
     /// The account has no second factor.
     MfaNotEnabled = "mfa_not_enabled", 2061, 409, 400 "invalid_request", "The account has no second factor";
     /// No secret waits for its first code: none was made, it expired, or too many wrong codes were sent.

@@ -17,6 +17,7 @@ fn concrete(spec: &RouteSpec) -> String {
         ("{user_id}", "6f1c2a54-0000-4000-8000-000000000001"),
         ("{role}", "editor"),
         ("{provider}", "google"),
+        ("{change_id}", "1-000000"),
         ("{session_id}", "6f1c2a54-0000-4000-8000-000000000000"),
     ];
     named.iter().fold(spec.path.to_owned(), |path, (parameter, value)| path.replace(parameter, value))
@@ -35,7 +36,7 @@ async fn every_mutator_of_the_control_plane_is_gated_and_nothing_else_is() {
     for spec in surface().routes() {
         let path = concrete(spec);
         assert!(!path.contains('{'), "{spec}: a parameter that this test cannot fill in");
-        let documents = ["tenants", "keys", "cluster"];
+        let documents = ["tenants", "keys", "cluster", "changes"];
         let is_document = documents.iter().any(|area| {
             let prefix = format!("/v1/admin/{area}");
             spec.path == prefix || spec.path.starts_with(&format!("{prefix}/"))

@@ -2,9 +2,11 @@
 //! forever, and the records until a job has copied them to the database, so a write is recorded even while the database
 //! is down.
 
+mod difference;
 mod queue;
 mod record;
 
+pub use difference::{ChangedMember, Difference, DocumentFate, DocumentMembers};
 pub use queue::{AuditImage, AuditQueue};
 pub use record::{AuditRecord, BrokenChain, ChainHash, ChainHead, verify};
 
@@ -49,6 +51,7 @@ pub(crate) fn record_of<'a>(
         target: target(command),
         reason,
         ip: envelope.ip,
+        difference: None,
     })
 }
 

@@ -21,7 +21,7 @@ pub const OIDC_FORMAT: u16 = 3;
 pub const REGISTRATION_FORMAT: u16 = 4;
 
 /// The first format with the members that well-known applications need: claims with names of their own, one's own
-/// applications, and the defaults of new clients.
+/// applications, and the defaults of new clients. From it on, audit records tell what changed.
 pub const APPLICATIONS_FORMAT: u16 = 5;
 
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which

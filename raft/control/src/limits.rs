@@ -40,5 +40,9 @@ pub const IDEMPOTENCY_KEYS: usize = 10_000;
 pub const IDEMPOTENCY_BYTES: usize = 32 * 1024 * 1024;
 /// Audit records that wait to be copied.
 pub const AUDIT_RECORDS: usize = 4_096;
+/// Bytes of the difference in one record, so that a page of changes has a limit.
+pub const DIFFERENCE_BYTES: usize = 128 * 1024;
+/// Bytes of all differences that wait.
+pub const WAITING_DIFFERENCE_BYTES: usize = 32 * 1024 * 1024;
 /// Commands in one log entry.
 pub const BATCH: usize = 256;

@@ -118,7 +118,7 @@ fn tenant(value: &str) -> Result<TenantName, Error> {
     Ok(TenantName::Tenant(Slug::parse_input(value)?))
 }
 
-fn text(name: &str, value: &str) -> Result<String, Error> {
+pub(super) fn text(name: &str, value: &str) -> Result<String, Error> {
     if value.len() > MAX_TEXT || value.chars().any(char::is_control) {
         return Err(bad(format!("{name} must be at most {MAX_TEXT} bytes without control characters")));
     }

@@ -6,6 +6,7 @@
 mod answer;
 pub mod audit;
 mod body;
+mod changes;
 mod clients;
 mod cluster;
 pub mod consents;
@@ -67,6 +68,9 @@ pub fn surface() -> Surface<AppState> {
         .route(Put, SCOPES, Control, MANAGE, scopes::put)
         .route(Get, KEYS, Control, READ, keys::list_tenant)
         .route(Post, ROTATE, Control, MANAGE, keys::rotate_tenant)
+        .route(Get, "/v1/admin/changes", Control, READ, changes::list)
+        .route(Get, "/v1/admin/changes/{change_id}", Control, READ, changes::get)
+        .route(Post, "/v1/admin/changes/{change_id}/revert", Control, MANAGE, changes::revert)
         .route(Get, "/v1/admin/keys", Control, Admin, keys::list_global)
         .route(Post, "/v1/admin/keys/rotate", Control, Admin, keys::rotate_global)
         .route(Get, "/v1/admin/cluster", Control, Admin, cluster::get)

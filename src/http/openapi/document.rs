@@ -33,6 +33,7 @@ const AREAS: &[(&str, &str)] = &[
     ("rbac.yaml", include_str!("rbac.yaml")),
     ("consents.yaml", include_str!("consents.yaml")),
     ("audit.yaml", include_str!("audit.yaml")),
+    ("changes.yaml", include_str!("changes.yaml")),
     ("discovery.yaml", include_str!("discovery.yaml")),
     ("health.yaml", include_str!("health.yaml")),
 ];

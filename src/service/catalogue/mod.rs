@@ -5,6 +5,7 @@
 
 mod archive;
 mod audit_copy;
+mod changes;
 mod clients;
 mod errors;
 mod format;
@@ -14,6 +15,7 @@ mod members;
 pub(super) mod new_documents;
 mod parallel;
 mod pasted_settings;
+mod revert;
 mod scopes;
 mod spare_keys;
 mod sweep;
@@ -28,6 +30,7 @@ pub use clients::StoredClient;
 pub use format::ClusterFormat;
 pub use keys::{ActivationTime, FinishedRotation, RotationOptions};
 pub use members::MemberChange;
+pub use revert::RevertObstacle;
 pub use tenants::TenantInput;
 pub use token_revocation::{DeletedDocument, TokenCleanup};
 

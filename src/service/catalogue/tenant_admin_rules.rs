@@ -32,7 +32,28 @@ pub(super) fn check_tenant(before: &Tenant, after: &Tenant, mut input: TenantInp
             servers.is_some_and(|(old, new)| old.check_address && !new.check_address),
         ),
     ])?;
-    if let Some((old, new)) = servers {
+    check_secrets_stay(before, after)?;
+    // The node's own network is closed to a server that the tenant has chosen.
+    if chooses_mail_server(before, after)
+        && let Patch::Set(settings) = &mut input.settings
+        && let Patch::Set(smtp) = &mut settings.smtp
+    {
+        smtp.check_address = Patch::Set(true);
+    }
+    Ok(input)
+}
+
+/// Whether a mail server that `after` has would be the tenant's own choice.
+pub(super) fn chooses_mail_server(before: &Tenant, after: &Tenant) -> bool {
+    let servers = before.settings.smtp.as_ref().zip(after.settings.smtp.as_ref());
+    servers.is_none_or(|(old, new)| is_another_server(old, new))
+}
+
+/// # Errors
+/// `validation_failed` for a stored secret that would go to another address.
+pub(super) fn check_secrets_stay(before: &Tenant, after: &Tenant) -> Result<()> {
+    let (old, new) = (&before.settings, &after.settings);
+    if let Some((old, new)) = old.smtp.as_ref().zip(new.smtp.as_ref()) {
         check_mail_secrets(old, new)?;
     }
     for (name, provider) in &new.social_providers {
@@ -40,14 +61,7 @@ pub(super) fn check_tenant(before: &Tenant, after: &Tenant, mut input: TenantInp
             return Err(secret_again(format!("settings.socialProviders.{name}.clientSecret")));
         }
     }
-    // The node's own network is closed to a server that the tenant has chosen.
-    if servers.is_none_or(|(old, new)| is_another_server(old, new))
-        && let Patch::Set(settings) = &mut input.settings
-        && let Patch::Set(smtp) = &mut settings.smtp
-    {
-        smtp.check_address = Patch::Set(true);
-    }
-    Ok(input)
+    Ok(())
 }
 
 /// Another sender counts, too: a relay that the installation has chosen may send in anybody's name.

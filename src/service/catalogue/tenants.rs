@@ -59,7 +59,7 @@ impl CatalogueService {
         }
     }
 
-    fn merged_tenant(&self, view: &View, slug: &Slug, input: TenantInput) -> Result<Tenant> {
+    pub(super) fn merged_tenant(&self, view: &View, slug: &Slug, input: TenantInput) -> Result<Tenant> {
         let current = view.tenant(slug).map(|entry| entry.tenant.as_ref());
         self.installation(view.global_issuer()).check(slug, &input, current)?;
         let patch = self.sealing.seal_patch(slug, input).map_err(errors::from_seal_failure)?;

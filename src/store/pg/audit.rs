@@ -203,9 +203,6 @@ pub(super) use {event_arrays, event_columns, insert_events};
 
 const INSERT: &str = insert_events!(bound_events!());
 
-// For records that may have been copied before.
-const INSERT_MISSING: &str = concat!(insert_events!(bound_events!()), " ON CONFLICT DO NOTHING");
-
 // A single statement whose commit does not wait for the disk.
 const INSERT_ALONE: &str =
     insert_events!(concat!(bound_events!(), ", set_config('synchronous_commit', 'off', true)"));
@@ -266,14 +263,6 @@ impl AuditEvents<'_> {
 }
 
 impl Database {
-    /// Stores the events that are not there yet, and returns how many these were.
-    pub(super) async fn insert_missing_events(&self, events: &[AuditRow]) -> Result<u64, StoreError> {
-        let query = bind_events(INSERT_MISSING, events.iter());
-        let done =
-            self.run("audit.insert_events", async |connection| query.execute(connection).await).await?;
-        Ok(done.rows_affected())
-    }
-
     /// Stores an event without waiting for the disk: visible at once, durable within a second.
     pub async fn insert_event(&self, event: &AuditRow) -> Result<(), StoreError> {
         let query = bind_events(INSERT_ALONE, std::iter::once(event));

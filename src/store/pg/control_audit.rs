@@ -3,12 +3,15 @@
 
 use std::sync::Arc;
 
-use hellojohn_control::Slug;
 use hellojohn_control::audit::{AuditRecord, ChainHash, ChainHead};
+use hellojohn_control::{Slug, Timestamp};
+use sqlx::FromRow;
 use uuid::{Builder, Uuid};
 
-use super::audit::{AuditRow, event_columns};
+use super::audit::{AuditRow, bind_events, event_arrays, event_columns};
+use super::rows::to_db;
 use crate::domain::audit::SYSTEM;
+use crate::domain::change_id::ChangeId;
 use crate::store::database::Database;
 use crate::store::error::StoreError;
 
@@ -17,6 +20,59 @@ const AFTER: &str = concat!(
     event_columns!(),
     " FROM audit_events WHERE chain_seq > $1 AND chain_seq <= $1 + $2 ORDER BY chain_seq"
 );
+
+// The records may have been copied before.
+const INSERT: &str = concat!(
+    "INSERT INTO audit_events (",
+    event_columns!(),
+    ", difference) SELECT * FROM unnest(",
+    event_arrays!(),
+    ", $15::text[]) ON CONFLICT DO NOTHING"
+);
+
+const CHANGES: &str = concat!(
+    "SELECT ",
+    event_columns!(),
+    ", difference FROM audit_events WHERE chain_seq BETWEEN $1 AND $2 AND (chain_seq, chain_hash) < ($2, $3) \
+     AND outcome = 'ok' AND ($4::text IS NULL OR tenant = $4) AND ($5::text IS NULL OR target = $5) \
+     AND ($6::text IS NULL OR action = $6) AND at >= $7 ORDER BY chain_seq DESC, chain_hash DESC LIMIT $8"
+);
+
+/// Which writes to the control plane are wanted. Refused ones never are.
+#[derive(Debug, Clone, Default)]
+pub struct ChangeQuery {
+    pub tenant: Option<Slug>,
+    /// The client, key or node.
+    pub target: Option<String>,
+    /// The action, by its stable name.
+    pub action: Option<String>,
+    /// The earliest time.
+    pub from: Timestamp,
+    /// The lowest number.
+    pub first: u64,
+    /// Only older ones than this.
+    pub before: Option<ChangeId>,
+}
+
+impl ChangeQuery {
+    /// What the statement asks, for a record that is not copied yet.
+    pub fn matches(&self, record: &AuditRecord) -> bool {
+        record.reason.is_none()
+            && (self.tenant.is_none() || self.tenant == record.tenant)
+            && (self.target.is_none() || self.target == record.target)
+            && self.action.as_ref().is_none_or(|action| *action == record.action)
+            && record.at >= self.from
+            && record.seq >= self.first
+            && self.before.is_none_or(|before| ChangeId::of(record) < before)
+    }
+}
+
+#[derive(FromRow)]
+struct ChangeRow {
+    #[sqlx(flatten)]
+    event: AuditRow,
+    difference: Option<String>,
+}
 
 /// Most rows of one query.
 const PORTION: i64 = 1_000;
@@ -49,6 +105,7 @@ fn record(row: AuditRow) -> Option<AuditRecord> {
         target: row.target,
         reason: row.reason,
         ip: row.ip.map(|ip| ip.parse()).transpose().ok()?,
+        difference: None,
         hash: ChainHash::new(row.chain_hash?.try_into().ok()?),
     })
 }
@@ -82,7 +139,35 @@ impl Database {
     /// `Unavailable` if the database does not answer. The records may have been added; adding them again does no harm.
     pub async fn insert_control_audit(&self, records: &[Arc<AuditRecord>]) -> Result<u64, StoreError> {
         let rows: Vec<AuditRow> = records.iter().map(|record| AuditRow::from(&**record)).collect();
-        self.insert_missing_events(&rows).await
+        let differences: Vec<Option<String>> =
+            records.iter().map(|record| serde_json::to_string(record.difference.as_ref()?).ok()).collect();
+        let query = bind_events(INSERT, rows.iter()).bind(differences);
+        let done =
+            self.run("audit.insert_events", async |connection| query.execute(connection).await).await?;
+        Ok(done.rows_affected())
+    }
+
+    /// At most `limit` writes with their differences, the newest first.
+    pub async fn changes(&self, query: &ChangeQuery, limit: usize) -> Result<Vec<AuditRecord>, StoreError> {
+        let number = |seq: u64| i64::try_from(seq).unwrap_or(i64::MAX);
+        let query = sqlx::query_as(CHANGES)
+            .bind(number(query.first))
+            .bind(query.before.map_or(i64::MAX, |before| number(before.seq)))
+            .bind(query.before.map(|before| before.hash.to_vec()).unwrap_or_default())
+            .bind(query.tenant.as_ref().map(Slug::as_str))
+            .bind(query.target.as_deref())
+            .bind(query.action.as_deref())
+            .bind(to_db(query.from))
+            .bind(i64::try_from(limit).unwrap_or(i64::MAX))
+            // Planned for these values, because the best index depends on the size of the tenant.
+            .persistent(false);
+        let rows: Vec<ChangeRow> =
+            self.run("control_audit.changes", async |connection| query.fetch_all(connection).await).await?;
+        let read = |ChangeRow { event, difference }| {
+            let difference = difference.and_then(|text: String| serde_json::from_str(&text).ok());
+            Some(AuditRecord { difference, ..record(event)? })
+        };
+        Ok(rows.into_iter().filter_map(read).collect())
     }
 }
 

@@ -10,7 +10,7 @@ use crate::openapi::instances::{Members, Place, instance, places, with, without}
 use crate::openapi::requests::{RequestParameters, TENANT};
 
 /// Operations whose examples are refused, because they need something that no example can have.
-const REFUSED: [(&str, &str); 19] = [
+const REFUSED: [(&str, &str); 21] = [
     ("startSocialLogin", "provider_not_allowed"),
     ("finishSocialLogin", "invalid_login_state"),
     ("exchangeSocialLogin", "invalid_login_code"),
@@ -26,6 +26,8 @@ const REFUSED: [(&str, &str); 19] = [
     ("testUserStore", "tenant_db_missing"),
     ("migrateUserStore", "tenant_db_missing"),
     ("rotateTenantKeys", "issuer_mode_global"),
+    ("getChange", "change_not_found"),
+    ("revertChange", "change_not_found"),
     ("stepDown", "no_successor"),
     ("addMember", "member_not_ready"),
     ("promoteMember", "member_not_found"),

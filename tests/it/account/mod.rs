@@ -9,6 +9,7 @@ mod audit_read;
 mod audit_rows;
 mod bearer;
 mod change_notices;
+mod changes;
 mod claim_sources;
 mod consents;
 mod control_audit;

@@ -36,6 +36,9 @@ const ALLOWED: &str = "
     AR GET /v1/admin/tenants/{slug}/keys
     A POST /v1/admin/tenants/{slug}/keys/rotate
     AR GET /v1/admin/audit
+    AR GET /v1/admin/changes
+    AR GET /v1/admin/changes/{change_id}
+    A POST /v1/admin/changes/{change_id}/revert
     ASR GET /v1/admin/users
     A POST /v1/admin/users
     A POST /v1/admin/users/import
@@ -88,6 +91,7 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
         ("{user_id}", user),
         ("{role}", "editor"),
         ("{id}", "n3"),
+        ("{change_id}", "1-000000"),
     ];
     let path = named.iter().fold(route.path.to_owned(), |path, (name, value)| path.replace(name, value));
     let body = match route.path {
@@ -125,7 +129,9 @@ async fn every_route_is_open_to_its_roles_in_their_own_tenant_only() {
             assert!(own.status != 401 && !own.status.is_server_error(), "{role} {route}: {}", own.text());
             allowed += usize::from(may);
             // These name no tenant.
-            if matches!(route.path, "/v1/admin/ping" | "/v1/admin/tenants") {
+            if matches!(route.path, "/v1/admin/ping" | "/v1/admin/tenants")
+                || route.path.contains("{change_id}")
+            {
                 continue;
             }
             for tenant in ["other", "local", "missing"] {

@@ -30,6 +30,9 @@ pub(crate) async fn chain(connection: &mut PgConnection) -> Vec<AuditRecord> {
                 target: row.get("target"),
                 reason,
                 ip: row.get::<Option<&str>, _>("ip").map(|ip| ip.parse().unwrap()),
+                difference: row
+                    .get::<Option<&str>, _>("difference")
+                    .map(|text| serde_json::from_str(text).unwrap()),
                 hash: ChainHash::new(row.get::<&[u8], _>("chain_hash").try_into().unwrap()),
             }
         })

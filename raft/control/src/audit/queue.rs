@@ -7,6 +7,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
+use super::Difference;
 use super::record::{AuditRecord, BrokenChain, ChainHead, NewAuditRecord, verify};
 use crate::limits;
 
@@ -16,6 +17,8 @@ pub struct AuditQueue {
     head: ChainHead,
     dropped: u64,
     records: OrdMap<u64, Arc<AuditRecord>>,
+    /// The size of their differences.
+    bytes: usize,
 }
 
 /// An outbox as an image holds it.
@@ -53,8 +56,9 @@ impl AuditQueue {
                 return Err(BrokenChain::Changed { seq: end.seq });
             }
         }
+        let bytes = records.iter().map(|record| bytes_of(record)).sum();
         let records = records.into_iter().map(|record| (record.seq, record)).collect();
-        Ok(Self { head, dropped, records })
+        Ok(Self { head, dropped, records, bytes })
     }
 
     pub(crate) fn image(&self) -> AuditImage {
@@ -92,14 +96,21 @@ impl AuditQueue {
         self.records.range((Bound::Excluded(seq), Bound::Unbounded)).map(|(_, record)| record)
     }
 
+    /// Adds a record; without its difference if that is too large, alone or with those that wait.
     pub(crate) fn append(&mut self, written: NewAuditRecord<'_>) {
-        let record = AuditRecord::after(self.head, written);
+        let mut record = AuditRecord::after(self.head, written);
+        let bytes = bytes_of(&record);
+        if bytes <= limits::DIFFERENCE_BYTES && self.bytes + bytes <= limits::WAITING_DIFFERENCE_BYTES {
+            self.bytes += bytes;
+        } else {
+            record.difference = None;
+        }
         self.head = record.head();
         self.records.insert(record.seq, Arc::new(record));
         while self.records.len() > limits::AUDIT_RECORDS
             && let Some(oldest) = self.first()
         {
-            self.records.remove(&oldest);
+            self.remove(oldest);
             self.dropped = self.dropped.saturating_add(1);
         }
     }
@@ -107,7 +118,15 @@ impl AuditQueue {
     /// Removes the records up to `through`, which were copied.
     pub(crate) fn trim(&mut self, through: u64) {
         while let Some(oldest) = self.first().filter(|oldest| *oldest <= through) {
-            self.records.remove(&oldest);
+            self.remove(oldest);
         }
     }
+
+    fn remove(&mut self, seq: u64) {
+        self.bytes -= self.records.remove(&seq).map_or(0, |record| bytes_of(&record));
+    }
+}
+
+fn bytes_of(record: &AuditRecord) -> usize {
+    record.difference.as_ref().map_or(0, Difference::bytes)
 }

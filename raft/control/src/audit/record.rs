@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::{Digest, Sha256};
 
+use super::Difference;
 use crate::{Slug, Timestamp};
 
 /// Prefix of the hashed data, so that no other hash in the product can be equal. The number is the version of the
@@ -104,6 +105,9 @@ pub struct AuditRecord {
     /// Where the request came from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ip: Option<IpAddr>,
+    /// What it changed, from format 5 on. The hash does not cover it, so that every release verifies the same chain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub difference: Option<Difference>,
     /// Hash over this record and the previous hash, which reveals later changes.
     pub hash: ChainHash,
 }
@@ -119,6 +123,7 @@ pub(crate) struct NewAuditRecord<'a> {
     pub(crate) target: Option<String>,
     pub(crate) reason: Option<&'static str>,
     pub(crate) ip: Option<IpAddr>,
+    pub(crate) difference: Option<Difference>,
 }
 
 impl AuditRecord {
@@ -134,6 +139,7 @@ impl AuditRecord {
             target: written.target.map(|target| without_control_characters(&target, NAME)),
             reason: written.reason.map(str::to_owned),
             ip: written.ip,
+            difference: written.difference,
             hash: ChainHash::default(),
         };
         record.hash = record.hash_after(&head.hash);

@@ -15,6 +15,7 @@ fn change(request: &str) -> NewAuditRecord<'_> {
         target: None,
         reason: None,
         ip: None,
+        difference: None,
     }
 }
 
@@ -161,4 +162,29 @@ fn a_hash_is_64_lower_case_digits() {
     for bad in ["", "ab", &"AB".repeat(32), &"g0".repeat(32), &"é".repeat(32)] {
         assert!(serde_json::from_str::<ChainHash>(&format!("\"{bad}\"")).is_err(), "{bad}");
     }
+}
+
+#[test]
+fn a_difference_is_left_out_if_it_is_too_large_or_too_many_bytes_wait() {
+    let keeps = |queue: &mut AuditQueue, bytes| {
+        let member = ChangedMember {
+            path: Vec::new(),
+            before: ().into(),
+            after: "x".repeat(bytes).into(),
+            secret: false,
+        };
+        let difference = Some(Difference { document: DocumentFate::Changed, members: vec![member] });
+        queue.append(NewAuditRecord { difference, ..change("r") });
+        queue.after(0).last().unwrap().difference.is_some()
+    };
+    let (mut queue, large) = (AuditQueue::default(), limits::DIFFERENCE_BYTES - 100);
+    for _ in 0..limits::WAITING_DIFFERENCE_BYTES / limits::DIFFERENCE_BYTES {
+        assert!(keeps(&mut queue, large));
+    }
+    // A node that starts from a snapshot decides the same.
+    let mut queue = AuditQueue::new(queue.image()).unwrap();
+    assert!(!keeps(&mut queue, large));
+    queue.trim(2);
+    assert!(!keeps(&mut queue, limits::DIFFERENCE_BYTES));
+    assert!(keeps(&mut queue, large));
 }

@@ -8,11 +8,11 @@ mod tenants;
 use std::sync::Arc;
 
 use crate::Slug;
-use crate::audit::{self, AUDIT_FORMAT};
+use crate::audit::{self, AUDIT_FORMAT, Difference};
 use crate::command::Command;
 use crate::documents::KeySet;
 use crate::envelope::{Batch, Envelope, Precondition};
-use crate::format::{UnknownVersion, check_version};
+use crate::format::{APPLICATIONS_FORMAT, UnknownVersion, check_version};
 use crate::image::{Image, ImageError};
 use crate::keyring::KeyRing;
 use crate::outcome::{Outcome, Reject};
@@ -86,9 +86,12 @@ impl Machine {
         let before = self.state.clone();
         let result = self.apply_whole(envelope);
         if self.state.format() >= AUDIT_FORMAT
-            && let Some(written) =
+            && let Some(mut written) =
                 audit::record_of(envelope, &result, !self.state.has_same_documents(&before))
         {
+            if result.is_ok() && self.state.format() >= APPLICATIONS_FORMAT {
+                written.difference = Difference::of(&envelope.command, &before, &self.state);
+            }
             self.state.audit.append(written);
         }
         result

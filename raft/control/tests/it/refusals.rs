@@ -53,6 +53,10 @@ fn an_unknown_field_anywhere_in_a_batch_is_refused_by_name() {
 fn an_unknown_field_anywhere_in_an_image_is_refused_by_name() {
     for (name, text) in golden_files().into_iter().filter(|(name, _)| name.starts_with("image")) {
         for (path, document) in with_an_unknown_member(&serde_json::from_str(&text).unwrap()) {
+            // Recorded values are only shown and compared.
+            if path.contains("/difference/") && ["/before", "/after"].iter().any(|side| path.contains(side)) {
+                continue;
+            }
             let error = Image::decode(document.to_string().as_bytes()).expect_err(&path).to_string();
             assert!(is_map(&path) || error.contains(UNKNOWN), "{name}{path}: {error}");
         }

@@ -1,0 +1,142 @@
+//! `hellojohn changes …`: writes to the control plane, and their revert.
+
+use clap::{Args, Subcommand};
+use serde_json::Value;
+use url::form_urlencoded::Serializer;
+
+use super::connection::ApiConnection;
+use super::context::CommandContext;
+use super::error::{CommandError, ExitKind};
+use super::terminal::{cell, pairs, printable, table};
+use crate::domain::change_id::ChangeId;
+
+const CHANGES: &str = "/v1/admin/changes";
+
+/// The commands below `changes`.
+#[derive(Debug, Subcommand)]
+pub enum ChangesCommand {
+    /// List changes of tenants, clients, scopes, keys and members, the newest first
+    ///
+    /// One page; with --output json it has the `next_cursor` of the next one.
+    #[command(after_long_help = "Examples:
+  hellojohn changes list
+  hellojohn changes list --tenant acme --target grafana")]
+    List(ListChanges),
+    /// Show the members that a change touched, before and after
+    #[command(after_long_help = "Examples:
+  hellojohn changes show 42-9f3ac1")]
+    Show(OneChange),
+    /// Put back the members that a change touched
+    ///
+    /// The revert is a new change. The exit code is 4 if a later change has touched one of the members, and for changes
+    /// that have no revert: new and deleted documents, secrets, keys and members of the cluster.
+    #[command(after_long_help = "Examples:
+  hellojohn changes revert 42-9f3ac1")]
+    Revert(OneChange),
+}
+
+#[derive(Debug, Args)]
+pub struct ListChanges {
+    /// Changes of this tenant
+    #[arg(long, value_name = "SLUG")]
+    tenant: Option<String>,
+    /// Changes of this client, key or node
+    #[arg(long, value_name = "NAME")]
+    target: Option<String>,
+    /// Number of changes on a page
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=200))]
+    limit: u32,
+    /// Continue after a page: its next_cursor
+    #[arg(long, value_name = "CURSOR")]
+    cursor: Option<String>,
+    #[command(flatten)]
+    connection: ApiConnection,
+}
+
+#[derive(Debug, Args)]
+pub struct OneChange {
+    /// The id of the change, as `changes list` shows it
+    #[arg(value_name = "ID")]
+    id: ChangeId,
+    #[command(flatten)]
+    connection: ApiConnection,
+}
+
+impl ChangesCommand {
+    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        match self {
+            Self::List(list) => {
+                let page = list.connection.authorised(context).await?.get(&list.path()).await?.body;
+                context.terminal.show(&page, || listed(&page))?;
+            }
+            Self::Show(OneChange { id, connection }) => {
+                let change =
+                    connection.authorised(context).await?.get(&format!("{CHANGES}/{id}")).await?.body;
+                context
+                    .terminal
+                    .show(&change, || facts(&change) + &difference(&change, ["before", "after"]))?;
+            }
+            Self::Revert(OneChange { id, connection }) => {
+                let api = connection.authorised(context).await?;
+                let change = api.post(&format!("{CHANGES}/{id}/revert"), &serde_json::json!({})).await?.body;
+                context.terminal.show(&change, || {
+                    format!("reverted {id}\n{}", difference(&change, ["after", "before"]))
+                })?;
+            }
+        }
+        Ok(ExitKind::Ok)
+    }
+}
+
+impl ListChanges {
+    fn path(&self) -> String {
+        let given = [("tenant_id", &self.tenant), ("target", &self.target), ("cursor", &self.cursor)];
+        let mut query = Serializer::new(String::new());
+        query.append_pair("limit", &self.limit.to_string());
+        query.extend_pairs(given.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?))));
+        format!("{CHANGES}?{}", query.finish())
+    }
+}
+
+fn members(change: &Value) -> impl Iterator<Item = &Value> {
+    change["members"].as_array().into_iter().flatten()
+}
+
+fn listed(page: &Value) -> String {
+    let row = |change: &Value| {
+        let touched = match cell(change, "/document") {
+            fate if fate == "changed" => {
+                members(change).map(|one| cell(one, "/member")).collect::<Vec<_>>().join(" ")
+            }
+            fate => fate,
+        };
+        let columns = ["/id", "/at", "/tenant_id", "/action", "/target", "/actor"];
+        columns.iter().map(|column| cell(change, column)).chain([touched]).collect()
+    };
+    let rows: Vec<Vec<String>> = page["items"].as_array().into_iter().flatten().map(row).collect();
+    table(&["ID", "TIME", "TENANT", "ACTION", "TARGET", "ACTOR", "MEMBERS"], &rows, "no changes")
+}
+
+fn facts(change: &Value) -> String {
+    pairs(&[
+        ("change", cell(change, "/id")),
+        ("time", cell(change, "/at")),
+        ("tenant", cell(change, "/tenant_id")),
+        ("action", cell(change, "/action")),
+        ("target", cell(change, "/target")),
+        ("actor", cell(change, "/actor")),
+        ("address", cell(change, "/ip")),
+        ("request", cell(change, "/request_id")),
+        ("no revert", cell(change, "/no_revert")),
+    ])
+}
+
+/// Each member with the value that went and the one that came.
+fn difference(change: &Value, [went, came]: [&str; 2]) -> String {
+    let lines = members(change).map(|one| {
+        let [name, went, came] =
+            [cell(one, "/member"), one[went].to_string(), one[came].to_string()].map(|text| printable(&text));
+        format!("\n{name}\n  - {went}\n  + {came}\n")
+    });
+    lines.collect()
+}
