@@ -5,6 +5,7 @@ use axum::response::IntoResponse as _;
 use serde_json::{Map, Value, json};
 
 use super::Shown;
+use super::addresses::addresses;
 use super::api::{Problem, items, text_at};
 use super::visit::{Visit, with_query};
 use crate::service::Error;
@@ -39,6 +40,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
         "filters": filters,
         "query": with_query("", &given).trim_start_matches('?'),
         "is_first": visit.value("cursor").is_empty(),
+        "addresses": addresses(&visit, items(&page["items"])).await,
         "events": page["items"],
         "next": page["next_cursor"],
     });
@@ -50,7 +52,12 @@ pub(super) async fn show(visit: Visit) -> Shown {
 
 /// The part of the page that its script renews.
 pub(super) async fn live(visit: Visit) -> Shown {
-    visit.show("events", json!({"events": events(&visit, "", "50").await?["items"]}))
+    let events = &events(&visit, "", "50").await?["items"];
+    let mut values = json!({"addresses": addresses(&visit, items(events)).await, "events": events});
+    if !visit.value("tenant_id").is_empty() {
+        values["slug"] = json!(visit.value("tenant_id"));
+    }
+    visit.show("events", values)
 }
 
 pub(super) async fn download(visit: Visit) -> Shown {

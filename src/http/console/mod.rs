@@ -3,9 +3,11 @@
 //! Pages read and write through the administrators' API of this process, so rights, forwarding to the leader, conditions and
 //! audit are those of the API. They need no script, load nothing from elsewhere and cannot be framed.
 
+mod addresses;
 mod api;
 mod applications;
 mod audit;
+mod changes;
 mod cluster;
 mod connect;
 mod editor;
@@ -81,6 +83,8 @@ pub fn surface() -> Surface<ConsoleState> {
         .page(Get, "/audit", Administrator, audit::show)
         .page(Get, "/audit/download", Administrator, audit::download)
         .page(Get, "/audit/live", Administrator, audit::live)
+        .page(Get, "/changes", Administrator, changes::list)
+        .form("/changes/{id}", changes::one)
         .form("/tenants", tenants::list)
         .form("/tenants/{slug}", tenants::settings)
         .form("/tenants/{slug}/providers", tenants::providers)

@@ -4,7 +4,8 @@ use axum::http::Method;
 use serde_json::{Value, json};
 
 use super::Shown;
-use super::api::{Problem, segment, text_at};
+use super::addresses::addresses;
+use super::api::{Problem, items, segment, text_at};
 use super::visit::{Visit, go_to};
 use crate::service::AdminTask;
 use crate::texts::device;
@@ -103,6 +104,7 @@ async fn page(visit: &Visit, id: &str, problem: Option<&Problem>) -> Shown {
         "factors": factors["methods"],
         "roles": roles["roles"],
         "consents": consents["items"],
+        "addresses": addresses(visit, items(&events["items"])).await,
         "events": events["items"],
         "is_admin_tenant": visit.app().settings.admin.tenants.iter().any(|tenant| tenant.as_str() == visit.slug),
         "now": visit.app().clock.now(),

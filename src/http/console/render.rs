@@ -27,9 +27,12 @@ macro_rules! templates {
 }
 
 const TEMPLATES: &[(&str, &str)] = templates![
+    "actor",
     "application",
     "applications",
     "audit",
+    "change",
+    "changes",
     "choose",
     "cluster",
     "cluster_live",
@@ -41,6 +44,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "layout",
     "link",
     "login",
+    "paging",
     "people",
     "person",
     "problem",

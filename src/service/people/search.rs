@@ -3,11 +3,26 @@
 use hellojohn_control::Slug;
 
 use super::PeopleService;
-use crate::service::Result;
+use crate::domain::user::UserId;
 use crate::service::audit::Administrator;
+use crate::service::{AdminRights, Result};
 use crate::store::pg::user_search::{FoundUser, UserCursor, UserQuery};
 
 impl PeopleService {
+    /// The addresses of those of these accounts that exist.
+    ///
+    /// # Errors
+    /// `forbidden`, `tenant_not_found`, `storage_unavailable`.
+    pub async fn addresses(
+        &self,
+        rights: &AdminRights,
+        tenant: &Slug,
+        ids: &[UserId],
+    ) -> Result<Vec<(UserId, String)>> {
+        let entry = rights.tenant(&self.0.plane.view(), tenant)?.clone();
+        Ok(self.0.stores.read(&entry.tenant).await?.users().addresses(ids).await?)
+    }
+
     /// Lists at most `limit` accounts of the tenant that match the query, after `after`.
     ///
     /// # Errors

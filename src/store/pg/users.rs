@@ -43,6 +43,7 @@ macro_rules! select {
 const FIND_BY_ID: &str = select!("tenant = $1 AND id = $2");
 // The lock of an update, under which other tables can still refer to the row.
 const FIND_FOR_UPDATE: &str = select!("tenant = $1 AND id = $2 FOR NO KEY UPDATE");
+const ADDRESSES: &str = "SELECT id, email FROM users WHERE tenant = $1 AND id = ANY($2)";
 const FIND_BY_EMAIL: &str = select!("tenant = $1 AND email_key = $2");
 
 macro_rules! insert {
@@ -99,6 +100,15 @@ impl Users<'_> {
         let (connection, tenant, call) = self.0.call("users.find_by_id")?;
         let query = sqlx::query_as(FIND_BY_ID).bind(tenant.as_str()).bind(id.0);
         call.run(query.fetch_optional(connection)).await
+    }
+
+    /// The addresses of those of these accounts that exist.
+    pub async fn addresses(&mut self, ids: &[UserId]) -> Result<Vec<(UserId, String)>, StoreError> {
+        let (connection, tenant, call) = self.0.call("users.addresses")?;
+        let ids: Vec<_> = ids.iter().map(|id| id.0).collect();
+        let query = sqlx::query_as(ADDRESSES).bind(tenant.as_str()).bind(ids);
+        let rows: Vec<(_, String)> = call.run(query.fetch_all(connection)).await?;
+        Ok(rows.into_iter().map(|(id, email)| (UserId(id), email)).collect())
     }
 
     /// As [`Users::find_by_id`], and locks the account's row until the unit of work ends, so that changes of the

@@ -80,6 +80,9 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     browser.leave_by(browser.run("document.querySelector('.editor').requestSubmit()")).await;
     looks.at("Grafana").await;
     expect(&browser, "Nothing was saved").await;
+    browser.fill("Redirect addresses", "https://wrong.example").await;
+    browser.follow("Save").await;
+    expect(&browser, "Your changes are saved").await;
 
     browser.follow("People").await;
     browser.unfold("New person").await;
@@ -105,6 +108,17 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     looks.at("End all sessions").await;
     browser.follow("End all sessions").await;
     expect(&browser, "Not logged in anywhere").await;
+
+    browser.follow("Changes").await;
+    looks.at("Changes").await;
+    browser.leave_by(browser.run("[...document.querySelectorAll('.list a')].find(link => link.text.includes('redirect_uris')).click()")).await;
+    looks.at("client.put grafana").await;
+    expect(&browser, "root@example.com").await;
+    browser.follow("Revert").await;
+    expect(&browser, "The change is reverted").await;
+    open("/tenants/acme/applications/grafana").await;
+    let addresses = browser.run("return document.querySelector('textarea').value").await;
+    assert_eq!(addresses, format!("{GRAFANA}/login/generic_oauth"));
 
     for (path, heading) in [
         ("", "acme"),
