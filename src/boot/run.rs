@@ -18,11 +18,10 @@ use super::{BootError, ConfigReader, certificates, console_service, node_list, s
 use crate::cluster::{ControlPlane, HandoverError};
 use crate::config::Config;
 use crate::domain::rng::OsRng;
-use crate::http::console;
 use crate::http::forward::ForwardedRequests;
 use crate::http::health::metrics_surface;
 use crate::http::response_cache::ListenerService;
-use crate::http::successor;
+use crate::http::{admin, console, successor};
 use crate::jobs::{JOBS, JobParts, Timer};
 use crate::service::catalogue::AuditCopy;
 
@@ -170,7 +169,7 @@ fn start(
 ) -> Result<(), BootError> {
     let front = surface().into_service(&assembled.services.edge, assembled.services.state.clone())?;
     let for_peers = console::with_node_report(front.router().clone(), assembled.services.state.clone());
-    let inbound = ForwardedRequests::new(for_peers);
+    let inbound = ForwardedRequests::new(admin::with_refusals(for_peers, assembled.services.state.clone()));
     let answering = Arc::new(Answering { inbound, product: Handle::current() });
     listen(life, "http", public, front);
     if let Some(listener) = metrics {

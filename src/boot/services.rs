@@ -32,6 +32,7 @@ use crate::service::console::{ConsoleService, ConsoleTickets};
 use crate::service::delivery::{
     LogoutOutbox, LogoutSender, MailOutbox, MailSender, MailSettings, MailWriter, Outbox,
 };
+use crate::service::explain::{ExplainService, RecentRefusals};
 use crate::service::health::{HealthService, Schema};
 use crate::service::limits::RateLimiter;
 use crate::service::login::{AccountSettings, LoginParts, LoginService, SocialLogins};
@@ -218,6 +219,12 @@ impl Services {
         let allowed = config.server.cors_allowed_origins.iter().cloned().collect();
         let origins = Arc::new(Origins::new(allowed, config.server.ui_public_origin.clone()));
         let tickets = ConsoleTickets::new(config.keys.secretbox_master_key.expose(), Arc::clone(&rng))?;
+        let explain = ExplainService {
+            oauth: oauth.clone(),
+            authenticator: authenticator.clone(),
+            stores: stores.clone(),
+            refusals: Arc::new(RecentRefusals::new(Arc::clone(&clock))),
+        };
         let console = ConsoleService::new(tickets, accounts.clone(), authenticator, stores.clone());
         let edge_with = |origins, forwards| {
             Edge::new(EdgeParts {
@@ -227,6 +234,7 @@ impl Services {
                 origins,
                 forwarder: forwarding::outbound(forwards, &plane),
                 limits: limits.clone(),
+                recent_refusals: Arc::clone(&explain.refusals),
                 rng: Arc::clone(&rng),
             })
         };
@@ -239,6 +247,7 @@ impl Services {
             people,
             oauth,
             console,
+            explain,
             history: Arc::default(),
             stores,
             cookies: CookieRules::from_config(&config),

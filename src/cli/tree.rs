@@ -12,6 +12,7 @@ use super::cluster::ClusterCommand;
 use super::completions::Completions;
 use super::config::ConfigCommand;
 use super::dev::Dev;
+use super::explain::Explain;
 use super::healthcheck::Healthcheck;
 use super::keys::KeysCommand;
 use super::man::Man;
@@ -92,6 +93,7 @@ pub enum TopCommand {
     /// See who changed what, and revert it
     #[command(subcommand)]
     Changes(ChangesCommand),
+    Explain(Explain),
     Whoami(Whoami),
     /// Show and change the cluster, back it up and recover it
     #[command(subcommand)]

@@ -14,6 +14,7 @@ use crate::http::extract::client_info::TrustedProxies;
 use crate::http::forward::SharedForwarder;
 use crate::http::middleware::origins::Origins;
 use crate::http::middleware::{Meters, Refusals};
+use crate::service::explain::RecentRefusals;
 use crate::service::limits::RateLimiter;
 use crate::service::{Authorizer, LeaderGate};
 
@@ -80,6 +81,8 @@ pub struct EdgeParts {
     pub forwarder: Option<SharedForwarder>,
     /// The rate limits.
     pub limits: RateLimiter,
+    /// Remembers what was refused.
+    pub recent_refusals: Arc<RecentRefusals>,
     /// For request ids.
     pub rng: Arc<dyn Rng>,
 }
@@ -150,6 +153,10 @@ impl Edge {
 
     pub(super) fn refusals(&self) -> &Refusals {
         &self.0.refusals
+    }
+
+    pub(super) fn recent_refusals(&self) -> &RecentRefusals {
+        &self.0.parts.recent_refusals
     }
 
     pub(super) fn in_flight(&self) -> &Semaphore {

@@ -13,6 +13,7 @@ use crate::http::health::HealthState;
 use crate::http::openapi::OpenApiDocument;
 use crate::service::catalogue::CatalogueService;
 use crate::service::console::{ConsoleService, NodeHistory};
+use crate::service::explain::ExplainService;
 use crate::service::login::LoginService;
 use crate::service::oauth::OAuthService;
 use crate::service::own_account::OwnAccountService;
@@ -39,6 +40,8 @@ pub struct AppParts {
     pub oauth: OAuthService,
     /// Sessions of the console.
     pub console: ConsoleService,
+    /// Explains tokens and refusals.
+    pub explain: ExplainService,
     /// The last hour of this node.
     pub history: Arc<NodeHistory>,
     /// The user databases and which tenant is in which.

@@ -16,6 +16,7 @@ use crate::domain::clock::ManualClock;
 use crate::domain::rng::OsRng;
 use crate::http::middleware::origins::Origins;
 use crate::http::{Edge, EdgeParts, EdgeSettings};
+use crate::service::explain::RecentRefusals;
 use crate::service::limits::RateLimiter;
 use crate::service::{Authorizer, Code, Error, LeaderGate, Principal};
 
@@ -113,6 +114,7 @@ fn parts(settings: EdgeSettings, gate: Arc<FakeGate>, limits: RateLimiter) -> Ed
         )),
         forwarder: None,
         limits,
+        recent_refusals: Arc::new(RecentRefusals::new(Arc::new(ManualClock::at(Timestamp::default())))),
         rng: Arc::new(OsRng),
     }
 }

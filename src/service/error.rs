@@ -1,6 +1,7 @@
 //! The error of every service: a code, a public text and a private context.
 //!
-//! It knows no HTTP: `http::error` turns the code into a status and a body. The context is logged and never sent.
+//! It knows no HTTP: `http::error` turns the code into a status and a body. The context is logged, and sent only to
+//! administrators who ask for an explanation.
 
 use std::borrow::Cow;
 use std::fmt;

@@ -13,6 +13,7 @@ pub mod code;
 pub mod console;
 pub mod delivery;
 pub mod error;
+pub mod explain;
 pub mod health;
 mod implied_tenant;
 pub mod limits;

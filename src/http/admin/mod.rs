@@ -10,6 +10,7 @@ mod changes;
 mod clients;
 mod cluster;
 pub mod consents;
+mod explain;
 mod import_line;
 mod import_users;
 mod keys;
@@ -24,6 +25,8 @@ mod tenant_or_own;
 mod tenants;
 pub mod user_store;
 pub mod users;
+
+pub use explain::with_refusals;
 
 use crate::http::state::AppState;
 use crate::http::{Auth, Plane, Surface, Verb};
@@ -54,6 +57,7 @@ pub fn surface() -> Surface<AppState> {
     let surface = surface.route(Post, "/v1/admin/tenants/{slug}/rename", Control, Admin, next_format::rename);
     surface
         .route(Get, "/v1/admin/ping", User, FIND_PEOPLE, ping::ping)
+        .route(Post, "/v1/admin/explain", User, FIND_PEOPLE, explain::explain)
         .route(Get, TENANTS, Control, READ, tenants::list)
         .route(Get, TENANT, Control, READ, tenants::get)
         .route(Put, TENANT, Control, MANAGE, tenants::put)

@@ -11,6 +11,7 @@ mod changes;
 mod cluster;
 mod connect;
 mod editor;
+mod explain;
 mod fields;
 mod login;
 mod node_report;
@@ -85,6 +86,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .page(Get, "/audit/live", Administrator, audit::live)
         .page(Get, "/changes", Administrator, changes::list)
         .form("/changes/{id}", changes::one)
+        .form("/explain", explain::explain)
         .form("/tenants", tenants::list)
         .form("/tenants/{slug}", tenants::settings)
         .form("/tenants/{slug}/providers", tenants::providers)

@@ -40,6 +40,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "connected",
     "editor",
     "events",
+    "explain",
     "keys",
     "layout",
     "link",
@@ -56,6 +57,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "step",
     "tenant",
     "tenants",
+    "values",
 ];
 
 static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {

@@ -113,7 +113,7 @@ where
 }
 
 /// The method as a label: known ones by name, all others as `other`.
-fn method_label(method: &Method) -> &'static str {
+pub(super) fn method_label(method: &Method) -> &'static str {
     match method.as_str() {
         "GET" => "GET",
         "HEAD" => "HEAD",

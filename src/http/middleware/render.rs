@@ -4,10 +4,11 @@
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::extract::Request;
+use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, Version, header};
 use axum::response::Response;
 
+use super::observe::method_label;
 use super::{limit, security_headers};
 use crate::http::edge::Edge;
 use crate::http::error::leader::{FollowerAnswer, RedirectRequest, follower_answer};
@@ -32,7 +33,8 @@ struct Asker {
     reads: Option<Language>,
     /// Whether every error is a page, and not only that for a path without a route.
     is_page: bool,
-    is_get: bool,
+    method: Method,
+    route: Option<MatchedPath>,
     request_id: RequestId,
     /// Whether the connection must close after an error, because a part of the body may still arrive.
     ends_connection: bool,
@@ -57,7 +59,8 @@ where
     let is_page = pages::is_page_path(request.uri().path());
     let asker = Asker {
         is_page,
-        is_get: request.method() == Method::GET,
+        method: request.method().clone(),
+        route: request.extensions().get().cloned(),
         uri: request.uri().clone(),
         leader_redirect: request.headers().get(LEADER_REDIRECT).cloned(),
         reads: (is_page || pages::is_missing_page(request.uri().path(), request.headers()))
@@ -73,11 +76,13 @@ where
         } else {
             log(error.service());
         }
+        remember(&error, &asker, edge);
         write(&mut response, error.service(), &asker, edge);
         // `forward` reads the code.
         response.extensions_mut().insert(error.service().code());
     } else if let Some(ToldError(error)) = response.extensions_mut().remove() {
         edge.refusals().report(&error);
+        remember(&error, &asker, edge);
     }
     let headers = response.headers_mut();
     if headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind == "application/json") {
@@ -88,6 +93,20 @@ where
     }
     security_headers::add(headers, edge.settings().public_https);
     response
+}
+
+/// Keeps the refusal for those who ask why.
+fn remember(error: &ApiError, asker: &Asker, edge: &Edge) {
+    let route = format!(
+        "{} {}",
+        method_label(&asker.method),
+        asker.route.as_ref().map_or("unmatched", MatchedPath::as_str)
+    );
+    let client = error.client();
+    let tenant =
+        client.and_then(|client| client.tenant.clone()).or_else(|| pages::tenant_in_path(asker.uri.path()));
+    let about = (tenant, client.map(|client| client.client_id.clone()));
+    edge.recent_refusals().remember(asker.request_id.as_str(), route, about, error.service());
 }
 
 /// Logs the context, which is sent to nobody. `?` escapes line breaks in the caller's values.
@@ -132,7 +151,7 @@ fn write(response: &mut Response, error: &Error, asker: &Asker, edge: &Edge) {
         set_text(headers, header::WWW_AUTHENTICATE, &challenge);
     }
     if let Some(language) = asker.reads.filter(|_| asker.is_page || error.code() == Code::RouteNotFound) {
-        let query = asker.is_get.then(|| asker.uri.query().unwrap_or_default());
+        let query = (asker.method == Method::GET).then(|| asker.uri.query().unwrap_or_default());
         let place = ErrorPlace { language, path, query, hosted: hosted.as_ref() };
         let (page, body) = pages::error_page(place, error).into_parts();
         headers.extend(page.headers);

@@ -34,6 +34,7 @@ const AREAS: &[(&str, &str)] = &[
     ("consents.yaml", include_str!("consents.yaml")),
     ("audit.yaml", include_str!("audit.yaml")),
     ("changes.yaml", include_str!("changes.yaml")),
+    ("explain.yaml", include_str!("explain.yaml")),
     ("discovery.yaml", include_str!("discovery.yaml")),
     ("health.yaml", include_str!("health.yaml")),
 ];

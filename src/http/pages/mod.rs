@@ -36,6 +36,7 @@ pub(in crate::http) use error::{ErrorPlace, error_page, tenant_of_error};
 pub(in crate::http) use form_post::post_back;
 pub(in crate::http) use html_page::hash as hash_for_policy;
 pub(in crate::http) use language::keep_language;
+pub(in crate::http) use page_request::tenant_in_path;
 pub(in crate::http) use social_return::{
     LoginPageQuery, begin_social_login, social_login_failed, social_login_succeeded, unknown_social_login,
 };

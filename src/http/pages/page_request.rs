@@ -56,7 +56,7 @@ pub(super) struct PageRequest {
 }
 
 /// The tenant that a path begins with.
-pub(super) fn tenant_in_path(path: &str) -> Option<Slug> {
+pub(in crate::http) fn tenant_in_path(path: &str) -> Option<Slug> {
     Slug::parse(path.strip_prefix("/t/")?.split('/').next()?).ok()
 }
 

@@ -27,7 +27,7 @@ use crate::domain::return_to::ReturnTo;
 use crate::domain::user::{User, UserStatus};
 use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::service::login::{TenantClient, check_client, check_redirect_uri, client_ref};
-use crate::service::{Code, Error, Result};
+use crate::service::{AdminRights, Code, Error, Result};
 
 /// The parameter with the time at which the request began, signed.
 pub(super) const BEGAN_PARAM: &str = "hj_begun";
@@ -70,7 +70,7 @@ impl OAuthService {
     /// Before the redirect URI is checked: `client_not_found`, `client_disabled`, `tenant_not_found`,
     /// `tenant_suspended`, `invalid_parameter`. Later errors are part of the answer to the client.
     pub async fn authorize(&self, asked: &AuthorizeInput<'_>) -> Result<AuthorizeOutcome> {
-        let proven = self.check_client(asked)?;
+        let proven = self.check_client(asked.path.clone(), asked.params)?;
         let decided = self.decide(asked, &proven).await;
         Ok(decided.unwrap_or_else(|error| {
             AuthorizeOutcome::Refused(proven.respond(Vec::new()), proven.place.name(), error)
@@ -83,19 +83,40 @@ impl OAuthService {
     /// # Errors
     /// As [`Self::authorize`] before the redirect URI is checked; `invalid_parameter` for a request that is too long.
     pub fn begin_anew(&self, asked: &AuthorizeInput<'_>) -> Result<ReturnTo> {
-        self.return_to(asked, &self.check_client(asked)?.place, self.0.clock.now())
+        self.return_to(asked, &self.check_client(asked.path.clone(), asked.params)?.place, self.0.clock.now())
+    }
+
+    /// Why a request is refused whoever logs in, if it is.
+    ///
+    /// # Errors
+    /// `forbidden` for a request to a foreign tenant.
+    pub(in crate::service) fn check_authorization_request(
+        &self,
+        rights: &AdminRights,
+        path: Option<Slug>,
+        params: &Params,
+    ) -> Result<Option<Error>> {
+        let hint = TenantHint { path, named: params.get("tenant_id").map(str::to_owned), token: None };
+        if let Ok(Some(named)) = hint.slug() {
+            rights.check_tenant(&named)?;
+        }
+        // A tenant's own people look for the client in their tenant only.
+        let path = hint.path.or_else(|| rights.own_tenant().cloned());
+        if let Some(path) = &path {
+            rights.check_tenant(path)?;
+        }
+        Ok(self.check_client(path, params).and_then(|proven| proven.parse(params)).err())
     }
 
     /// Checks the client and the redirect URI.
-    fn check_client(&self, asked: &AuthorizeInput<'_>) -> Result<CheckedClient> {
-        let params = asked.params;
+    fn check_client(&self, path: Option<Slug>, params: &Params) -> Result<CheckedClient> {
         let client_id = params
             .get("client_id")
             .ok_or_else(|| missing_parameter("client_id", "enter it in the application"))?;
         let client_id = ClientId::parse(client_id)
             .map_err(|error| Error::bad_input(Code::InvalidClientId, format!("client_id: {error}")))?;
         let named = params.get("tenant_id").map(str::to_owned);
-        let whereabouts = TenantHint { path: asked.path.clone(), named, token: None };
+        let whereabouts = TenantHint { path, named, token: None };
         let place = self.find_client(&whereabouts, &client_id)?;
         match check_client(&place.entry, &place.client, PASSWORD) {
             Ok(()) => {}
@@ -127,17 +148,7 @@ impl OAuthService {
 
     async fn decide(&self, asked: &AuthorizeInput<'_>, proven: &CheckedClient) -> Result<AuthorizeOutcome> {
         let (params, place) = (asked.params, &proven.place);
-        match params.get("response_mode").map(parse_response_mode) {
-            None => {}
-            Some(Some(mode)) if place.client.response_modes.contains(&mode) => {}
-            Some(_) => {
-                return Err(invalid_parameter(
-                    "response_mode must be one of the client's response_modes: query or form_post; correct it in the \
-                     application",
-                ));
-            }
-        }
-        let request = AuthorizationRequest::parse(params, place)?;
+        let request = proven.parse(params)?;
         let now = self.0.clock.now();
         let begun = self.began_at(asked, place, now);
         let seated = self.current_login(asked, place).await?;
@@ -343,6 +354,22 @@ impl OAuthService {
 }
 
 impl CheckedClient {
+    /// Checks the other parameters.
+    fn parse(&self, params: &Params) -> Result<AuthorizationRequest> {
+        let place = &self.place;
+        match params.get("response_mode").map(parse_response_mode) {
+            None => {}
+            Some(Some(mode)) if place.client.response_modes.contains(&mode) => {}
+            Some(_) => {
+                return Err(invalid_parameter(
+                    "response_mode must be one of the client's response_modes: query or form_post; correct it in the \
+                     application",
+                ));
+            }
+        }
+        AuthorizationRequest::parse(params, place)
+    }
+
     fn respond(&self, mut params: Vec<(&'static str, String)>) -> AuthorizationResponse {
         params.extend(self.state.iter().map(|state| ("state", state.clone())));
         params.push(("iss", self.issuer.clone()));

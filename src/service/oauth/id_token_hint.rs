@@ -2,6 +2,7 @@
 
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp, View};
 
+use super::OAuthService;
 use super::authorization_request::invalid_parameter;
 use crate::crypto::jwt::{IdTokenHint, TokenError, keys_of, parse_id_token_hint, verify_id_token_hint};
 use crate::domain::browser_session::BrowserSession;
@@ -21,6 +22,18 @@ pub(super) fn hinted_person(place: &TenantClient, token: &str) -> Result<UserId>
     user.ok_or_else(|| {
         invalid_parameter("id_token_hint is no ID token of this client: have the application send its latest")
     })
+}
+
+impl OAuthService {
+    /// Checks an ID token of the tenant as an application would.
+    pub(in crate::service) fn check_id_token(
+        &self,
+        entry: &TenantEntry,
+        token: &str,
+    ) -> std::result::Result<(), TokenError> {
+        let verified = verify_hint(&self.0.plane.view(), entry, token)?;
+        if self.0.clock.now().secs() < verified.exp { Ok(()) } else { Err(TokenError::Expired) }
+    }
 }
 
 /// What the ID token of a logout request says.

@@ -121,6 +121,11 @@ impl OAuthService {
         (name & secret).into()
     }
 
+    /// Whether its client could use this refresh token now.
+    pub(in crate::service) async fn is_refreshable(&self, token: &OpaqueToken) -> Result<bool> {
+        Ok(self.introspect_refresh(None, token).await?.is_some())
+    }
+
     async fn introspect_access(
         &self,
         asker: Option<&TenantClient>,

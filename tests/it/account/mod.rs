@@ -13,6 +13,7 @@ mod changes;
 mod claim_sources;
 mod consents;
 mod control_audit;
+mod explain;
 mod generated;
 mod import;
 mod import_cli;

@@ -22,6 +22,7 @@ const NOBODY: &str = "6f1c2a54-0000-4000-8000-000000000001";
 /// Every route that a tenant role may call, and which: A for admin, S for support, R for the auditor who reads.
 const ALLOWED: &str = "
     ASR GET /v1/admin/ping
+    ASR POST /v1/admin/explain
     AR GET /v1/admin/tenants
     AR GET /v1/admin/tenants/{slug}
     A PUT /v1/admin/tenants/{slug}
@@ -95,6 +96,7 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
     ];
     let path = named.iter().fold(route.path.to_owned(), |path, (name, value)| path.replace(name, value));
     let body = match route.path {
+        "/v1/admin/explain" => json!({"text": format!("/t/{tenant}/oauth2/authorize?client_id=web")}),
         "/v1/admin/users" => json!({"tenant_id": tenant, "email": "new@example.com"}),
         "/v1/admin/users/import" => json!({"tenant_id": tenant, "users": [{"email": "old@example.com"}]}),
         "/v1/admin/consents/upsert" => {

@@ -120,6 +120,21 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     let addresses = browser.run("return document.querySelector('textarea').value").await;
     assert_eq!(addresses, format!("{GRAFANA}/login/generic_oauth"));
 
+    // One node has refused the request, and another is asked.
+    for name in NAMES {
+        let refused = NodeApi::new(&cluster.url(name)).bearer("a.b.c").get("/v1/me").await.json();
+        open("/explain").await;
+        browser
+            .fill(
+                "A token, a request id, or the address of a login that failed",
+                refused["request_id"].as_str().unwrap(),
+            )
+            .await;
+        browser.follow("Explain it").await;
+        expect(&browser, &format!("· {name}")).await;
+    }
+    looks.at("Explain").await;
+
     for (path, heading) in [
         ("", "acme"),
         ("/applications", "Applications"),

@@ -227,6 +227,7 @@ fn router(assembled: &Assembled, gate: Arc<dyn LeaderGate>) -> Router {
         origins: Arc::clone(&assembled.services.origins),
         forwarder: None,
         limits: RateLimiter::none(),
+        recent_refusals: Arc::clone(&assembled.services.state.explain.refusals),
         rng: Arc::new(OsRng),
     });
     surface().into_router(&edge, assembled.services.state.clone()).unwrap()

@@ -1,0 +1,211 @@
+//! Explains JWTs and opaque tokens.
+
+use hellojohn_control::{Slug, TenantEntry};
+use serde_json::Value;
+
+use super::{DecodedJwt, ExplainService, ExplainedState, ExplainedValue, Explanation, not_recognised};
+use crate::crypto::jwt::{TokenType, UnverifiedToken};
+use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
+use crate::domain::authorization_code::CodeUse;
+use crate::domain::refresh_token::TokenHash;
+use crate::service::authenticator::token_refused;
+use crate::service::tokens::join_scopes;
+use crate::service::{AdminRights, Code, Result, break_glass};
+use crate::texts::{Language, text};
+
+/// Words in the reason for a refusal, with the name of the remedy. The first that fits counts.
+const REMEDIES: [(&str, &str); 12] = [
+    ("has expired", "expired"),
+    ("not valid yet", "clock"),
+    ("kid names no key", "key"),
+    ("signature", "damaged"),
+    ("compact JWS", "damaged"),
+    ("another type", "type"),
+    ("another issuer", "foreign"),
+    ("unknown tenant", "foreign"),
+    ("used before", "reused"),
+    ("account is not active", "account"),
+    ("suspended", "tenant"),
+    ("client", "client"),
+];
+
+/// What to do about a token that is refused for this reason.
+pub(super) fn remedy(language: Language, reason: &str) -> &'static str {
+    let name = REMEDIES.iter().find(|(words, _)| reason.contains(words)).map_or("login", |(_, name)| name);
+    text(language, &format!("remedy_{name}"))
+}
+
+fn judged_token(
+    language: Language,
+    kind: &'static str,
+    reason: Option<String>,
+    values: Vec<ExplainedValue>,
+) -> Explanation {
+    let remedy = reason.as_deref().map(|reason| remedy(language, reason));
+    Explanation { remedy, values, ..Explanation::judged(language, kind, reason) }
+}
+
+impl ExplainService {
+    pub(super) async fn jwt(
+        &self,
+        rights: &AdminRights,
+        language: Language,
+        token: &str,
+    ) -> Result<Explanation> {
+        let decoded = DecodedJwt::of(token).ok_or_else(not_recognised)?;
+        let values = decoded.explained(language);
+        let tid = decoded.claims.get("tid").and_then(Value::as_str).unwrap_or_default();
+        let (view, now) = (self.stores.view(), self.stores.now());
+        let entry = Slug::parse(tid).ok().and_then(|slug| view.tenant(&slug));
+        let typ = decoded.header.get("typ").and_then(Value::as_str);
+        let (kind, checked) = match (entry, typ) {
+            (None, _) if tid == break_glass::TENANT && *rights == AdminRights::Installation => {
+                let parsed = UnverifiedToken::parse(token).map_err(token_refused);
+                ("access_token", parsed.and_then(|token| break_glass::verify(&view, token, now)).map(drop))
+            }
+            // The same for a foreign tenant, so that nobody learns whether it exists.
+            (entry, _) if entry.is_none_or(|entry| rights.check_tenant(&entry.tenant.slug).is_err()) => {
+                let remedy = Some(text(language, "remedy_foreign"));
+                return Ok(Explanation {
+                    values,
+                    remedy,
+                    ..Explanation::new(language, "jwt", ExplainedState::Unknown)
+                });
+            }
+            (Some(entry), Some(typ)) if typ == TokenType::Id.as_str() => {
+                ("id_token", self.oauth.check_id_token(entry, token).map_err(token_refused))
+            }
+            _ => ("access_token", self.authenticator.verify_live(token).await.map(drop)),
+        };
+        let reason = match checked {
+            Ok(()) => None,
+            Err(error) if error.code() == Code::InvalidToken => {
+                Some(error.private_context().unwrap_or_default().to_owned())
+            }
+            Err(error) => return Err(error),
+        };
+        Ok(judged_token(language, kind, reason, values))
+    }
+
+    pub(super) async fn opaque(
+        &self,
+        rights: &AdminRights,
+        language: Language,
+        pasted: &str,
+    ) -> Result<Explanation> {
+        let parsed = |kind| OpaqueToken::parse_of(kind, pasted).ok();
+        let (refresh, code) = (parsed(TokenKind::Refresh), parsed(TokenKind::Code));
+        let Some(token) = refresh.as_ref().or(code.as_ref()) else {
+            let remedy = Some(text(language, "remedy_other_token"));
+            return Ok(Explanation {
+                remedy,
+                ..Explanation::new(language, "other_token", ExplainedState::Unknown)
+            });
+        };
+        let entry = rights.tenant(&self.stores.view(), token.tenant())?.clone();
+        let (kind, found) = match refresh {
+            Some(_) => ("refresh_token", self.refresh_token(&entry, token).await?),
+            None => ("authorization_code", self.code(&entry, token).await?),
+        };
+        let unknown = || {
+            (
+                Some("it is not known: it was never issued, or has been removed after its end".to_owned()),
+                Vec::new(),
+            )
+        };
+        let (reason, facts) = found.unwrap_or_else(unknown);
+        let facts = [("tid", token.tenant().to_string())].into_iter().chain(facts);
+        Ok(judged_token(
+            language,
+            kind,
+            reason,
+            facts.map(|(name, value)| ExplainedValue::new(language, name, value)).collect(),
+        ))
+    }
+
+    async fn refresh_token(&self, entry: &TenantEntry, token: &OpaqueToken) -> Result<Option<Finding>> {
+        let found = self
+            .stores
+            .read(&entry.tenant)
+            .await?
+            .refresh_tokens()
+            .find_by_hash(&TokenHash(token.hash()))
+            .await?;
+        let Some(found) = found else { return Ok(None) };
+        let (row, family) = (found.token, found.family);
+        let reason = match (family.revoked, row.used_at) {
+            (None, Some(at)) if row.overlap_at(self.stores.now()).is_some() => Some(format!(
+                "it was used before, at {at}; for a few seconds a repetition gets the same answer"
+            )),
+            (_, Some(at)) => Some(format!("it was used before, at {at}")),
+            (Some(revoked), None) => {
+                Some(format!("its session ended at {} ({})", revoked.at, revoked.reason.as_str()))
+            }
+            (None, None) if row.expires_at <= self.stores.now() => Some("the token has expired".to_owned()),
+            (None, None) if self.oauth.is_refreshable(token).await? => None,
+            (None, None) => {
+                Some("its client, account or tenant does not allow a refresh any more".to_owned())
+            }
+        };
+        let facts = vec![
+            ("sub", family.user_id.to_string()),
+            ("client_id", family.client_id.to_string()),
+            ("scope", join_scopes(&row.scope)),
+            ("iat", row.created_at.to_string()),
+            ("exp", row.expires_at.to_string()),
+        ];
+        Ok(Some((reason, facts)))
+    }
+
+    async fn code(&self, entry: &TenantEntry, token: &OpaqueToken) -> Result<Option<Finding>> {
+        let found = self
+            .stores
+            .read(&entry.tenant)
+            .await?
+            .authorization_codes()
+            .find(&TokenHash(token.hash()))
+            .await?;
+        Ok(found.map(|(code, used)| {
+            let reason = match used {
+                CodeUse::Used(_) => Some("it was used before"),
+                CodeUse::Unused => (code.expires_at <= self.stores.now())
+                    .then_some("a code is good for a minute, and that is over"),
+            };
+            let facts = vec![
+                ("sub", code.user_id.to_string()),
+                ("client_id", code.client.client_id.to_string()),
+                ("redirect_uri", code.redirect_uri),
+                ("exp", code.expires_at.to_string()),
+            ];
+            (reason.map(str::to_owned), facts)
+        }))
+    }
+}
+
+/// Why a stored token is refused, if it is, and what is stored with it.
+type Finding = (Option<String>, Vec<(&'static str, String)>);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::crypto::jwt::TokenError;
+
+    #[test]
+    fn the_reasons_of_the_verifier_find_their_remedies() {
+        for (error, name) in [
+            (TokenError::Expired, "expired"),
+            (TokenError::NotYetValid, "clock"),
+            (TokenError::UnknownKey, "key"),
+            (TokenError::Signature, "damaged"),
+            (TokenError::Malformed, "damaged"),
+            (TokenError::WrongType, "type"),
+            (TokenError::WrongIssuer, "foreign"),
+        ] {
+            assert_eq!(
+                remedy(Language::ENGLISH, &error.to_string()),
+                text(Language::ENGLISH, &format!("remedy_{name}"))
+            );
+        }
+        assert!(REMEDIES.iter().all(|(words, _)| !remedy(Language::ENGLISH, words).is_empty()));
+    }
+}
