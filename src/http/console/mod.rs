@@ -20,6 +20,7 @@ mod render;
 mod scopes;
 mod steps;
 mod tenants;
+mod trial;
 mod visit;
 
 pub use node_report::with_node_report;
@@ -96,6 +97,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/scopes/{id}", scopes::edit)
         .page(Get, "/tenants/{slug}/applications", Administrator, applications::list)
         .form("/tenants/{slug}/applications/{id}", applications::edit)
+        .page(Get, "/tenants/{slug}/applications/{id}/try", Administrator, trial::try_it)
         .page(Get, "/tenants/{slug}/connect", Administrator, connect::choose)
         .form("/tenants/{slug}/connect/{id}", connect::connect)
         .form("/tenants/{slug}/people", people::list)

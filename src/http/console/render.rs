@@ -57,6 +57,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "step",
     "tenant",
     "tenants",
+    "trial",
     "values",
 ];
 

@@ -47,6 +47,8 @@ pub(super) enum Cookie {
     Host,
     /// The verifier of a login that is under way.
     Login,
+    /// The verifier of trials of applications.
+    Trial,
     /// The log index of the last write.
     Index,
 }
@@ -162,6 +164,11 @@ impl VisitParts {
         &self.state.0.app
     }
 
+    /// The tenant of the path.
+    pub(super) fn tenant(&self) -> Result<Slug, Error> {
+        Slug::parse(&self.slug).map_err(|_| Code::TenantNotFound.into())
+    }
+
     pub(super) fn is_post(&self) -> bool {
         self.parts.method == Method::POST
     }
@@ -223,6 +230,7 @@ impl VisitParts {
             }
             Cookie::Session => "hj_console",
             Cookie::Login => "hj_console_login",
+            Cookie::Trial => "hj_console_trial",
             Cookie::Index => "hj_console_index",
         };
         let secure = self.state.0.is_https;

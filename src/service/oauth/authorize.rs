@@ -32,7 +32,7 @@ use crate::service::{AdminRights, Code, Error, Result};
 /// The parameter with the time at which the request began, signed.
 pub(super) const BEGAN_PARAM: &str = "hj_begun";
 /// How long a login may take.
-const MAX_LOGIN_MILLIS: i64 = 60 * 60 * 1000;
+pub(super) const MAX_LOGIN_MILLIS: i64 = 60 * 60 * 1000;
 
 /// An authorization request with what the browser sent along.
 #[derive(Debug)]
@@ -97,14 +97,13 @@ impl OAuthService {
         params: &Params,
     ) -> Result<Option<Error>> {
         let hint = TenantHint { path, named: params.get("tenant_id").map(str::to_owned), token: None };
-        if let Ok(Some(named)) = hint.slug() {
-            rights.check_tenant(&named)?;
+        if let Some(named) = hint.slug().ok().flatten().as_ref().or(hint.path.as_ref()) {
+            rights.check_tenant(named)?;
         }
-        // A tenant's own people look for the client in their tenant only.
-        let path = hint.path.or_else(|| rights.own_tenant().cloned());
-        if let Some(path) = &path {
-            rights.check_tenant(path)?;
-        }
+        // A tenant role learns nothing of a client that its tenant lacks.
+        let (view, client_id) = (self.0.plane.view(), params.get("client_id").unwrap_or_default());
+        let lacks = |own: &&Slug| view.tenant(own).is_none_or(|entry| !entry.clients.contains_key(client_id));
+        let path = hint.path.or_else(|| rights.own_tenant().filter(lacks).cloned());
         Ok(self.check_client(path, params).and_then(|proven| proven.parse(params)).err())
     }
 
@@ -131,8 +130,15 @@ impl OAuthService {
             }
         }
         let sent = params.get("redirect_uri");
-        let redirect_uri = choose_redirect_uri(&place.client, sent)?;
-        let modes = &place.client.response_modes;
+        let [address, challenge, state] =
+            ["redirect_uri", "code_challenge", "state"].map(|name| params.get(name).unwrap_or_default());
+        let (redirect_uri, modes) = match choose_redirect_uri(&place.client, sent) {
+            Ok(registered) => (registered, place.client.response_modes.as_slice()),
+            Err(_) if self.is_trial(&place, address, challenge, state) => {
+                (address.to_owned(), [ResponseMode::Query].as_slice())
+            }
+            Err(error) => return Err(error),
+        };
         let mode =
             params.get("response_mode").and_then(parse_response_mode).filter(|mode| modes.contains(mode));
         Ok(CheckedClient {

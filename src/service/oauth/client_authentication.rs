@@ -36,6 +36,16 @@ pub struct PresentedClient {
 const REGISTERED_FOR_KEYS: &str = "this client is registered for private_key_jwt: have the application sign an \
     assertion, or set token_endpoint_auth_method: client_secret_basic here";
 
+/// # Errors
+/// `invalid_client` for a disabled client, and in a suspended tenant.
+pub(super) fn check_enabled(place: &TenantClient) -> Result<()> {
+    match place.entry.tenant.status {
+        TenantStatus::Active if place.client.enabled => Ok(()),
+        TenantStatus::Active => Err(invalid_client("it is disabled")),
+        TenantStatus::Suspended => Err(invalid_client("its tenant is suspended")),
+    }
+}
+
 impl OAuthService {
     /// Authenticates a client.
     ///
@@ -53,13 +63,7 @@ impl OAuthService {
             Code::ClientNotFound | Code::TenantNotFound => invalid_client(error.code().as_str()),
             _ => error,
         })?;
-        match place.entry.tenant.status {
-            TenantStatus::Active => {}
-            TenantStatus::Suspended => return Err(invalid_client("its tenant is suspended")),
-        }
-        if !place.client.enabled {
-            return Err(invalid_client("it is disabled"));
-        }
+        check_enabled(&place)?;
         self.check_proof(&place, &presented.proof).await?;
         Ok(place)
     }

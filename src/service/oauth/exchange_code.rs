@@ -33,6 +33,15 @@ struct CodeGrant {
     resources: Vec<String>,
 }
 
+/// Who redeems a code.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum CodeRedemption {
+    /// The client.
+    Real,
+    /// An administrator who wants to see the tokens. Their session is not stored.
+    Trial,
+}
+
 /// The reason for refusing a code that was redeemed before.
 const USED: &str = "used before";
 
@@ -46,6 +55,7 @@ impl OAuthService {
         requester: &Requester,
         place: &TenantClient,
         params: &Params,
+        redemption: CodeRedemption,
     ) -> Result<TokenSet> {
         let TenantClient { entry, client, .. } = place;
         let text = params.get("code").ok_or_else(|| {
@@ -107,6 +117,10 @@ impl OAuthService {
             nonce: code.nonce,
         };
         let (family, set) = self.0.accounts.start_token_family(&mut work, place, &user, opening, now).await?;
+        if redemption == CodeRedemption::Trial {
+            work.rollback();
+            return Ok(set);
+        }
         let used = work.authorization_codes().use_up(&hash, Some(family), now).await;
         if !used? {
             return Err(Error::internal("a code was used by somebody else under the lock of its account"));

@@ -22,6 +22,7 @@ mod revoke;
 mod scope;
 mod tenant_lookup;
 mod token_request;
+mod trial;
 mod userinfo;
 
 pub use authorize::AuthorizeInput;
@@ -33,6 +34,7 @@ pub use page_tenant::PageTenant;
 pub use params::{ParameterError, Params};
 pub use tenant_lookup::{NamedClient, TenantHint};
 pub use token_request::RequestedGrant;
+pub use trial::{ClientTrial, TrialStart};
 
 use std::sync::Arc;
 

@@ -3,6 +3,7 @@
 use hellojohn_control::Slug;
 
 use super::authorization_request::missing_parameter;
+use super::exchange_code::CodeRedemption;
 use super::{OAuthService, Params, PresentedClient, TenantHint, scope};
 use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
 use crate::service::audit::Requester;
@@ -57,7 +58,7 @@ impl OAuthService {
         match grant {
             RequestedGrant::ClientCredentials => self.client_credentials(&place, params),
             RequestedGrant::AuthorizationCode => {
-                Box::pin(self.exchange_code(requester, &place, params)).await
+                Box::pin(self.exchange_code(requester, &place, params, CodeRedemption::Real)).await
             }
             RequestedGrant::RefreshToken => {
                 let token = params.secret("refresh_token").ok_or_else(|| {

@@ -120,6 +120,14 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     let addresses = browser.run("return document.querySelector('textarea').value").await;
     assert_eq!(addresses, format!("{GRAFANA}/login/generic_oauth"));
 
+    open("/tenants/acme/applications/grafana").await;
+    browser.follow("Try it").await;
+    browser.fill("E-mail address", ANN).await;
+    browser.fill("Password", PASSWORD).await;
+    browser.enter().await;
+    looks.at("Trial of grafana").await;
+    expect(&browser, ANN).await;
+
     // One node has refused the request, and another is asked.
     for name in NAMES {
         let refused = NodeApi::new(&cluster.url(name)).bearer("a.b.c").get("/v1/me").await.json();
