@@ -30,7 +30,7 @@ use crate::service::authenticator::{AdminPolicy, Authenticator};
 use crate::service::catalogue::{CatalogueService, CatalogueSettings};
 use crate::service::console::{ConsoleService, ConsoleTickets};
 use crate::service::delivery::{
-    LogoutOutbox, LogoutSender, MailOutbox, MailSender, MailSettings, MailWriter, Outbox,
+    LogoutOutbox, LogoutSender, MailOutbox, MailSamples, MailSender, MailSettings, MailWriter, Outbox,
 };
 use crate::service::explain::{ExplainService, RecentRefusals};
 use crate::service::health::{HealthService, Schema};
@@ -248,6 +248,11 @@ impl Services {
             oauth,
             console,
             explain,
+            mail_samples: MailSamples {
+                outbox: mails.clone(),
+                stores: stores.clone(),
+                limits: limits.clone(),
+            },
             history: Arc::default(),
             stores,
             cookies: CookieRules::from_config(&config),

@@ -13,6 +13,7 @@ use crate::http::health::HealthState;
 use crate::http::openapi::OpenApiDocument;
 use crate::service::catalogue::CatalogueService;
 use crate::service::console::{ConsoleService, NodeHistory};
+use crate::service::delivery::MailSamples;
 use crate::service::explain::ExplainService;
 use crate::service::login::LoginService;
 use crate::service::oauth::OAuthService;
@@ -42,6 +43,8 @@ pub struct AppParts {
     pub console: ConsoleService,
     /// Explains tokens and refusals.
     pub explain: ExplainService,
+    /// Previews and test mails.
+    pub mail_samples: MailSamples,
     /// The last hour of this node.
     pub history: Arc<NodeHistory>,
     /// The user databases and which tenant is in which.

@@ -126,6 +126,23 @@ pub struct MailValues {
     pub provider: Option<HeaderLine>,
 }
 
+impl MailValues {
+    /// Every value, made up.
+    pub fn example() -> Self {
+        Self {
+            language: Language::ENGLISH,
+            name: Some(HeaderLine::new("Ann")),
+            link: Some("https://id.example.com/reset?token=t".to_owned()),
+            valid_for: Some(Duration::from_secs(3600)),
+            at: Some(Timestamp::from_secs(1_800_000_000)),
+            ip: Some("192.0.2.1".to_owned()),
+            user_agent: Some(HeaderLine::new("Browser")),
+            code: Some("ABCD-EFGH".to_owned()),
+            provider: Some(HeaderLine::new("GitHub")),
+        }
+    }
+}
+
 /// Hides the link, which can change a password.
 impl std::fmt::Debug for MailValues {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -184,17 +201,7 @@ impl Templates {
 
     /// Renders every template with and without its optional values.
     fn try_all(&self, directory: Option<&Path>) -> Result<(), TemplateError> {
-        let full = MailValues {
-            language: Language::ENGLISH,
-            name: Some(HeaderLine::new("Ann")),
-            link: Some("https://id.example.com/reset?token=t".to_owned()),
-            valid_for: Some(Duration::from_secs(3600)),
-            at: Some(Timestamp::from_secs(1_800_000_000)),
-            ip: Some("192.0.2.1".to_owned()),
-            user_agent: Some(HeaderLine::new("Browser")),
-            code: Some("ABCD-EFGH".to_owned()),
-            provider: Some(HeaderLine::new("GitHub")),
-        };
+        let full = MailValues::example();
         let look = MailBranding {
             logo_url: Some("https://example.com/l.png".to_owned()),
             ..MailBranding::new("Acme", None)

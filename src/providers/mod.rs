@@ -11,6 +11,7 @@ mod identity;
 mod issuer_documents;
 mod oauth2;
 mod openid_connect;
+mod probe;
 mod token_request;
 
 pub use identity::{ProviderAddress, ProviderIdentity};

@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
 
 use axum::body::{Body, to_bytes};
-use axum::http::{Method, Request, StatusCode, header};
+use axum::http::{HeaderMap, HeaderName, Method, Request, StatusCode, header};
+use axum::response::Response;
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
@@ -90,7 +91,7 @@ impl VisitParts {
         Ok(self.call(method, path, body, WriteCondition::None).await?.body)
     }
 
-    /// Makes one call. A read waits until this node has the visitor's last write.
+    /// Makes one call whose answer is JSON.
     pub(super) async fn call(
         &self,
         method: Method,
@@ -98,6 +99,21 @@ impl VisitParts {
         body: &Value,
         condition: WriteCondition,
     ) -> Result<ApiReply, Problem> {
+        let (parts, body) = self.exchange(method, path, body, condition).await?.into_parts();
+        Ok(ApiReply {
+            body: json_of(body).await?,
+            revision: number(&parts.headers, &header::ETAG).unwrap_or(0),
+        })
+    }
+
+    /// Makes one call, and returns the answer unless it is a refusal. A read waits until this node has the visitor's last write.
+    pub(super) async fn exchange(
+        &self,
+        method: Method,
+        path: &str,
+        body: &Value,
+        condition: WriteCondition,
+    ) -> Result<Response, Problem> {
         let (client, is_read) = (ClientInfo::of(&self.parts.extensions), method == Method::GET);
         let mut request = Request::builder()
             .method(method)
@@ -127,25 +143,31 @@ impl VisitParts {
         let body = if body.is_null() { Body::empty() } else { Body::from(body.to_string()) };
         let request = request.body(body).map_err(Error::internal)?;
         let Ok(response) = self.state.0.api.clone().oneshot(request).await;
-        let (parts, body) = response.into_parts();
-        let number = |name| parts.headers.get(name)?.to_str().ok()?.trim_matches('"').parse::<u64>().ok();
+        let status = response.status();
         // After a refusal too: the page that tells of a conflict must show the other change.
-        if let Some(index) = number(APPLIED_INDEX).filter(|_| !is_read) {
+        if let Some(index) = number(response.headers(), &APPLIED_INDEX).filter(|_| !is_read) {
             self.written.fetch_max(index, Ordering::Relaxed);
         }
-        let body = to_bytes(body, MAX_ANSWER).await.map_err(Error::internal)?;
-        let body = serde_json::from_slice(&body).unwrap_or_default();
         // The visitor was let in a moment ago, so the leader is of a release that does not know the console's tokens.
-        if parts.status == StatusCode::UNAUTHORIZED
+        if status == StatusCode::UNAUTHORIZED
             && !is_read
             && self.app().control.plane().view().format() < APPLICATIONS_FORMAT
         {
             let detail = "an older node leads; use the command line until the upgrade is complete";
             return Err(Error::new(Code::UpgradePending).detail(detail).into());
         }
-        if !parts.status.is_success() {
-            return Err(Problem { status: parts.status, body });
+        if !status.is_success() {
+            return Err(Problem { status, body: json_of(response.into_body()).await? });
         }
-        Ok(ApiReply { body, revision: number(header::ETAG).unwrap_or(0) })
+        Ok(response)
     }
+}
+
+async fn json_of(body: Body) -> Result<Value, Error> {
+    Ok(serde_json::from_slice(&to_bytes(body, MAX_ANSWER).await.map_err(Error::internal)?)
+        .unwrap_or_default())
+}
+
+fn number(headers: &HeaderMap, name: &HeaderName) -> Option<u64> {
+    headers.get(name)?.to_str().ok()?.trim_matches('"').parse().ok()
 }

@@ -1,19 +1,22 @@
 //! The console: pages for administrators, on a listener of their own.
 //!
 //! Pages read and write through the administrators' API of this process, so rights, forwarding to the leader, conditions and
-//! audit are those of the API. They need no script, load nothing from elsewhere and cannot be framed.
+//! audit are those of the API. They need no script, load nothing from elsewhere and cannot be framed, except the two
+//! previews that the console frames itself.
 
 mod addresses;
 mod api;
 mod applications;
 mod audit;
 mod changes;
+mod checks;
 mod cluster;
 mod connect;
 mod editor;
 mod explain;
 mod fields;
 mod login;
+mod look;
 mod node_report;
 mod people;
 mod render;
@@ -90,6 +93,10 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/explain", explain::explain)
         .form("/tenants", tenants::list)
         .form("/tenants/{slug}", tenants::settings)
+        .form("/tenants/{slug}/look", look::edit)
+        .page(Get, "/tenants/{slug}/look/login", Administrator, look::login_page)
+        .page(Get, "/tenants/{slug}/look/mail", Administrator, look::mail)
+        .page(Post, "/tenants/{slug}/test/{id}", Administrator, checks::test)
         .form("/tenants/{slug}/providers", tenants::providers)
         .form("/tenants/{slug}/providers/{id}", tenants::provider)
         .page(Get, "/tenants/{slug}/keys", Administrator, tenants::keys)

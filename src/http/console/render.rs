@@ -45,6 +45,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "layout",
     "link",
     "login",
+    "look",
     "paging",
     "people",
     "person",
@@ -57,6 +58,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "step",
     "tenant",
     "tenants",
+    "tested",
     "trial",
     "values",
 ];
@@ -103,7 +105,7 @@ impl VisitParts {
         let html = template.render(context! { ..values, ..around, ..frame }).map_err(Error::internal)?;
         // Browsers apply `form-action` to redirects too, and the login is at the issuer.
         let policy = format!(
-            "default-src 'none'; style-src '{}'; script-src '{}'; connect-src 'self'; form-action 'self' {}; frame-ancestors 'none'; base-uri 'none'",
+            "default-src 'none'; style-src '{}'; script-src '{}'; connect-src 'self'; frame-src 'self'; form-action 'self' {}; frame-ancestors 'none'; base-uri 'none'",
             hash_for_policy(STYLE),
             hash_for_policy(SCRIPT),
             self.app().settings.server.public_url.url().origin().ascii_serialization(),

@@ -105,6 +105,7 @@ pub(super) async fn provider(visit: Visit) -> Shown {
     let values = json!({
         "form": editor.values(provider, tenant["revision"].as_u64().unwrap_or(0)),
         "exists": !provider.is_null(),
+        "is_enabled": provider["enabled"],
         "prefix": format!("settings.socialProviders.{name}."),
         "callback": format!("{}/t/{}/v1/auth/social/{name}/callback", visit.app().settings.server.public_url, visit.slug),
     });

@@ -5,5 +5,5 @@ pub mod mail;
 pub mod outbox;
 
 pub use logout::{LogoutOutbox, LogoutSender};
-pub use mail::{MailOutbox, MailSender, MailSettings, MailWriter};
+pub use mail::{MailOutbox, MailSamples, MailSender, MailSettings, MailWriter};
 pub use outbox::Outbox;

@@ -244,6 +244,10 @@ impl<S: MessageSender> Outbox<S> {
         }))
     }
 
+    pub(super) fn sender(&self) -> &S {
+        &self.0.sender
+    }
+
     /// Wakes the job after a message was written.
     pub fn wake(&self) -> Arc<Notify> {
         self.signal().wake()

@@ -146,6 +146,7 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     for (path, heading) in [
         ("", "acme"),
         ("/applications", "Applications"),
+        ("/look", "Look of pages and mails"),
         ("/providers", "Providers"),
         ("/providers/okta", "okta"),
         ("/scopes", "Scopes"),
@@ -157,6 +158,10 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
         browser.run("document.querySelectorAll('details').forEach(part => part.open = true)").await;
         looks.at(heading).await;
     }
+    open("/tenants/acme").await;
+    browser.follow("Send me a test mail").await;
+    looks.at("Send me a test mail").await;
+    expect(&browser, "has accepted a mail").await;
     assert!(console.served().iter().all(|served| *served > 5), "{:?}", console.served());
     assert_eq!(browser.complaints().await, [""; 0]);
 

@@ -6,8 +6,10 @@
 //! issuer without https.
 
 mod content;
+mod samples;
 mod sender;
 
+pub use samples::MailSamples;
 pub use sender::{MailOutbox, MailSender};
 
 use std::fmt;
@@ -92,6 +94,13 @@ impl MailSettings {
             reset_ttl: config.auth.reset_ttl,
             server,
         }
+    }
+
+    /// How long the link or code in a mail of this kind works.
+    fn life_of_link(&self, kind: MailKind) -> Duration {
+        // The reader of an invitation does not wait for it.
+        let is_awaited = kind.purpose() == Some(TokenPurpose::Reset) && kind != MailKind::Invite;
+        if is_awaited { self.reset_ttl } else { self.verify_ttl }
     }
 }
 
@@ -185,12 +194,11 @@ impl MailWriter {
         let MailWriterParts { settings, rng, .. } = self.0.as_ref();
         let purpose =
             kind.purpose().ok_or_else(|| Error::internal(format_args!("{} has no link", kind.as_str())))?;
-        let (page, life) = match purpose {
-            TokenPurpose::Verify => ("verify-email", settings.verify_ttl),
-            // Its reader does not wait for it.
-            TokenPurpose::Reset if kind == MailKind::Invite => ("reset", settings.verify_ttl),
-            TokenPurpose::Reset => ("reset", settings.reset_ttl),
+        let page = match purpose {
+            TokenPurpose::Verify => "verify-email",
+            TokenPurpose::Reset => "reset",
         };
+        let life = settings.life_of_link(kind);
         let expires_at = now.plus(life);
         let valid_for = Some(texts::duration(Language::ENGLISH, life));
         let content = MailContent { valid_for, ..MailContent::to(to) };

@@ -104,17 +104,13 @@ impl MessageSender for MailSender {
         let content = content.ok_or(Failure::Obsolete("unreadable"))?;
         let gone = || Failure::Unusable("the tenant is not known here".to_owned());
         let tenant = &view.tenant(&mail.tenant).ok_or_else(gone)?.tenant;
-        let branding = tenant.settings.branding.as_ref();
-        let look = MailBranding::new(&tenant.name, branding);
+        let look = MailBranding::new(&tenant.name, tenant.settings.branding.as_ref());
         let newer = |_| Failure::Unusable("a newer release wrote it".to_owned());
         let kind = content.kind.as_deref().map_or(Ok(*kind), str::parse).map_err(newer)?;
         let rendered = self.templates.render(kind, &look, &content.values()).map_err(|error| {
             Failure::Unusable(format!("a template: {} in line {}", error.kind(), error.line().unwrap_or(0)))
         })?;
-        let from = match branding.and_then(|branding| branding.display_name.as_deref()) {
-            Some(name) => server.from.clone().named(HeaderLine::new(name)),
-            None => server.from.clone(),
-        };
+        let from = sender_of(tenant, server);
         let message =
             Message { id: *id, written: mail.created_at, from: &from, to: &content.to, content: &rendered };
         self.smtp.send(server, &message).await.map_err(|error| {
@@ -168,9 +164,17 @@ impl MessageSender for MailSender {
     }
 }
 
+/// The server's sender, under the name that the tenant shows to people.
+pub(super) fn sender_of(tenant: &Tenant, server: &MailServer) -> Sender {
+    match tenant.settings.branding.as_ref().and_then(|branding| branding.display_name.as_deref()) {
+        Some(name) => server.from.clone().named(HeaderLine::new(name)),
+        None => server.from.clone(),
+    }
+}
+
 impl MailSender {
     /// The tenant's own server.
-    fn server_of(&self, tenant: &Tenant) -> std::result::Result<MailServer, String> {
+    pub(super) fn server_of(&self, tenant: &Tenant) -> std::result::Result<MailServer, String> {
         let smtp = tenant.settings.smtp.as_ref().ok_or("the tenant has no mail server")?;
         let open = |which, sealed: &Option<Sealed>| {
             let opened =

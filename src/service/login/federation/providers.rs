@@ -10,6 +10,7 @@ use hellojohn_control::{ClientId, Slug, TenantEntry};
 use crate::cluster::Sealing;
 use crate::config::Config;
 use crate::crypto::CipherFailure;
+use crate::crypto::pkce::new_verifier;
 use crate::crypto::sealed_state::StateSealer;
 use crate::crypto::secret::SecretString;
 use crate::domain::clock::Clock;
@@ -18,7 +19,7 @@ use crate::outbound::OutboundClient;
 use crate::providers::{Provider, ProviderClient, defaults_of};
 use crate::service::login::LoginService;
 use crate::service::login::login_target::check_client;
-use crate::service::{Code, Error, Result};
+use crate::service::{AdminRights, AdminTask, Code, Error, Result};
 
 /// The name of the installation's provider.
 const GOOGLE: &str = "google";
@@ -173,6 +174,22 @@ impl SocialLogins {
 }
 
 impl LoginService {
+    /// Tests the stored settings of an enabled provider. The inner error says what failed.
+    ///
+    /// # Errors
+    /// `forbidden`, `tenant_not_found`, `provider_not_allowed`.
+    pub async fn test_provider(
+        &self,
+        rights: &AdminRights,
+        tenant: &Slug,
+        name: &str,
+    ) -> Result<std::result::Result<(), String>> {
+        rights.check_task(AdminTask::Manage)?;
+        let provider = self.0.social.provider(rights.tenant(&self.0.plane.view(), tenant)?, name)?;
+        let tested = self.0.social.client.probe(&provider, &new_verifier(self.0.rng.as_ref())).await;
+        Ok(tested.map_err(|error| error.to_string()))
+    }
+
     /// The ways to log in to the client, in the order of its document. Without a client, those that all clients may use.
     pub fn login_methods(&self, entry: &TenantEntry, client: Option<&Client>) -> Vec<LoginMethod> {
         let social = &self.0.social;

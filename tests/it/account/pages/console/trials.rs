@@ -5,6 +5,8 @@ use serde_json::json;
 use super::{CONSOLE, ROOT};
 use crate::account::tenant_roles::AUDITOR;
 use crate::account::world::World;
+use crate::harness::identity_provider::{CLIENT, FakeProvider, SECRET};
+use crate::harness::smtp::SmtpSink;
 
 const TRY: &str = "/tenants/acme/applications/app/try";
 
@@ -50,5 +52,64 @@ async fn an_application_is_tried_with_a_real_login_that_leaves_no_tokens() {
 
     world.put_client("acme", "app", json!({"grant_types": ["client_credentials"]})).await;
     browser.visit(TRY).await.says(200, "at+jwt");
+    world.put_client("acme", "app", json!({"enabled": false})).await;
+    browser.visit(TRY).await.says(400, "disabled");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_saved_mail_server_database_and_provider_are_tested() {
+    let world = World::with_console().await;
+    let (mut browser, _) = world.in_console("local", ROOT).await;
+    let page = browser.visit("/tenants/acme").await;
+    let (mut sink, mut provider) = (SmtpSink::start().await, FakeProvider::start(world.clock.clone()).await);
+    let put = async |settings| world.put_tenant("acme", json!({"settings": settings})).await;
+    let mut test =
+        async |what: &str| browser.send_to(&format!("/tenants/acme/test/{what}"), &page, &[]).await;
+
+    test("mail").await.says(200, "has no mail server");
+    put(json!({"smtp": {"host": "127.0.0.1", "port": sink.addr.port(), "tls": "none", "from": "id@acme.example"}})).await;
+    test("mail?kind=reset&to=eve@example.com").await.says(200, "has accepted a mail to root@example.com");
+    assert_eq!(
+        (sink.mails()[0].header("To").as_str(), &sink.mails()[0].header("Subject")[..6]),
+        (ROOT, "Test: ")
+    );
+    sink.die().await;
+    test("mail").await.says(200, "the mail server cannot be used");
+
+    let corp = |secret| json!({"socialProviders": {"corp": {"kind": "oidc", "issuer": provider.issuer, "clientId": CLIENT, "clientSecret": secret}}});
+    put(corp(SECRET)).await;
+    test("provider?of=corp").await.says(200, "corp answers");
+    put(corp("wrong")).await;
+    test("provider?of=corp").await.says(200, "invalid_client");
+    provider.die().await;
+    test("provider?of=corp").await.says(200, "That didn");
+
+    put(json!({"userStore": {"dsn": world.db.dsn()}})).await;
+    test("database").await.says(200, "migrations current");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_branding_shows_in_previews_that_only_the_console_frames() {
+    let world = World::with_console().await;
+    let (mut browser, _) = world.in_console("local", ROOT).await;
+    browser
+        .fill_in("/tenants/acme/look", &[("settings.branding.displayName", "Acme <Books>")])
+        .await
+        .says(200, "saved");
+    for preview in ["login", "mail?kind=reset"] {
+        let page = browser.visit(&format!("/tenants/acme/look/{preview}")).await;
+        page.says(200, "Acme &lt;Books&gt;");
+        assert!(!page.text().contains("192.0.2.1"), "a real mail of this kind names no device");
+        assert!(page.answer.header("content-security-policy").unwrap().contains("frame-ancestors 'self'"));
+        assert!(
+            page.answer
+                .headers
+                .get_all("set-cookie")
+                .iter()
+                .all(|set| set.to_str().unwrap().contains("hj_console"))
+        );
+    }
     world.end().await;
 }

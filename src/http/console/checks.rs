@@ -1,0 +1,56 @@
+//! Tests of a tenant's mail server, database and providers. They use what is stored, never what a form says, so a stored
+//! secret goes to its stored address only.
+
+use axum::http::Method;
+use serde_json::{Value, json};
+
+use super::Shown;
+use super::api::{segment, text_at};
+use super::look::mail_kind;
+use super::visit::Visit;
+use crate::service::{Code, Error};
+
+pub(super) async fn test(visit: Visit) -> Shown {
+    let (app, tenant, of) = (visit.app(), visit.tenant()?, visit.value("of"));
+    // What was found, or why it failed; and the page that the button is on.
+    let (result, back) = match visit.id.as_str() {
+        "mail" => {
+            let login =
+                visit.user.as_ref().and_then(|user| user.login.as_ref()).ok_or_else(Error::no_credentials)?;
+            let sent = app
+                .mail_samples
+                .send_test((visit.rights(), login, &visit.requester), &tenant, mail_kind(&visit))
+                .await?;
+            (sent.map(|()| login.user.email.as_str().to_owned()), String::new())
+        }
+        "database" => match visit
+            .send(Method::POST, &visit.tenant_api("/user-store/test-connection"), &Value::Null)
+            .await
+        {
+            Ok(found) => {
+                let found = format!(
+                    "PostgreSQL {}, migrations {}",
+                    text_at(&found, "/server_version"),
+                    text_at(&found, "/migrations")
+                );
+                (Ok(found), String::new())
+            }
+            Err(problem) if problem.status.is_server_error() => {
+                (Err(text_at(&problem.body, "/detail").to_owned()), String::new())
+            }
+            Err(problem) => return Err(problem),
+        },
+        "provider" => {
+            let tested = app.accounts.test_provider(visit.rights(), &tenant, of).await?;
+            (tested.map(|()| of.to_owned()), format!("/providers/{}", segment(of)))
+        }
+        _ => return Err(Error::new(Code::RouteNotFound).into()),
+    };
+    let values = json!({
+        "found": result.as_ref().ok(),
+        "failure": result.as_ref().err(),
+        "back": visit.tenant_page(&back),
+        "login": format!("{}/t/{tenant}/login", app.settings.server.public_url),
+    });
+    visit.show("tested", values)
+}

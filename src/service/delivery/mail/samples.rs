@@ -1,0 +1,118 @@
+//! A tenant's mails with made-up values: to look at, and to send to the administrator who asks.
+
+use std::time::Duration;
+
+use hellojohn_control::Slug;
+use hellojohn_control::documents::Tenant;
+
+use super::MailOutbox;
+use super::sender::sender_of;
+use crate::domain::mail::MailKind;
+use crate::domain::rng;
+use crate::domain::sender::HeaderLine;
+use crate::mail::{MailBranding, MailValues, Message, RenderedMail};
+use crate::service::audit::Requester;
+use crate::service::limits::{LimitedAccount, LimitedAction, RateLimiter};
+use crate::service::login::BrowserUser;
+use crate::service::user_store::UserStores;
+use crate::service::{AdminRights, AdminTask, Error, Result};
+use crate::texts::{Language, fill};
+
+/// Time for a test mail. Shorter than that of a request, so that the page can tell what went wrong.
+const PATIENCE: Duration = Duration::from_secs(15);
+
+/// Renders and sends samples. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct MailSamples {
+    /// Has the templates and the connection to mail servers.
+    pub outbox: MailOutbox,
+    /// The tenants.
+    pub stores: UserStores,
+    /// Limits test mails.
+    pub limits: RateLimiter,
+}
+
+impl MailSamples {
+    /// The mail as the tenant's people would get it.
+    ///
+    /// # Errors
+    /// `forbidden`, `tenant_not_found`.
+    pub fn render(
+        &self,
+        rights: &AdminRights,
+        tenant: &Slug,
+        kind: MailKind,
+        language: Language,
+    ) -> Result<RenderedMail> {
+        rights.check_task(AdminTask::Read)?;
+        self.sample(&rights.tenant(&self.stores.view(), tenant)?.tenant, kind, language)
+    }
+
+    /// Sends a sample to the administrator's own address, with the stored settings and without the outbox. The inner error
+    /// says why the mail was not accepted.
+    ///
+    /// # Errors
+    /// `forbidden`, `tenant_not_found`, `too_many_requests`.
+    pub async fn send_test(
+        &self,
+        (rights, login, requester): (&AdminRights, &BrowserUser, &Requester),
+        tenant: &Slug,
+        kind: MailKind,
+    ) -> Result<std::result::Result<(), String>> {
+        rights.check_task(AdminTask::Manage)?;
+        let (tenant, sender) =
+            (rights.tenant(&self.stores.view(), tenant)?.tenant.clone(), self.outbox.sender());
+        let account = LimitedAccount::User(&login.session.tenant, login.user.id);
+        self.limits.count_action(LimitedAction::Verify, requester.ip, Some(account)).await?;
+        let server = match &sender.writer.0.settings.server {
+            Some(shared) if tenant.settings.smtp.is_none() => Ok(shared.clone()),
+            _ => sender.server_of(&tenant),
+        };
+        let server = match server {
+            Ok(server) => server,
+            Err(why) => return Ok(Err(why)),
+        };
+        let mut content = self.sample(&tenant, kind, requester.language)?;
+        content.subject =
+            HeaderLine::new(&fill(requester.language, "test_mail", &[("subject", content.subject.as_str())]));
+        let message = Message {
+            id: rng::uuid(sender.writer.0.rng.as_ref()),
+            written: self.stores.now(),
+            from: &sender_of(&tenant, &server),
+            to: &login.user.email,
+            content: &content,
+        };
+        let why = match tokio::time::timeout(PATIENCE, sender.smtp.send(&server, &message)).await {
+            Ok(Ok(())) => return Ok(Ok(())),
+            Ok(Err(error)) => error.to_string(),
+            Err(_) => format!("the mail server has not answered in {PATIENCE:?}; check port and tls"),
+        };
+        // What the installation's server says can name its hosts and accounts.
+        if tenant.settings.smtp.is_none() && *rights != AdminRights::Installation {
+            tracing::warn!(tenant = tenant.slug.as_str(), why, "a test mail was not sent");
+            return Ok(
+                Err("the installation's mail server has not accepted it; ask its operator".to_owned()),
+            );
+        }
+        Ok(Err(why))
+    }
+
+    fn sample(&self, tenant: &Tenant, kind: MailKind, language: Language) -> Result<RenderedMail> {
+        let sender = self.outbox.sender();
+        let MailValues { name, ip, user_agent, code, provider, .. } = MailValues::example();
+        let link = Some(sender.writer.page(tenant, "login"));
+        let common = MailValues { language, name, link, ..MailValues::default() };
+        // A template shows every value that it gets, so each kind has those that the writer gives it.
+        let values = match (kind, kind.purpose()) {
+            (_, Some(_)) => MailValues {
+                valid_for: Some(sender.writer.0.settings.life_of_link(kind)),
+                code: code.filter(|_| kind == MailKind::VerifyCode),
+                ..common
+            },
+            (MailKind::Linked | MailKind::Reclaimed, None) => MailValues { provider, ..common },
+            (_, None) => MailValues { at: Some(self.stores.now()), ip, user_agent, ..common },
+        };
+        let look = MailBranding::new(&tenant.name, tenant.settings.branding.as_ref());
+        sender.templates.render(kind, &look, &values).map_err(Error::internal)
+    }
+}
