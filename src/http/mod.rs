@@ -23,6 +23,7 @@ pub mod oauth2;
 mod older_routes;
 pub mod openapi;
 pub mod pages;
+pub(crate) mod people_file;
 pub mod read_view;
 mod redirect;
 mod relative_address;

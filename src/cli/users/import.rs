@@ -9,16 +9,15 @@ use clap::Args;
 use hellojohn_control::Slug;
 use serde_json::Value;
 
-use super::columns::{ColumnChoice, Columns};
 use super::progress::ImportProgress;
-use super::records::{UserRecord, UserRecords};
-use super::report::{ImportReport, LineProblem};
+use super::report::ImportReport;
 use super::sender::{ImportSender, LineStatus, NotSent};
 use crate::cli::connection::ApiConnection;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
 use crate::config::text_file;
 use crate::crypto::password::FirebaseProject;
+use crate::http::people_file::{ColumnChoice, Columns, LineProblem, UserRecord, UserRecords};
 use crate::service::people::MAX_IMPORT;
 
 /// Most bytes of one batch; half of what a node takes unless HTTP_MAX_BODY_BYTES says otherwise.

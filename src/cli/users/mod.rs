@@ -1,12 +1,7 @@
 //! `hellojohn users …`: people; many at once, and one who is locked out.
 
-mod columns;
 mod import;
-mod json_records;
-mod keycloak;
-mod lines;
 mod progress;
-mod records;
 mod report;
 mod reset_mfa;
 mod sender;

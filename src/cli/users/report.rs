@@ -5,28 +5,14 @@ use std::fs::File;
 use std::io::{BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::progress::ImportProgress;
 use crate::cli::context::CommandContext;
 use crate::cli::error::CommandError;
 use crate::cli::terminal::{Output, pairs};
-
-/// Why a line was refused, as the server or this program says it.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-pub(super) struct LineProblem {
-    pub(super) field: String,
-    pub(super) code: String,
-    pub(super) message: String,
-}
-
-impl LineProblem {
-    /// A problem of the whole line.
-    pub(super) fn of_line(code: &str, message: &str) -> Self {
-        Self { field: String::new(), code: code.to_owned(), message: message.to_owned() }
-    }
-}
+use crate::http::people_file::LineProblem;
 
 #[derive(Serialize)]
 struct RefusedLine<'a> {

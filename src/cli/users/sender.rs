@@ -7,12 +7,12 @@ use hellojohn_control::Slug;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::report::LineProblem;
 use crate::cli::api::{ApiAnswer, ApiClient, CallError};
 use crate::cli::connection::{ApiConnection, CODE};
 use crate::cli::context::CommandContext;
 use crate::cli::error::CommandError;
 use crate::domain::rng;
+use crate::http::people_file::LineProblem;
 
 const PATH: &str = "/v1/admin/users/import";
 /// How often a batch is sent again.

@@ -4,9 +4,9 @@
 
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../../src/cli/users/json_records.rs"]
+#[path = "../../../src/http/people_file/json_records.rs"]
 mod json_records;
-#[path = "../../../src/cli/users/lines.rs"]
+#[path = "../../../src/http/people_file/lines.rs"]
 mod lines;
 
 fuzz_target!(|file: &[u8]| {

@@ -4,10 +4,10 @@ use std::io::{self, BufRead, Read as _};
 
 use serde_json::{Map, Value};
 
+use super::LineProblem;
 use super::columns::Columns;
 use super::json_records::JsonRecords;
 use super::lines::{InputLine, Lines, MAX_LINE};
-use super::report::LineProblem;
 use crate::config::text_file::{self, TextFileError};
 use crate::http::json;
 
@@ -23,12 +23,12 @@ type Source = Box<dyn BufRead>;
 type CsvReader = csv::Reader<io::Take<Source>>;
 
 /// One person of the file.
-pub(super) struct UserRecord {
+pub(crate) struct UserRecord {
     /// Its line; its place where several stand in one line.
-    pub(super) number: u64,
+    pub(crate) number: u64,
     /// Where the next one begins.
-    pub(super) end: u64,
-    pub(super) user: Result<Value, LineProblem>,
+    pub(crate) end: u64,
+    pub(crate) user: Result<Value, LineProblem>,
 }
 
 enum RecordFormat {
@@ -38,16 +38,16 @@ enum RecordFormat {
     Csv(Box<CsvReader>, Vec<String>, u64),
 }
 
-pub(super) struct UserRecords {
+pub(crate) struct UserRecords {
     format: RecordFormat,
-    pub(super) columns: Columns,
+    pub(crate) columns: Columns,
     last: u64,
 }
 
 impl UserRecords {
     /// # Errors
     /// The file cannot be read, or is something else.
-    pub(super) fn open(source: Source, columns: Columns) -> Result<Self, TextFileError> {
+    pub(crate) fn open(source: Source, columns: Columns) -> Result<Self, TextFileError> {
         let (mut source, mut head) = (text_file::as_utf8(source)?, Vec::new());
         source.by_ref().take(4 * MAX_LINE as u64).read_to_end(&mut head)?;
         let text = String::from_utf8_lossy(&head).into_owned();
@@ -69,7 +69,7 @@ impl UserRecords {
         Ok(Self { format, columns, last: 0 })
     }
 
-    pub(super) fn next(&mut self) -> io::Result<Option<UserRecord>> {
+    pub(crate) fn next(&mut self) -> io::Result<Option<UserRecord>> {
         let record = match &mut self.format {
             RecordFormat::JsonLines(lines) => lines.next()?.map(of_json),
             RecordFormat::Json(records) => records.next()?.map(of_json),

@@ -6,8 +6,8 @@ use hellojohn_control::Timestamp;
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
+use super::LineProblem;
 use super::keycloak;
-use super::report::LineProblem;
 use crate::crypto::password::FirebaseProject;
 use crate::domain::exported_values::{ZERO_DATE, flag, status, time};
 use crate::domain::user::UserStatus;
@@ -45,13 +45,13 @@ const MARKS: [&str; 8] = [
 
 /// `--map email=login`.
 #[derive(Debug, Clone)]
-pub(super) struct ColumnChoice {
+pub(crate) struct ColumnChoice {
     member: String,
     column: String,
 }
 
 impl ColumnChoice {
-    pub(super) fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let (member, column) = text.split_once('=').ok_or("write MEMBER=COLUMN, as in email=login")?;
         if !member.starts_with("custom.") && MEMBERS.iter().all(|(known, _)| *known != member) {
             return Err(format!(
@@ -70,12 +70,12 @@ impl ColumnChoice {
 }
 
 /// Which column is which member.
-pub(super) struct Columns {
+pub(crate) struct Columns {
     choices: Vec<ColumnChoice>,
     firebase: Option<FirebaseProject>,
     now: Timestamp,
     /// Names of the first columns that had a value and are no member, for the operator.
-    pub(super) left_out: BTreeSet<String>,
+    pub(crate) left_out: BTreeSet<String>,
 }
 
 /// The cells of a record that have a value and were not used yet.
@@ -102,7 +102,7 @@ fn simplified(name: &str) -> String {
 }
 
 impl Columns {
-    pub(super) fn new(choices: Vec<ColumnChoice>, firebase: Option<FirebaseProject>, now: Timestamp) -> Self {
+    pub(crate) fn new(choices: Vec<ColumnChoice>, firebase: Option<FirebaseProject>, now: Timestamp) -> Self {
         Self { choices, firebase, now, left_out: BTreeSet::new() }
     }
 
