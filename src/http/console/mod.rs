@@ -15,6 +15,8 @@ mod connect;
 mod editor;
 mod explain;
 mod fields;
+mod form;
+mod import;
 mod login;
 mod look;
 mod node_report;
@@ -109,6 +111,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/connect/{id}", connect::connect)
         .form("/tenants/{slug}/people", people::list)
         .form("/tenants/{slug}/people/{id}", people::person)
+        .form("/tenants/{slug}/import", import::import)
         .form("/tenants/{slug}/do/{id}", steps::take)
         .or_missing(|State(state): State<ConsoleState>, request: Request| {
             visit::answer(state, request, Anybody, &|_| {

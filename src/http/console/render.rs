@@ -41,6 +41,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "editor",
     "events",
     "explain",
+    "import",
     "keys",
     "layout",
     "link",

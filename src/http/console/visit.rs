@@ -15,9 +15,9 @@ use sha2::{Digest as _, Sha256};
 use url::form_urlencoded;
 
 use super::api::Problem;
-use super::{ConsoleState, Shown};
+use super::{ConsoleState, Shown, form};
 use crate::http::cookies::value_of;
-use crate::http::extract::{ClientInfo, body};
+use crate::http::extract::ClientInfo;
 use crate::http::redirect::redirect;
 use crate::http::state::AppState;
 use crate::service::audit::Requester;
@@ -94,10 +94,9 @@ pub(super) async fn answer(
     let named = RawPathParams::from_request_parts(&mut parts, &()).await.ok();
     let named =
         |name| named.iter().flatten().find(|(key, _)| *key == name).map_or("", |(_, value)| value).to_owned();
-    let form = body::read(&parts.extensions, body).await;
-    let query = parts.uri.query().unwrap_or_default().as_bytes();
-    let values = [form.as_deref().unwrap_or_default(), query].into_iter().flat_map(form_urlencoded::parse);
-    let values = values.map(|(name, value)| (name.into_owned(), value.into_owned())).collect();
+    let mut form = form::fields(&parts, body).await;
+    let mut values = form.as_mut().map(std::mem::take).unwrap_or_default();
+    values.extend(form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes()).into_owned());
     let (slug, id) = (named("slug"), named("id"));
     let mut visit =
         VisitParts { state, parts, requester, user: None, slug, id, values, written: AtomicU64::new(0) };

@@ -162,6 +162,16 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     browser.follow("Send me a test mail").await;
     looks.at("Send me a test mail").await;
     expect(&browser, "has accepted a mail").await;
+    open("/tenants/acme/import").await;
+    looks.at("Import a file").await;
+    let choose = r"const files = new DataTransfer();
+        files.items.add(new File(['email,name\nbob@example.com,Bob\nnobody,Nobody'], 'staff.csv'));
+        document.querySelector('#file').files = files.files";
+    browser.run(choose).await;
+    browser.follow("Show a preview").await;
+    looks.at("Import a file").await;
+    browser.follow("Import the new accounts").await;
+    expect(&browser, "The file is imported").await;
     assert!(console.served().iter().all(|served| *served > 5), "{:?}", console.served());
     assert_eq!(browser.complaints().await, [""; 0]);
 

@@ -2,6 +2,7 @@
 
 mod access;
 mod documents;
+mod import;
 mod trials;
 
 use hellojohn::boot::{Services, console_service};

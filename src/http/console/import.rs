@@ -1,0 +1,112 @@
+//! Imports a file of people: first a preview, which changes nothing, then the import.
+
+use std::collections::HashSet;
+use std::io::Cursor;
+
+use axum::http::Method;
+use hellojohn_control::Timestamp;
+use serde_json::{Value, json};
+
+use super::Shown;
+use super::api::{Problem, items, text_at};
+use super::form::file_of;
+use super::visit::Visit;
+use crate::http::people_file::{Columns, UserRecord, UserRecords};
+use crate::service::people::MAX_IMPORT;
+use crate::service::{AdminTask, Error};
+
+/// Largest file. It fits into a body of the default size.
+const MAX_BYTES: usize = 1000 * 1024;
+/// Longest field in which the preview carries the file. A larger file is chosen again.
+const MAX_CARRIED: usize = 100 * 1024;
+/// Most people, so that the import ends within a request's time.
+const MAX_PEOPLE: usize = 5000;
+/// People and refused lines that a page shows.
+const SHOWN_PEOPLE: usize = 10;
+const SHOWN_REFUSALS: usize = 50;
+
+pub(super) async fn import(visit: Visit) -> Shown {
+    visit.rights().check_task(AdminTask::Manage)?;
+    if !visit.is_post() {
+        visit.get(&visit.tenant_api("")).await?;
+        return visit.show("import", json!({}));
+    }
+    match run(&visit).await {
+        Ok(values) => visit.show("import", values),
+        Err(problem) => visit.show_again(
+            "import",
+            json!({"is_cut_off": problem.status.is_server_error()}),
+            Some(&problem),
+        ),
+    }
+}
+
+async fn run(visit: &Visit) -> Result<Value, Problem> {
+    let (file, now) = (file_of(visit.value("file")), visit.app().clock.now());
+    let (records, left_out) =
+        tokio::task::spawn_blocking(move || read(file, now)).await.map_err(Error::internal)??;
+    let (mut people, mut refused) = (Vec::new(), Vec::new());
+    for UserRecord { number, user, .. } in records {
+        match user {
+            Ok(user) => people.push((number, user)),
+            Err(why) => refused.push((number, json!([{"field": why.field, "message": why.message}]))),
+        }
+    }
+    let (is_preview, mut new, mut unchanged) = (visit.value("import").is_empty(), Vec::new(), 0);
+    // A preview rolls each batch back, so the server does not see an address of an earlier one.
+    let mut seen = HashSet::new();
+    for batch in people.chunks(MAX_IMPORT) {
+        let users: Vec<&Value> = batch.iter().map(|(_, user)| user).collect();
+        let body = json!({"tenant_id": visit.slug, "users": users, "dry_run": is_preview});
+        let answer = visit.send(Method::POST, "/v1/admin/users/import", &body).await?;
+        for ((line, user), result) in batch.iter().zip(items(&answer["results"])) {
+            match result["status"].as_str() {
+                Some("created") if seen.insert(text_at(user, "/email").trim().to_lowercase()) => {
+                    new.push(user);
+                }
+                Some("created") => {
+                    refused.push((*line, json!([{"field": "email", "message": "an earlier line has it"}])));
+                }
+                Some("unchanged") => unchanged += 1,
+                _ => refused.push((*line, result["errors"].clone())),
+            }
+        }
+    }
+    refused.sort_by_key(|(line, _)| *line);
+    let person = |user: &&Value| json!({"email": user["email"], "given_name": user["given_name"], "family_name": user["family_name"], "has_password": user["password_hash"].is_string()});
+    Ok(json!({
+        "counts": [["new", new.len()], ["unchanged", unchanged], ["refused", refused.len()]],
+        "is_preview": is_preview,
+        "people": new.iter().take(SHOWN_PEOPLE).map(person).collect::<Vec<_>>(),
+        "refused": refused.iter().take(SHOWN_REFUSALS).collect::<Vec<_>>(),
+        "left_out": left_out,
+        "file": Some(visit.value("file")).filter(|file| is_preview && file.len() <= MAX_CARRIED),
+    }))
+}
+
+/// The records of the file, and the columns that are no member.
+fn read(file: Vec<u8>, now: Timestamp) -> Result<(Vec<UserRecord>, Vec<String>), Error> {
+    let unusable = |why: String| Error::invalid_field("file", "unreadable", why);
+    let too_large = || {
+        let why = format!(
+            "has more than {MAX_PEOPLE} people or {} KiB; use `hellojohn users import`",
+            MAX_BYTES / 1024
+        );
+        Error::invalid_field("file", "too_large", why)
+    };
+    if file.len() > MAX_BYTES {
+        return Err(too_large());
+    }
+    let opened = UserRecords::open(Box::new(Cursor::new(file)), Columns::new(Vec::new(), None, now));
+    let (mut file, mut records) = (opened.map_err(|error| unusable(error.to_string()))?, Vec::new());
+    while let Some(record) = file.next().map_err(|error| unusable(error.to_string()))? {
+        records.push(record);
+        if records.len() > MAX_PEOPLE {
+            return Err(too_large());
+        }
+    }
+    if records.is_empty() {
+        return Err(unusable("has no people in it".to_owned()));
+    }
+    Ok((records, file.columns.left_out.into_iter().collect()))
+}
