@@ -37,6 +37,8 @@ pub(super) async fn hand_over(visit: Visit) -> Shown {
 
 async fn page(visit: &Visit, problem: Option<&Problem>) -> Shown {
     let mut values = picture(visit).await?;
+    values["members"] = json!(visit.app().control.plane().node().members());
+    values["is_cluster"] = json!(visit.app().settings.cluster.embedded.is_some());
     values["gap"] = json!(visit.value("gap").parse::<u64>().ok());
     visit.show_again("cluster", values, problem)
 }

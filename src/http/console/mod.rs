@@ -87,6 +87,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .page(Get, "/cluster", Operator, cluster::show)
         .page(Get, "/cluster/live", Operator, cluster::live)
         .page(Post, "/cluster/hand-over", Operator, cluster::hand_over)
+        .form("/cluster/do/{id}", steps::take)
         .page(Get, "/audit", Administrator, audit::show)
         .page(Get, "/audit/download", Administrator, audit::download)
         .page(Get, "/audit/live", Administrator, audit::live)

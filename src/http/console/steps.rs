@@ -1,17 +1,17 @@
 //! Steps that are one call of the API. A destructive one is explained first, and needs a fresh login.
 
-use axum::http::Method;
+use axum::http::{Method, header};
 use serde_json::{Value, json};
 
 use super::Shown;
 use super::api::{segment, text_at};
 use super::visit::{Visit, go_to};
-use crate::service::{AdminTask, Code, Error};
+use crate::service::{AdminTask, Code, Error, WriteCondition};
 
 /// Seconds for which the old secret of a client still works.
 const SECRET_OVERLAP: u32 = 24 * 60 * 60;
 
-/// A step. In its paths `{slug}` is the tenant, and `{of}` the person, client or provider.
+/// A step. In its paths `{slug}` is the tenant, and `{of}` the person, client, provider or node.
 struct ConsoleStep {
     /// Its name in the address and in the texts.
     name: &'static str,
@@ -23,6 +23,7 @@ struct ConsoleStep {
     is_destructive: bool,
 }
 
+const CLUSTER: &str = "/cluster";
 const PERSON: &str = "/tenants/{slug}/people/{of}";
 const APPLICATION: &str = "/tenants/{slug}/applications/{of}";
 
@@ -39,7 +40,7 @@ const fn destructive(
     ConsoleStep { name, method, api, then, is_destructive: true }
 }
 
-static STEPS: [ConsoleStep; 14] = [
+static STEPS: [ConsoleStep; 18] = [
     harmless("unlock", "/users/{of}/unlock?tenant_id={slug}"),
     harmless("enable", "/users/{of}/enable?tenant_id={slug}"),
     harmless("invite", "/users/{of}/invite?tenant_id={slug}"),
@@ -59,11 +60,20 @@ static STEPS: [ConsoleStep; 14] = [
     destructive("rotate_keys", Method::POST, "/tenants/{slug}/keys/rotate", "/tenants/{slug}/keys"),
     destructive("rotate_global_keys", Method::POST, "/keys/rotate", "/tenants/{slug}/keys"),
     destructive("delete_tenant", Method::DELETE, "/tenants/{slug}", "/tenants"),
+    destructive("add_member", Method::POST, "/cluster/members", CLUSTER),
+    destructive("promote_member", Method::POST, "/cluster/members/{of}/promote", CLUSTER),
+    destructive("remove_member", Method::DELETE, "/cluster/members/{of}", CLUSTER),
+    // The file has the sealed keys of every tenant.
+    destructive("save_snapshot", Method::POST, "/cluster/snapshot", CLUSTER),
 ];
 
 pub(super) async fn take(visit: Visit) -> Shown {
-    let step =
-        STEPS.iter().find(|step| step.name == visit.id).ok_or_else(|| Error::new(Code::RouteNotFound))?;
+    if visit.slug.is_empty() {
+        visit.rights().check_installation()?;
+    }
+    let is_meant =
+        |step: &&ConsoleStep| step.name == visit.id && (step.then == CLUSTER) == visit.slug.is_empty();
+    let step = STEPS.iter().find(is_meant).ok_or_else(|| Error::new(Code::RouteNotFound))?;
     visit.rights().check_task(AdminTask::HelpPeople)?;
     if step.is_destructive && !visit.is_fresh().await? {
         return visit.log_in_again(true);
@@ -71,10 +81,14 @@ pub(super) async fn take(visit: Visit) -> Shown {
     let of = visit.value("of");
     let fill = |path: &str| path.replace("{slug}", &segment(&visit.slug)).replace("{of}", &segment(of));
     let mut problem = None;
+    if visit.is_post() && step.name == "save_snapshot" {
+        return download(&visit, step).await;
+    }
     if visit.is_post() {
         let body = match step.name {
             "new_secret" => json!({"overlap_seconds": SECRET_OVERLAP}),
             "delete_provider" => json!({"settings": {"socialProviders": {of: null}}}),
+            "add_member" => json!({"name": of}),
             _ => Value::Null,
         };
         match visit.send(step.method.clone(), &format!("/v1/admin{}", fill(step.api)), &body).await {
@@ -92,7 +106,10 @@ pub(super) async fn take(visit: Visit) -> Shown {
             "/user/email",
         )
         .to_owned(),
-        (false, of) if of.is_empty() || !(step.api.contains("{of}") || step.name == "delete_provider") => {
+        (false, of)
+            if of.is_empty()
+                || !(step.api.contains("{of}") || matches!(step.name, "delete_provider" | "add_member")) =>
+        {
             visit.slug.clone()
         }
         (false, of) => of.to_owned(),
@@ -100,6 +117,15 @@ pub(super) async fn take(visit: Visit) -> Shown {
     let values =
         json!({"of": of, "subject": subject, "back": fill(step.then), "is_destructive": step.is_destructive});
     visit.show_again("step", values, problem.as_ref())
+}
+
+/// The answer of the step as a file.
+async fn download(visit: &Visit, step: &ConsoleStep) -> Shown {
+    let path = format!("/v1/admin{}", step.api);
+    let mut response = visit.exchange(step.method.clone(), &path, &Value::Null, WriteCondition::None).await?;
+    let name = format!("attachment; filename=\"hellojohn-{}.snap\"", visit.app().clock.now().secs());
+    response.headers_mut().insert(header::CONTENT_DISPOSITION, name.try_into().map_err(Error::internal)?);
+    Ok(response)
 }
 
 #[cfg(test)]
@@ -110,7 +136,8 @@ mod tests {
     #[test]
     fn every_step_has_its_texts() {
         for step in &STEPS {
-            for kind in ["do", "why", "done"] {
+            // A download leads to no further page.
+            for kind in ["do", "why"].into_iter().chain((step.name != "save_snapshot").then_some("done")) {
                 assert_ne!(
                     text(Language::ENGLISH, &format!("console_{kind}_{}", step.name)),
                     "",

@@ -80,6 +80,7 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     browser.leave_by(browser.run("document.querySelector('.editor').requestSubmit()")).await;
     looks.at("Grafana").await;
     expect(&browser, "Nothing was saved").await;
+    browser.run("document.querySelector('textarea').value = ''").await;
     browser.fill("Redirect addresses", "https://wrong.example").await;
     browser.follow("Save").await;
     expect(&browser, "Your changes are saved").await;
@@ -178,12 +179,24 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     open("/cluster").await;
     browser.follow("Hand over leadership").await;
     expect(&browser, "No node took writes for").await;
+    browser.fill("NODE_ID of a new node", "n4").await;
+    browser.enter().await;
+    looks.at("Add a member").await;
+    browser.follow("Add a member").await;
+    expect(&browser, "n4 is not in CLUSTER_NODES").await;
+    browser.follow("Cancel").await;
     let leader = cluster.leader().await;
     cluster.kill9(leader);
     let picture = format!(
         "return ['[data-node={leader}].silent', '.nodes .leader'].every(part => document.querySelector(part))"
     );
     until("the picture to tell it", || async { browser.run(&picture).await == true }).await;
+    console.take_out(leader);
+    browser
+        .leave_by(browser.run(&format!("document.querySelector('[aria-label=\"Remove {leader}\"]').click()")))
+        .await;
+    browser.follow("Remove a member").await;
+    expect(&browser, "The node leaves the cluster").await;
 
     // Nobody can log in without the database, but the console link works.
     let other = NAMES.into_iter().find(|name| *name != leader).unwrap();

@@ -2,8 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "helpers of tests fail the test")]
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::Router;
@@ -33,6 +33,8 @@ struct RoundRobinState {
     client: Client,
     nodes: Vec<String>,
     asked: AtomicUsize,
+    /// The node that gets no more requests.
+    out: OnceLock<usize>,
     served: [AtomicUsize; NAMES.len()],
     /// Milliseconds for which answers to POST are held back.
     slow_posts: AtomicU64,
@@ -73,6 +75,7 @@ impl RoundRobin {
             client,
             nodes,
             asked: AtomicUsize::new(0),
+            out: OnceLock::new(),
             served: Default::default(),
             slow_posts: AtomicU64::new(0),
             posts: AtomicUsize::new(0),
@@ -96,6 +99,11 @@ impl RoundRobin {
         self.shared.slow_posts.store(u64::try_from(by.as_millis()).unwrap(), Ordering::Relaxed);
     }
 
+    /// Sends this node nothing more, as after a failed health check.
+    pub(crate) fn take_out(&self, node: &str) {
+        self.shared.out.set(NAMES.iter().position(|name| *name == node).unwrap()).unwrap();
+    }
+
     /// How many POST requests have come since the last call.
     pub(crate) fn take_posts(&self) -> usize {
         self.shared.posts.swap(0, Ordering::Relaxed)
@@ -110,6 +118,7 @@ impl RoundRobin {
 impl RoundRobinState {
     async fn hand_on(&self, method: Method, uri: &Uri, headers: HeaderMap, body: Bytes) -> Response<Body> {
         let node = self.asked.fetch_add(1, Ordering::Relaxed) % self.nodes.len();
+        let node = (node + usize::from(self.out.get() == Some(&node))) % self.nodes.len();
         let is_post = method == Method::POST;
         self.posts.fetch_add(usize::from(is_post), Ordering::Relaxed);
         let request = self.client.request(method, format!("{}{uri}", self.nodes[node]));

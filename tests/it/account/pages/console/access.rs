@@ -230,3 +230,20 @@ async fn a_console_link_opens_the_cluster_page_once_without_a_database() {
     assert_eq!(elsewhere.visit("/cluster").await.url.path(), "/login");
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_snapshot_needs_a_persons_fresh_login() {
+    const SAVE: &str = "/cluster/do/save_snapshot";
+    let world = World::with_console().await;
+    let mut by_link = world.at_console(&world.services);
+    let cluster = by_link.fill_in(&link(&world, "n1"), &[]).await;
+    by_link.send_to(SAVE, &cluster, &[]).await.says(200, "Log in to the console");
+
+    let (mut browser, home) = world.in_console("local", ROOT).await;
+    let file = browser.send_to(SAVE, &home, &[]).await.answer;
+    assert!(file.header("content-disposition").unwrap().starts_with("attachment"));
+    assert!(file.header("content-length").unwrap().parse::<u32>().unwrap() > 1000);
+    world.clock.advance(Duration::from_secs(11 * 60));
+    assert_eq!(browser.send_to(SAVE, &home, &[]).await.url.path(), "/t/local/login");
+    world.end().await;
+}
