@@ -194,6 +194,10 @@ console:
   # every node the same.
   # CONSOLE_PUBLIC_URL; default: unset (that of console.addr on this machine)
   public_url:
+  # Directory with your own single-page application, which is served in place of the console. Its origin may
+  # call the API, without cookies.
+  # ADMIN_UI_DIR; default: unset (the built-in console)
+  dir:
 
 # Self-registration.
 register:

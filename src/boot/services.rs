@@ -216,7 +216,8 @@ impl Services {
             metrics_elsewhere: config.observability.metrics_addr.is_some(),
             dev_shutdown: config.flags.allow_dev_shutdown.then(|| process.stop.clone()),
         });
-        let allowed = config.server.cors_allowed_origins.iter().cloned().collect();
+        let own_ui = config.console.dir.as_ref().and(config.console.public_url.as_ref());
+        let allowed = config.server.cors_allowed_origins.iter().chain(own_ui).cloned().collect();
         let origins = Arc::new(Origins::new(allowed, config.server.ui_public_origin.clone()));
         let tickets = ConsoleTickets::new(config.keys.secretbox_master_key.expose(), Arc::clone(&rng))?;
         let explain = ExplainService {

@@ -2,6 +2,7 @@
 
 use super::Services;
 use crate::http::console::{self, ConsoleState};
+use crate::http::own_admin_ui::{self, OwnAdminUi};
 use crate::http::response_cache::ListenerService;
 use crate::http::router::RouteError;
 use crate::http::state::AppState;
@@ -32,6 +33,10 @@ pub fn surface() -> Surface<AppState> {
 pub fn console_service(
     Services { state, console_edge, .. }: &Services,
 ) -> Result<ListenerService, RouteError> {
+    if let Some(directory) = &state.settings.console.dir {
+        let api_origin = state.settings.server.public_url.url().origin().ascii_serialization();
+        return own_admin_ui::surface().into_service(console_edge, OwnAdminUi::new(directory, &api_origin));
+    }
     let api = surface().into_router(console_edge, state.clone())?;
     console::surface().into_service(console_edge, ConsoleState::new(state.clone(), api))
 }

@@ -1,8 +1,11 @@
 //! `console`: the administrators' pages, on a listener of their own.
 
+use std::path::PathBuf;
+
 use super::ServerConfig;
 use super::section_reader::SectionReader;
 use super::setting::section;
+use super::value::existing_directory;
 use super::value::net::{self, ListenAddr};
 use super::value::url::{self, BaseUrl};
 
@@ -16,6 +19,9 @@ section! {
         /// node the same.
         public_url: Option<String> = Unset("that of console.addr on this machine"),
             env ["CONSOLE_PUBLIC_URL"], Public, url::origin;
+        /// Directory with your own single-page application, which is served in place of the console. Its origin may call
+        /// the API, without cookies.
+        dir: Option<PathBuf> = Unset("the built-in console"), env ["ADMIN_UI_DIR"], Public, existing_directory;
     }
 }
 
@@ -28,6 +34,9 @@ impl ConsoleConfig {
                 "is the address of the public listener",
                 "use another port",
             );
+        }
+        if self.dir.is_some() && self.addr.is_none() {
+            intake.warn("console.dir", "is not served; set console.addr (UI_SERVER_ADDR)");
         }
         let url = match (&self.public_url, &self.addr) {
             (Some(url), _) => BaseUrl::parse(url).ok(),

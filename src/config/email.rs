@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use super::layers::Resolved;
 use super::section_reader::SectionReader;
-use super::setting::{RawValue, section};
+use super::setting::section;
 use super::value::url::{self, BaseUrl};
-use super::value::{Invalid, path, quoted, switch};
+use super::value::{existing_directory, switch};
 
 section! {
     /// Mails to people.
@@ -44,19 +44,4 @@ impl EmailConfig {
 
 fn default_base_url(resolved: &Resolved) -> Option<String> {
     resolved.text("server.public_url")
-}
-
-fn existing_directory(raw: &RawValue) -> Result<PathBuf, Invalid> {
-    let path = path(raw)?;
-    match std::fs::metadata(&path) {
-        Ok(found) if found.is_dir() => Ok(path),
-        Ok(_) => Err(Invalid::new(
-            format!("{} is not a directory", quoted(&path.to_string_lossy())),
-            "give the path of a directory",
-        )),
-        Err(error) => Err(Invalid::new(
-            format!("cannot read {}: {error}", quoted(&path.to_string_lossy())),
-            "give the path of a directory that this process may read",
-        )),
-    }
 }

@@ -22,6 +22,7 @@ pub mod middleware;
 pub mod oauth2;
 mod older_routes;
 pub mod openapi;
+pub mod own_admin_ui;
 pub mod pages;
 pub(crate) mod people_file;
 pub mod read_view;

@@ -101,6 +101,21 @@ pub(super) fn path(raw: &RawValue) -> Result<PathBuf, Invalid> {
     Ok(PathBuf::from(text))
 }
 
+pub(super) fn existing_directory(raw: &RawValue) -> Result<PathBuf, Invalid> {
+    let path = path(raw)?;
+    match std::fs::metadata(&path) {
+        Ok(found) if found.is_dir() => Ok(path),
+        Ok(_) => Err(Invalid::new(
+            format!("{} is not a directory", quoted(&path.to_string_lossy())),
+            "give the path of a directory",
+        )),
+        Err(error) => Err(Invalid::new(
+            format!("cannot read {}: {error}", quoted(&path.to_string_lossy())),
+            "give the path of a directory that this process may read",
+        )),
+    }
+}
+
 /// A path of a file that must be there.
 pub(super) fn existing_file(raw: &RawValue) -> Result<PathBuf, Invalid> {
     let path = path(raw)?;

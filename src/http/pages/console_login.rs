@@ -19,7 +19,9 @@ pub(super) async fn hand_over(
     mut request: PageRequest,
     RawQuery(query): RawQuery,
 ) -> ApiResult<Response> {
-    let console = state.settings.console.public_url.as_deref().ok_or(Code::RouteNotFound)?;
+    let settings = &state.settings.console;
+    let console =
+        settings.public_url.as_deref().filter(|_| settings.dir.is_none()).ok_or(Code::RouteNotFound)?;
     let params = oauth2::parse_query(query.as_deref())?;
     let challenge = params.get("challenge").and_then(|text| CodeChallenge::parse(text).ok());
     let challenge = challenge.ok_or_else(|| {

@@ -3,6 +3,7 @@
 mod access;
 mod documents;
 mod import;
+mod own_pages;
 mod trials;
 
 use hellojohn::boot::{Services, console_service};
@@ -15,7 +16,11 @@ pub(super) const CONSOLE: &str = "https://console.example";
 const ROOT: &str = "root@example.com";
 
 fn with_console() -> Choice {
-    let env = [("SERVER_PUBLIC_URL", ISSUER), ("CONSOLE_PUBLIC_URL", CONSOLE)];
+    let env = [
+        ("SERVER_PUBLIC_URL", ISSUER),
+        ("CONSOLE_PUBLIC_URL", CONSOLE),
+        ("SERVER_OUTBOUND_NETWORKS", "127.0.0.0/8"),
+    ];
     Choice { env: env.map(|(name, value)| (name, value.to_owned())).into(), ..Choice::default() }
 }
 
