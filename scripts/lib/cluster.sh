@@ -114,10 +114,12 @@ cluster_certificates() {
 hj() {
   local n=$1 password
   shift
-  password=$(sed -n "s/^HELLOJOHN_PASSWORD='\(.*\)'$/\1/p" "$HJ_HOME/env")
+  password=$(admin_password)
   (cd "$HJ_HOME" && exec env -i PATH="$PATH" HOME="${HOME:-/}" HELLOJOHN_ADMIN_URL="$(node_url "$n")" \
     HELLOJOHN_PASSWORD="$password" HELLOJOHN_BEARER="${HELLOJOHN_BEARER:-}" "$HJ_BIN" --env-file "$HJ_HOME/node$n.env" "$@")
 }
+
+admin_password() { sed -n "s/^HELLOJOHN_PASSWORD='\(.*\)'$/\1/p" "$HJ_HOME/env"; }
 
 node_pid() { cat "$HJ_HOME/run/node$1.pid" 2>/dev/null; }
 

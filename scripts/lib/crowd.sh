@@ -1,0 +1,27 @@
+# shellcheck shell=bash
+# Many accounts in the tenant `crowd`, made in PostgreSQL itself. Sourced by bench-people and bench-console.
+
+psql() {
+  local directory bin
+  directory=$(pg_directory)
+  bin=$(pg_bin)
+  pg_as "$bin/psql" -h "$directory/run" -p "$HJ_PG_PORT" -U postgres -X -q -t -A -v ON_ERROR_STOP=1 -d hellojohn "$@"
+}
+
+# crowd_fill N: copies of the account template@example.com.
+crowd_fill() {
+  local users=$1 began=$SECONDS
+  say "making $users accounts"
+  psql -v users="$users" <<'SQL'
+-- With the hash of the one account that was made properly.
+INSERT INTO users (tenant, id, email, email_key, password_hash, given_name, family_name, given_key, family_key, status,
+    email_verified, created_at, updated_at)
+SELECT 'crowd', ('00000000-0000-4000-8000-' || lpad(to_hex(n), 12, '0'))::uuid, 'user' || n || '@example.com',
+    'user' || n || '@example.com', t.password_hash, 'Given' || n % 1000, 'Family' || n % 5000, 'given' || n % 1000,
+    'family' || n % 5000, CASE WHEN n % 1000 = 999 THEN 'disabled' ELSE 'active' END, true, now(), now()
+FROM generate_series(0, :users - 1) AS n, users t WHERE t.tenant = 'crowd' AND t.email_key = 'template@example.com';
+VACUUM ANALYZE;
+CHECKPOINT;
+SQL
+  note "made in $((SECONDS - began)) s; the database has $(psql -c "SELECT pg_size_pretty(pg_database_size('hellojohn'))")"
+}
