@@ -8,7 +8,6 @@ use crate::crypto::CipherFailure;
 use crate::crypto::hash_pool;
 use crate::crypto::password::HashParamsError;
 use crate::crypto::sealed::MasterKeyError;
-use crate::http::openapi::OpenApiError;
 use crate::http::router::RouteError;
 use crate::service::limits::UnusableLimits;
 use crate::store::InvalidDsn;
@@ -80,9 +79,6 @@ pub enum BootError {
     /// A route; a fault of the program.
     #[error("{0}; report this as a fault of the program")]
     Route(#[from] RouteError),
-    /// The description of the routes; a fault of the program.
-    #[error("openapi: {0}; report this as a fault of the program")]
-    OpenApi(#[from] OpenApiError),
     /// The signal handlers.
     #[error("signals cannot be handled: {0}")]
     Signals(std::io::Error),

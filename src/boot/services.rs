@@ -21,7 +21,7 @@ use crate::http::cookies::CookieRules;
 use crate::http::error::leader::LeaderRedirects;
 use crate::http::health::{HealthState, state::HealthParts};
 use crate::http::middleware::origins::Origins;
-use crate::http::openapi::OpenApiDocument;
+use crate::http::openapi::LazyOpenApi;
 use crate::http::state::{AppParts, AppState};
 use crate::http::{Edge, EdgeParts, EdgeSettings};
 use crate::mail::{SmtpClient, Templates};
@@ -257,7 +257,7 @@ impl Services {
             history: Arc::default(),
             stores,
             cookies: CookieRules::from_config(&config),
-            openapi: OpenApiDocument::new(config.server.public_url.as_str())?,
+            openapi: LazyOpenApi::new(config.server.public_url.as_str()),
             settings: config,
             health,
             clock,

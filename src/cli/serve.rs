@@ -63,7 +63,6 @@ pub(super) fn failed(error: &BootError) -> CommandError {
         | BootError::Raft(_)
         | BootError::RaftTask(_)
         | BootError::Route(_)
-        | BootError::OpenApi(_)
         | BootError::Signals(_)
         | BootError::Failed(_)
         | BootError::Forced(_) => ExitKind::Failed,

@@ -10,7 +10,7 @@ use crate::domain::clock::Clock;
 use crate::domain::rng::Rng;
 use crate::http::cookies::CookieRules;
 use crate::http::health::HealthState;
-use crate::http::openapi::OpenApiDocument;
+use crate::http::openapi::LazyOpenApi;
 use crate::service::catalogue::CatalogueService;
 use crate::service::console::{ConsoleService, NodeHistory};
 use crate::service::delivery::MailSamples;
@@ -56,7 +56,7 @@ pub struct AppParts {
     /// The state of the health routes.
     pub health: HealthState,
     /// The OpenAPI description.
-    pub openapi: OpenApiDocument,
+    pub openapi: LazyOpenApi,
     /// The time.
     pub clock: Arc<dyn Clock>,
     /// Randomness.
@@ -95,6 +95,6 @@ part!(
     oauth: OAuthService,
     stores: UserStores,
     health: HealthState,
-    openapi: OpenApiDocument,
+    openapi: LazyOpenApi,
     cookies: CookieRules
 );

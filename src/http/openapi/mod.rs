@@ -3,12 +3,14 @@
 //!
 //! To describe a route, add its operation to the YAML file of its area in this directory; add a new file to
 //! `document::AREAS`. The members of tenants and clients come from their declarations in `hellojohn-control`. The document
-//! is built at start. `tests/it/openapi` compares it with the routes, and with every answer of the other tests.
+//! is built at the first request. `tests/it/openapi` compares it with the routes, and with every answer of the other tests.
 
 mod document;
 mod documents;
 mod markdown;
 mod reference;
+
+use std::sync::{Arc, OnceLock};
 
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
@@ -18,10 +20,33 @@ use document::Text;
 pub use document::{OpenApiDocument, OpenApiError};
 
 use crate::http::state::AppState;
-use crate::http::{Auth, Plane, Surface, Verb};
+use crate::http::{ApiResult, Auth, Plane, Surface, Verb};
+use crate::service::Error;
 
 /// Caches may keep the document, but must ask with its `ETag` whether an upgrade has changed it.
 const CACHE: HeaderValue = HeaderValue::from_static("public, no-cache");
+
+/// The document of an installation. Most nodes are never asked for it, so none builds it at its start. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct LazyOpenApi {
+    public_url: Arc<str>,
+    built: Arc<OnceLock<Result<OpenApiDocument, OpenApiError>>>,
+}
+
+impl LazyOpenApi {
+    /// For the installation at `public_url`.
+    pub fn new(public_url: &str) -> Self {
+        Self { public_url: public_url.into(), built: Arc::default() }
+    }
+
+    fn document(&self) -> Result<OpenApiDocument, Error> {
+        self.built
+            .get_or_init(|| OpenApiDocument::new(&self.public_url))
+            .as_ref()
+            .cloned()
+            .map_err(Error::internal)
+    }
+}
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
@@ -34,17 +59,19 @@ pub fn surface() -> Surface<AppState> {
     )
 }
 
-async fn json(State(document): State<OpenApiDocument>, headers: HeaderMap) -> Response {
+async fn json(State(lazy): State<LazyOpenApi>, headers: HeaderMap) -> ApiResult<Response> {
+    let document = lazy.document()?;
     let mut response = answer(document.json, "application/json", &headers);
     // The document is public, so a page of any origin may read it.
     response.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
-    response
+    Ok(response)
 }
 
-async fn page(State(document): State<OpenApiDocument>, headers: HeaderMap) -> Response {
+async fn page(State(lazy): State<LazyOpenApi>, headers: HeaderMap) -> ApiResult<Response> {
+    let document = lazy.document()?;
     let mut response = answer(document.page, "text/html; charset=utf-8", &headers);
     response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, document.page_policy);
-    response
+    Ok(response)
 }
 
 fn answer(text: Text, kind: &'static str, headers: &HeaderMap) -> Response {

@@ -146,12 +146,24 @@ impl Description {
 
     fn validator(&self, schema: &Value) -> Result<Validator, String> {
         let mut whole = schema.as_object().cloned().unwrap_or_default();
-        let mut schemas = self.document["components"]["schemas"].clone();
-        // A request with an unacceptable item is answered with 200, too.
-        let schemas_of_items = schemas.as_object_mut().unwrap().values_mut();
-        schemas_of_items
-            .filter(|schema| schema["x-judged-alone"] == true)
-            .for_each(|schema| *schema = json!({}));
+        // Only those that it refers to, because the library reads all that it is given.
+        let (mut schemas, mut open) = (Map::new(), vec![schema]);
+        while let Some(value) = open.pop() {
+            open.extend(value.as_array().into_iter().flatten());
+            open.extend(value.as_object().into_iter().flat_map(Map::values));
+            let name = value["$ref"]
+                .as_str()
+                .and_then(|path| path.strip_prefix("#/components/schemas/")?.split('/').next());
+            if let Some(name) = name.filter(|name| !schemas.contains_key(*name)) {
+                let named = &self.document["components"]["schemas"][name];
+                // A request with an unacceptable item is answered with 200, too.
+                schemas.insert(
+                    name.to_owned(),
+                    if named["x-judged-alone"] == true { json!({}) } else { named.clone() },
+                );
+                open.push(named);
+            }
+        }
         whole.insert("components".to_owned(), json!({"schemas": schemas}));
         let options = jsonschema::options().with_draft(Draft::Draft202012).should_validate_formats(true);
         options.build(&Value::Object(whole)).map_err(|error| error.to_string())
