@@ -79,7 +79,6 @@ async fn page(visit: &Visit, id: &str, problem: Option<&Problem>) -> Shown {
     let user = get(format!("/users/{id}"), &[]).await?;
     let latest = [("limit", LATEST)];
     let actor = format!("{}/{id}", visit.slug);
-    // By the actor, which has an index. A search by target reads all events of the tenant, so the page links to it.
     let events = async {
         let may_read = visit.rights().may(AdminTask::Read);
         if may_read {
