@@ -259,9 +259,9 @@ fn remedy(code: &str) -> Option<&'static str> {
         ),
         "invalid_credentials" => Some("check HELLOJOHN_EMAIL, HELLOJOHN_PASSWORD and HELLOJOHN_TENANT_ID"),
         "invalid_mfa_code" => Some("the code is wrong or was used before: wait for the next one of the app"),
-        "forbidden" => {
-            Some("use an account that administers this installation; see ADMIN_SUBS and ADMIN_TENANTS")
-        }
+        "forbidden" => Some(
+            "use an account that administers this installation (see ADMIN_SUBS and ADMIN_TENANTS), or one whose tenant role allows this",
+        ),
         "no_leader" => Some("wait for a leader: 'hellojohn cluster status --all' shows who is missing"),
         "cluster_not_formed" => {
             Some("start the nodes that are missing: 'hellojohn cluster status --all' names them")
