@@ -334,7 +334,9 @@ async fn a_mail_that_cannot_be_sent_holds_up_no_other() {
     for attempt in 0..3 {
         mailing
             .tending("the other to be tried", async || {
-                let tried = "SELECT max(attempts)::bigint FROM mail_outbox WHERE sealed <> 'v9'";
+                // The row that cannot be read keeps its lease; the others are due earlier once their attempts have ended.
+                let tried = "SELECT CASE WHEN max(next_attempt_at) < (SELECT next_attempt_at FROM mail_outbox WHERE sealed = 'v9') \
+                    THEN max(attempts)::bigint ELSE 0 END FROM mail_outbox WHERE sealed <> 'v9'";
                 world.count(tried).await > attempt
             })
             .await;
