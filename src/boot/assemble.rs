@@ -9,7 +9,19 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hellojohn_cluster::ControlPlane;
+use hellojohn_config::{Config, text_file};
+use hellojohn_connectors::mail::Templates;
+use hellojohn_crypto::hash_pool::{HashPool, HashPoolLimits};
+use hellojohn_crypto::password::HashParams;
+use hellojohn_crypto::sealed::Sealer;
+use hellojohn_domain::clock::{Clock, SystemClock};
+use hellojohn_domain::password_policy::Blacklist;
+use hellojohn_domain::rng::{OsRng, Rng};
 use hellojohn_raft::Node;
+use hellojohn_service::oauth::OAuthService;
+use hellojohn_store::pools::PoolSettings;
+use hellojohn_store::{Dsn, Pools};
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
@@ -17,18 +29,6 @@ use zeroize::Zeroizing;
 
 use super::services::{ServiceInputs, Services};
 use super::{BootError, raft};
-use crate::cluster::ControlPlane;
-use crate::config::{Config, text_file};
-use crate::crypto::hash_pool::{HashPool, HashPoolLimits};
-use crate::crypto::password::HashParams;
-use crate::crypto::sealed::Sealer;
-use crate::domain::clock::{Clock, SystemClock};
-use crate::domain::password_policy::Blacklist;
-use crate::domain::rng::{OsRng, Rng};
-use crate::mail::Templates;
-use crate::service::oauth::OAuthService;
-use crate::store::pools::PoolSettings;
-use crate::store::{Dsn, Pools};
 
 /// How long databases get to finish at the end.
 const CLOSE: Duration = Duration::from_secs(5);

@@ -6,14 +6,14 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use hellojohn_cluster::{ControlPlane, PeerPem};
+use hellojohn_config::cluster::{RaftTls, Security};
+use hellojohn_config::value::pem::Pem;
+use hellojohn_config::{Config, Secret};
 use hellojohn_control::Timestamp;
+use hellojohn_http::successor;
 
 use super::tls::ServerTls;
-use crate::cluster::{ControlPlane, PeerPem};
-use crate::config::cluster::{RaftTls, Security};
-use crate::config::value::pem::Pem;
-use crate::config::{Config, Secret};
-use crate::http::successor;
 
 /// How often the files are read.
 pub(super) const EVERY: Duration = Duration::from_secs(2);

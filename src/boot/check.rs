@@ -3,15 +3,16 @@
 
 use std::sync::Arc;
 
+use hellojohn_config::Config;
+use hellojohn_connectors::outbound::{AllowedAddresses, OutboundClient};
+use hellojohn_domain::clock::Clock;
+use hellojohn_service::limits::RateLimiter;
+use hellojohn_store::migrate::test_connection;
+
 use super::assemble::{blacklist, dsn, hash_params, sealers, templates};
 use super::services::mail_server;
 use super::tls::ServerTls;
 use super::{BootError, raft};
-use crate::config::Config;
-use crate::domain::clock::Clock;
-use crate::outbound::{AllowedAddresses, OutboundClient};
-use crate::service::limits::RateLimiter;
-use crate::store::migrate::test_connection;
 
 /// What the start would report.
 #[derive(Debug, Default)]

@@ -2,15 +2,16 @@
 
 use std::path::PathBuf;
 
+use hellojohn_crypto::CipherFailure;
+use hellojohn_crypto::hash_pool;
+use hellojohn_crypto::password::HashParamsError;
+use hellojohn_crypto::sealed::MasterKeyError;
+use hellojohn_http::router::RouteError;
+use hellojohn_service::limits::UnusableLimits;
+use hellojohn_store::InvalidDsn;
+
 use crate::boot::listeners::BindError;
 use crate::boot::tls::TlsError;
-use crate::crypto::CipherFailure;
-use crate::crypto::hash_pool;
-use crate::crypto::password::HashParamsError;
-use crate::crypto::sealed::MasterKeyError;
-use crate::http::router::RouteError;
-use crate::service::limits::UnusableLimits;
-use crate::store::InvalidDsn;
 
 /// Why the process does not start, or ended.
 #[derive(Debug, thiserror::Error)]
@@ -49,7 +50,7 @@ pub enum BootError {
     },
     /// Templates of mails.
     #[error(transparent)]
-    Templates(#[from] crate::mail::TemplateError),
+    Templates(#[from] hellojohn_connectors::mail::TemplateError),
     /// The authorities of mail servers.
     #[error("SMTP_CA_FILE: {0}")]
     MailAuthorities(String),
@@ -58,7 +59,7 @@ pub enum BootError {
     Dsn(#[from] InvalidDsn),
     /// The global database can never work.
     #[error("STORAGE_DSN: {0}")]
-    Database(#[from] crate::store::requirements::UnsuitableDatabase),
+    Database(#[from] hellojohn_store::requirements::UnsuitableDatabase),
     /// The rate limits.
     #[error(transparent)]
     Limits(#[from] UnusableLimits),

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt as _};
+use hellojohn_cluster::{ControlPlane, ForwardError, ForwardHandler, RpcFailure};
+use hellojohn_http::forward::{ForwardedRequests, Forwarder, NotForwarded};
 use tokio::runtime::Handle;
-
-use crate::cluster::{ControlPlane, ForwardError, ForwardHandler, RpcFailure};
-use crate::http::forward::{ForwardedRequests, Forwarder, NotForwarded};
 
 /// The way to the leader.
 #[derive(Debug)]

@@ -1,4 +1,4 @@
-//! Layer 5: builds the node from its parts, and runs the process: listeners, TLS, logs, shutdown.
+//! Builds the node from its parts, and runs the process: listeners, TLS, logs, shutdown.
 
 pub mod assemble;
 mod certificates;

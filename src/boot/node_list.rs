@@ -6,11 +6,12 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_cluster::ControlPlane;
+use hellojohn_config::cluster::NodeName;
+use hellojohn_config::{Config, ConfigErrors};
+use hellojohn_http::error::leader::LeaderRedirects;
+
 use super::raft;
-use crate::cluster::ControlPlane;
-use crate::config::cluster::NodeName;
-use crate::config::{Config, ConfigErrors};
-use crate::http::error::leader::LeaderRedirects;
 
 /// How often the files are read.
 pub(super) const EVERY: Duration = Duration::from_secs(2);

@@ -4,7 +4,13 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 
+use hellojohn_config::Config;
+use hellojohn_config::cluster::{EmbeddedCluster, RaftTls, Security};
+use hellojohn_config::value::net::ListenAddr;
+use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::{Issuer, Timestamp};
+use hellojohn_crypto::sealed::Sealer;
+use hellojohn_domain::clock::Clock;
 use hellojohn_raft::network::{AddressBook, PeerTls};
 use hellojohn_raft::{
     EmbeddedSettings, FLUSH_PATIENCE, KeyFingerprints, NodeMode, NodeSettings, NodeStartError, NowFn,
@@ -12,12 +18,6 @@ use hellojohn_raft::{
 };
 
 use super::BootError;
-use crate::config::Config;
-use crate::config::cluster::{EmbeddedCluster, RaftTls, Security};
-use crate::config::value::net::ListenAddr;
-use crate::config::value::url::BaseUrl;
-use crate::crypto::sealed::Sealer;
-use crate::domain::clock::Clock;
 
 /// Name of a node that runs alone and was given none.
 const ALONE: &str = "single";

@@ -4,6 +4,14 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_cluster::{ControlPlane, HandoverError};
+use hellojohn_config::Config;
+use hellojohn_domain::rng::OsRng;
+use hellojohn_http::forward::ForwardedRequests;
+use hellojohn_http::health::metrics_surface;
+use hellojohn_http::response_cache::ListenerService;
+use hellojohn_http::{admin, console, successor};
+use hellojohn_service::catalogue::AuditCopy;
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio_util::sync::CancellationToken;
@@ -15,15 +23,7 @@ use super::lifecycle::{Exit, Lifecycle};
 use super::listeners::{Limits, Listener, ListenerSettings};
 use super::tls::ServerTls;
 use super::{BootError, ConfigReader, certificates, console_service, node_list, schema, surface, telemetry};
-use crate::cluster::{ControlPlane, HandoverError};
-use crate::config::Config;
-use crate::domain::rng::OsRng;
-use crate::http::forward::ForwardedRequests;
-use crate::http::health::metrics_surface;
-use crate::http::response_cache::ListenerService;
-use crate::http::{admin, console, successor};
 use crate::jobs::{JOBS, JobParts, Timer};
-use crate::service::catalogue::AuditCopy;
 
 /// Threads of the control plane. Log, snapshots and files have threads of their own to block, so one is enough,
 /// and its tasks need not wake each other across processors.

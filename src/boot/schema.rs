@@ -4,10 +4,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_service::health::Schema;
+use hellojohn_store::{Database, MigrationError, MigrationState};
 use tokio_util::sync::CancellationToken;
-
-use crate::service::health::Schema;
-use crate::store::{Database, MigrationError, MigrationState};
 
 /// Pause after a failed check; doubled up to [`LONGEST_PAUSE`].
 const PAUSE: Duration = Duration::from_secs(1);

@@ -5,45 +5,46 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{BootError, ProcessHandles, forwarding};
-use crate::cluster::{ControlPlane, Sealing};
-use crate::config::Config;
-use crate::config::cluster::WriteMode;
-use crate::crypto::hash_pool::HashPool;
-use crate::crypto::sealed::Sealer;
-use crate::crypto::signed_timestamp::TimestampSigner;
-use crate::crypto::signer::KeyOpener;
-use crate::crypto::subject_key::SubjectHasher;
-use crate::domain::clock::Clock;
-use crate::domain::password_policy::Blacklist;
-use crate::domain::rng::Rng;
-use crate::http::cookies::CookieRules;
-use crate::http::error::leader::LeaderRedirects;
-use crate::http::health::{HealthState, state::HealthParts};
-use crate::http::middleware::origins::Origins;
-use crate::http::openapi::LazyOpenApi;
-use crate::http::state::{AppParts, AppState};
-use crate::http::{Edge, EdgeParts, EdgeSettings};
-use crate::mail::{SmtpClient, Templates};
-use crate::outbound::{AllowedAddresses, OutboundClient};
-use crate::providers::directory::DirectoryClient;
-use crate::service::authenticator::{AdminPolicy, Authenticator};
-use crate::service::catalogue::{CatalogueService, CatalogueSettings};
-use crate::service::console::{ConsoleService, ConsoleTickets};
-use crate::service::delivery::{
+use hellojohn_cluster::{ControlPlane, Sealing};
+use hellojohn_config::Config;
+use hellojohn_config::cluster::WriteMode;
+use hellojohn_connectors::mail::{SmtpClient, Templates};
+use hellojohn_connectors::outbound::{AllowedAddresses, OutboundClient};
+use hellojohn_connectors::providers::directory::DirectoryClient;
+use hellojohn_crypto::hash_pool::HashPool;
+use hellojohn_crypto::sealed::Sealer;
+use hellojohn_crypto::signed_timestamp::TimestampSigner;
+use hellojohn_crypto::signer::KeyOpener;
+use hellojohn_crypto::subject_key::SubjectHasher;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::password_policy::Blacklist;
+use hellojohn_domain::rng::Rng;
+use hellojohn_http::cookies::CookieRules;
+use hellojohn_http::error::leader::LeaderRedirects;
+use hellojohn_http::health::{HealthState, state::HealthParts};
+use hellojohn_http::middleware::origins::Origins;
+use hellojohn_http::openapi::LazyOpenApi;
+use hellojohn_http::state::{AppParts, AppState};
+use hellojohn_http::{Edge, EdgeParts, EdgeSettings};
+use hellojohn_service::authenticator::{AdminPolicy, Authenticator};
+use hellojohn_service::catalogue::{CatalogueService, CatalogueSettings};
+use hellojohn_service::console::{ConsoleService, ConsoleTickets};
+use hellojohn_service::delivery::{
     LogoutOutbox, LogoutSender, MailOutbox, MailSamples, MailSender, MailSettings, MailWriter, Outbox,
     SmsOutbox, SmsSender,
 };
-use crate::service::explain::{ExplainService, RecentRefusals};
-use crate::service::health::{HealthService, Schema};
-use crate::service::limits::RateLimiter;
-use crate::service::login::{AccountSettings, LoginParts, LoginService, SocialLogins};
-use crate::service::oauth::{OAuthParts, OAuthService, OAuthSettings};
-use crate::service::own_account::{OwnAccountParts, OwnAccountService};
-use crate::service::people::{PeopleParts, PeopleService};
-use crate::service::tokens::{TokenIssuer, TokenLifetimes};
-use crate::service::user_store::UserStores;
-use crate::store::Pools;
+use hellojohn_service::explain::{ExplainService, RecentRefusals};
+use hellojohn_service::health::{HealthService, Schema};
+use hellojohn_service::limits::RateLimiter;
+use hellojohn_service::login::{AccountSettings, LoginParts, LoginService, SocialLogins};
+use hellojohn_service::oauth::{OAuthParts, OAuthService, OAuthSettings};
+use hellojohn_service::own_account::{OwnAccountParts, OwnAccountService};
+use hellojohn_service::people::{PeopleParts, PeopleService};
+use hellojohn_service::tokens::{TokenIssuer, TokenLifetimes};
+use hellojohn_service::user_store::UserStores;
+use hellojohn_store::Pools;
+
+use super::{BootError, ProcessHandles, forwarding};
 
 /// What the services of a node are built from.
 #[derive(Debug)]

@@ -1,14 +1,15 @@
 //! Every route of the public listener, so that tests can compare them with the OpenAPI description; and the console.
 
-use super::Services;
-use crate::http::console::{self, ConsoleState};
-use crate::http::own_admin_ui::{self, OwnAdminUi};
-use crate::http::response_cache::ListenerService;
-use crate::http::router::RouteError;
-use crate::http::state::AppState;
-use crate::http::{
+use hellojohn_http::console::{self, ConsoleState};
+use hellojohn_http::own_admin_ui::{self, OwnAdminUi};
+use hellojohn_http::response_cache::ListenerService;
+use hellojohn_http::router::RouteError;
+use hellojohn_http::state::AppState;
+use hellojohn_http::{
     Surface, admin, auth, health, me, mfa, oauth2, openapi, pages, scim, session, social, well_known,
 };
+
+use super::Services;
 
 /// All routes.
 pub fn surface() -> Surface<AppState> {

@@ -5,15 +5,14 @@
 use std::fmt;
 use std::io::IsTerminal as _;
 
+use hellojohn_config::observability::LogLevel;
+use hellojohn_config::{LogFormat, ObservabilityConfig};
 use tracing::Subscriber;
 use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer, Registry};
-
-use crate::config::observability::LogLevel;
-use crate::config::{LogFormat, ObservabilityConfig};
 
 /// Log target of security events.
 const AUDIT: &str = "audit";
@@ -54,7 +53,7 @@ where
         .is_ok_and(|filter| filter.max_level_hint().is_some_and(|most| most <= LevelFilter::WARN));
     // openraft logs every heartbeat at level info.
     let openraft = if quiet { "" } else { "openraft=warn," };
-    let filter = EnvFilter::try_new(format!("{AUDIT}=info,{openraft}{}", level.as_str()))
+    let filter = EnvFilter::try_new(format!("{AUDIT}=info,{openraft}{}", with_crate_names(level)))
         .unwrap_or_else(|_| EnvFilter::new("info"));
     let lines: Box<dyn Layer<Registry> + Send + Sync> = match format {
         LogFormat::Json => tracing_subscriber::fmt::layer()
@@ -69,13 +68,26 @@ where
     tracing_subscriber::registry().with(lines.with_filter(filter))
 }
 
+/// A filter of version 0.1 keeps its meaning. That version was one crate, so its targets began with `hellojohn::`.
+fn with_crate_names(level: &LogLevel) -> String {
+    let mut filter = level.as_str().to_owned();
+    for name in ["cluster", "config", "crypto", "domain", "http", "service", "store", "texts"] {
+        filter = filter.replace(&format!("hellojohn::{name}"), &format!("hellojohn_{name}"));
+    }
+    for name in ["mail", "outbound", "providers", "saml"] {
+        filter = filter.replace(&format!("hellojohn::{name}"), &format!("hellojohn_connectors::{name}"));
+    }
+    filter
+}
+
 #[cfg(test)]
 mod tests {
     use std::io::Write;
     use std::sync::{Arc, Mutex};
 
+    use hellojohn_config::{Inputs, load};
+
     use super::*;
-    use crate::config::{Inputs, load};
 
     #[derive(Clone, Default)]
     struct Captured(Arc<Mutex<Vec<u8>>>);
@@ -150,6 +162,19 @@ mod tests {
             assert!(text.contains("loud") && !text.contains("quiet"), "{level}: {text}");
         }
         assert!(captured("info,openraft=info", "text", openraft).contains("quiet"));
+    }
+
+    #[test]
+    fn a_filter_with_the_module_names_of_the_single_crate_keeps_working() {
+        let log = || {
+            tracing::debug!(target: "hellojohn_service::login", "of a service");
+            tracing::debug!(target: "hellojohn_connectors::mail::smtp", "of a mail");
+        };
+        let lines = |level| captured(level, "text", log).lines().count();
+        assert_eq!(lines("warn,hellojohn=debug"), 2);
+        assert_eq!(lines("warn,hellojohn::service::login=debug"), 1);
+        assert_eq!(lines("warn,hellojohn::mail=debug"), 1);
+        assert_eq!(lines("warn,hellojohn::store=debug"), 0);
     }
 
     /// `LOG_LEVEL=warn` keeps security events.

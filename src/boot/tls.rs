@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use hellojohn_config::{Config, Secret};
 use rustls::ServerConfig;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
@@ -11,7 +12,6 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 
 use super::BootError;
-use crate::config::{Config, Secret};
 
 /// Why the listener cannot speak TLS. Names the setting and the remedy.
 #[derive(Debug, thiserror::Error)]

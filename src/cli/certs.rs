@@ -11,7 +11,9 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use hellojohn_config::value::pem_reader::{PemKind, read_pem};
 use hellojohn_control::Timestamp;
+use hellojohn_domain::clock::Clock;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
     KeyPair, KeyUsagePurpose,
@@ -21,9 +23,6 @@ use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
 use time::OffsetDateTime;
 use zeroize::Zeroizing;
-
-use crate::config::value::pem_reader::{PemKind, read_pem};
-use crate::domain::clock::Clock;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 

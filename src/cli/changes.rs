@@ -1,6 +1,7 @@
 //! `hellojohn changes …`: writes to the control plane, and their revert.
 
 use clap::{Args, Subcommand};
+use hellojohn_domain::change_id::ChangeId;
 use serde_json::Value;
 use url::form_urlencoded::Serializer;
 
@@ -8,7 +9,6 @@ use super::connection::ApiConnection;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::{cell, pairs, printable, table};
-use crate::domain::change_id::ChangeId;
 
 const CHANGES: &str = "/v1/admin/changes";
 

@@ -15,6 +15,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use hellojohn_config::cluster::parse_leader_redirects;
+use hellojohn_config::value::url::BaseUrl;
 use serde_json::{Value, json};
 
 use self::members::{MembersCommand, StepDownCommand};
@@ -24,8 +26,6 @@ use super::connection::NodeAddress;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::{cell, table};
-use crate::config::cluster::parse_leader_redirects;
-use crate::config::value::url::BaseUrl;
 
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {

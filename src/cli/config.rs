@@ -1,14 +1,14 @@
 //! `hellojohn config …`: checks and shows the configuration. Secrets arrive redacted.
 
 use clap::Subcommand;
+use hellojohn_config::setting::Fallback;
+use hellojohn_config::{ConfigError, ConfigErrors, ErrorKind, Loaded, ShownSetting, Warning, example, load};
 use serde_json::{Value, json};
 
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::printable;
 use crate::boot;
-use crate::config::setting::Fallback;
-use crate::config::{ConfigError, ConfigErrors, ErrorKind, Loaded, ShownSetting, Warning, example, load};
 
 #[derive(Debug, Subcommand)]
 pub enum ConfigCommand {
@@ -158,8 +158,9 @@ fn error_json(error: &ConfigError) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_config::{Flag, Inputs, TextFile};
+
     use super::*;
-    use crate::config::{Flag, Inputs, TextFile};
 
     const SECRETS: [&str; 3] = [
         "planted-signing-key-0123456789abcdef",
@@ -197,7 +198,7 @@ mod tests {
     fn print_as_json_has_every_setting() {
         let (json, ..) = shown(print(&load(&inputs())));
         let settings = json["settings"].as_array().unwrap();
-        assert_eq!(settings.len(), crate::config::table::all().count());
+        assert_eq!(settings.len(), hellojohn_config::table::all().count());
         let dsn = settings.iter().find(|row| row["key"] == "storage.dsn").unwrap();
         assert_eq!(dsn["value"], "postgres://hj:***@db/hj");
         assert_eq!(dsn["source"], ".env DATABASE_URL");
@@ -236,7 +237,7 @@ mod tests {
         let mut inputs = inputs();
         inputs.env.insert("CONTROL_PLANE_FS_ROOT".into(), "data\nadmin.enforce  0  default".into());
         let (_, text, _) = shown(print(&load(&inputs)));
-        assert_eq!(text.lines().count(), crate::config::table::all().count(), "{text}");
+        assert_eq!(text.lines().count(), hellojohn_config::table::all().count(), "{text}");
     }
 
     #[test]

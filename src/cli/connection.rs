@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use clap::Args;
+use hellojohn_config::value::Invalid;
+use hellojohn_config::value::net::ListenAddr;
+use hellojohn_config::value::pem::read_certificates;
+use hellojohn_config::value::url::{BaseUrl, HostPattern, parse_host_patterns};
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
 
 use super::api::{AllowedHosts, ApiClient, PasswordLogin, RetryLimits};
 use super::context::{CommandContext, Variables};
 use super::error::{CommandError, ExitKind};
-use crate::config::value::Invalid;
-use crate::config::value::net::ListenAddr;
-use crate::config::value::pem::read_certificates;
-use crate::config::value::url::{BaseUrl, HostPattern, parse_host_patterns};
-use crate::crypto::secret::SecretString;
 
 /// The address of the API without any setting.
 const DEFAULT_URL: &str = "http://localhost:8080";

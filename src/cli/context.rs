@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use hellojohn_config::{self as config, Inputs, Loaded, Options};
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::rng::Rng;
+
 use super::error::CommandError;
 use super::terminal::Terminal;
-use crate::config::{self, Inputs, Loaded, Options};
-use crate::domain::clock::Clock;
-use crate::domain::rng::Rng;
 
 /// The options, sources and streams of one run of the program.
 #[derive(Debug)]

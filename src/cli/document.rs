@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use hellojohn_config::text_file::{self, MIB};
 use serde_json::{Map, Value};
 
 use super::error::CommandError;
-use crate::config::text_file::{self, MIB};
 
 /// The text of a file of at most 1 MiB; `-` is standard input.
 pub fn text(path: &Path) -> Result<String, CommandError> {

@@ -135,8 +135,8 @@ impl fmt::Display for CommandError {
 
 impl std::error::Error for CommandError {}
 
-impl From<crate::config::ConfigErrors> for CommandError {
-    fn from(errors: crate::config::ConfigErrors) -> Self {
+impl From<hellojohn_config::ConfigErrors> for CommandError {
+    fn from(errors: hellojohn_config::ConfigErrors) -> Self {
         let title = errors.title();
         let mut failure = CommandError::usage(title.trim_end_matches(':'));
         failure.particulars = errors.list().iter().map(ToString::to_string).collect();

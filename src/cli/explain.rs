@@ -1,13 +1,13 @@
 //! `hellojohn explain`: what a token, a request id or an authorization request is, and why it was refused.
 
 use clap::Args;
+use hellojohn_config::text_file;
 use serde_json::{Value, json};
 
 use super::connection::ApiConnection;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::{cell, pairs, table};
-use crate::config::text_file;
 
 /// Explain a token, a request id or an authorization request
 ///

@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use hellojohn_config::value::url::BaseUrl;
+use hellojohn_config::{self as config, ServerConfig};
 use serde_json::Value;
 
 use super::api::{AllowedHosts, ApiClient, RetryLimits};
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::cell;
-use crate::config::value::url::BaseUrl;
-use crate::config::{self, ServerConfig};
 
 /// Time limit of the request.
 const ANSWER: Duration = Duration::from_secs(3);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
+use hellojohn_config::value::duration;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Alg;
 use serde_json::{Map, Value, json};
@@ -12,7 +13,6 @@ use super::connection::ApiConnection;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::{cell, pairs, table};
-use crate::config::value::duration;
 
 #[derive(Debug, Subcommand)]
 pub enum KeysCommand {

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use clap::Args;
+use hellojohn_config::Config;
+use hellojohn_store::{Database, Dsn, MigrationError, PoolSettings, Pools, StoreError};
 use serde_json::json;
 
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
-use crate::config::Config;
-use crate::store::{Database, Dsn, MigrationError, PoolSettings, Pools, StoreError};
 
 /// How long the end of the connections may take.
 const CLOSE: Duration = Duration::from_secs(5);

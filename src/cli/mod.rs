@@ -39,12 +39,11 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::Parser as _;
-
-use crate::config::env;
-use crate::domain::clock::SystemClock;
-use crate::domain::rng::OsRng;
 use context::CommandContext;
 use error::{CommandError, ExitKind};
+use hellojohn_config::env;
+use hellojohn_domain::clock::SystemClock;
+use hellojohn_domain::rng::OsRng;
 use terminal::Terminal;
 use tree::{Cli, TopCommand};
 

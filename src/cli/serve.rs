@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use clap::Args;
+use hellojohn_config as config;
 
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use crate::boot::{self, BootError, ConfigReader};
-use crate::config;
 
 /// Run a node until SIGTERM or Ctrl-C; the default command
 ///

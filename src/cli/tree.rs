@@ -5,6 +5,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, CommandFactory as _, Parser, Subcommand};
+use hellojohn_config::{Flag, Options};
 
 use super::admin::AdminCommand;
 use super::changes::ChangesCommand;
@@ -22,7 +23,6 @@ use super::serve::Serve;
 use super::terminal::Output;
 use super::users::UsersCommand;
 use super::whoami::Whoami;
-use crate::config::{Flag, Options};
 
 /// hellojohn: a multi-tenant identity provider with a replicated control plane
 ///

@@ -8,9 +8,8 @@ use hellojohn_control::audit::SYSTEM;
 use hellojohn_control::{
     Command, Envelope, Idempotency, Outcome, Precondition, Sealed, Slug, Timestamp, View,
 };
+use hellojohn_domain::clock::Clock;
 use hellojohn_raft::{Node, ProposeError};
-
-use crate::domain::clock::Clock;
 
 /// Actor, request and precondition of a change.
 #[derive(Debug, Clone, PartialEq, Eq)]

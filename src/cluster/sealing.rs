@@ -4,13 +4,12 @@ use std::sync::Arc;
 
 use hellojohn_control::documents::{Alg, NewClientSecret, NewKey, SecretField, SecretHash, TenantPatch};
 use hellojohn_control::{Sealed, Slug, View};
+use hellojohn_crypto::keys::{KeyError, UnsealedKey};
+use hellojohn_crypto::sealed::{Aad, OpenError, Purpose, SealError, Sealer};
+use hellojohn_crypto::secret::{SecretBytes, SecretString};
+use hellojohn_domain::rng::{self, Rng};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
-
-use crate::crypto::keys::{KeyError, UnsealedKey};
-use crate::crypto::sealed::{Aad, OpenError, Purpose, SealError, Sealer};
-use crate::crypto::secret::{SecretBytes, SecretString};
-use crate::domain::rng::{self, Rng};
 
 /// A key or secret could not be made or sealed.
 #[derive(Debug, thiserror::Error)]

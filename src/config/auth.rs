@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use hellojohn_domain::user::HINTS_DURING_LOCKOUT;
+
 use super::layers::Resolved;
 use super::section_reader::SectionReader;
 use super::setting::RawValue;
@@ -9,7 +11,6 @@ use super::setting::section;
 use super::value::net::Host;
 use super::value::url::BaseUrl;
 use super::value::{Invalid, duration, quoted, switch, whole};
-use crate::domain::user::HINTS_DURING_LOCKOUT;
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);

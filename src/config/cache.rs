@@ -132,8 +132,8 @@ fn prefix(raw: &RawValue) -> Result<String, Invalid> {
 
 #[cfg(test)]
 mod tests {
-    use crate::config::CacheKind;
-    use crate::config::tests::{inputs, loaded, refusal};
+    use crate::CacheKind;
+    use crate::tests::{inputs, loaded, refusal};
 
     fn warned(env: &[(&str, &str)]) -> Vec<String> {
         let about = |key: &str| key.starts_with("cache.") || key.starts_with("rate.");

@@ -64,7 +64,7 @@ pub struct ConfigErrors(Vec<ConfigError>);
 
 impl ConfigErrors {
     /// `None` when there is nothing to report.
-    pub(crate) fn from_list(list: Vec<ConfigError>) -> Option<Self> {
+    pub fn from_list(list: Vec<ConfigError>) -> Option<Self> {
         (!list.is_empty()).then_some(Self(list))
     }
 

@@ -69,13 +69,13 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::config::tests::{loaded, with_yaml};
-    use crate::config::{ErrorKind, Inputs, Loaded, TextFile, load, table};
+    use crate::tests::{loaded, with_yaml};
+    use crate::{ErrorKind, Inputs, Loaded, TextFile, load, table};
 
     /// The example documents every key and loads.
     #[test]
     fn the_example_file_is_the_table_and_loads() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/configs/config.example.yaml");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../configs/config.example.yaml");
         let text = std::fs::read_to_string(path).unwrap();
         assert_eq!(
             text,

@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use hellojohn_domain::pasted;
+
 use super::error::{ConfigError, ConfigErrors, ErrorKind, Warning};
 use super::setting::{Exposure, Fallback, RawValue, Setting};
 use super::{suggest, table};
-use crate::domain::pasted;
 
 /// Where a value came from.
 #[derive(Debug, Clone, PartialEq, Eq)]

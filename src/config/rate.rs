@@ -92,7 +92,7 @@ impl RateConfig {
 
 #[cfg(test)]
 mod tests {
-    use crate::config::tests::loaded;
+    use crate::tests::loaded;
 
     fn warned(env: &[(&str, &str)]) -> Vec<String> {
         loaded(env)

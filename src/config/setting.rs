@@ -5,9 +5,10 @@
 
 use std::fmt;
 
+use hellojohn_domain::pasted;
+
 use super::layers::{Resolved, Source};
 use super::value::{Invalid, dsn, redis_addr};
-use crate::domain::pasted;
 
 /// Where a setting's value comes from when no layer gives one.
 #[derive(Debug, Clone, Copy)]
@@ -215,36 +216,36 @@ macro_rules! section {
 
         impl $name {
             /// The settings of this section, in the order of the fields.
-            pub(in $crate::config) const SETTINGS: &'static [$crate::config::setting::Setting] = &[
-                $($crate::config::setting::Setting::new(
+            pub(crate) const SETTINGS: &'static [$crate::setting::Setting] = &[
+                $($crate::setting::Setting::new(
                     concat!($section, ".", stringify!($field)),
                     &[$($env),+],
-                    $crate::config::setting::section!(@fallback $form($($arg),+)),
-                    $crate::config::setting::Exposure::$exposure,
+                    $crate::setting::section!(@fallback $form($($arg),+)),
+                    $crate::setting::Exposure::$exposure,
                     concat!($($doc),+),
                 ),)+
             ];
 
             /// Reads every field, reporting all that are wrong; `None` when one has no usable value.
-            pub(in $crate::config) fn read(
-                intake: &mut $crate::config::section_reader::SectionReader<'_>,
+            pub(crate) fn read(
+                intake: &mut $crate::section_reader::SectionReader<'_>,
             ) -> Option<Self> {
                 let mut settings = Self::SETTINGS.iter();
-                $(let $field = $crate::config::setting::section!(
+                $(let $field = $crate::setting::section!(
                     @read $form intake, settings.next(), $parse
                 );)+
                 Some(Self { $($field: $field?,)+ })
             }
         }
     };
-    (@fallback Literal($text:expr)) => { $crate::config::setting::Fallback::Literal($text) };
+    (@fallback Literal($text:expr)) => { $crate::setting::Fallback::Literal($text) };
     (@fallback Derived($from:expr, $compute:expr)) => {
-        $crate::config::setting::Fallback::Derived { from: $from, compute: $compute }
+        $crate::setting::Fallback::Derived { from: $from, compute: $compute }
     };
     (@fallback Required($remedy:expr)) => {
-        $crate::config::setting::Fallback::Required { remedy: $remedy }
+        $crate::setting::Fallback::Required { remedy: $remedy }
     };
-    (@fallback Unset($means:expr)) => { $crate::config::setting::Fallback::Unset { means: $means } };
+    (@fallback Unset($means:expr)) => { $crate::setting::Fallback::Unset { means: $means } };
     (@read Unset $intake:ident, $setting:expr, $parse:expr) => {
         $setting.map(|setting| $intake.optional(setting, $parse))
     };

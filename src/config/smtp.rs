@@ -1,6 +1,7 @@
 //! `smtp`: the mail server of tenants without their own.
 
 use hellojohn_control::documents::SmtpTls;
+use hellojohn_domain::sender::Sender;
 
 use super::secret::Secret;
 use super::section_reader::SectionReader;
@@ -9,7 +10,6 @@ use super::value::net::Host;
 use super::value::pem::{self, Pem};
 use super::value::url::{BaseUrl, base_url};
 use super::value::{Invalid, quoted, whole};
-use crate::domain::sender::Sender;
 
 /// Longest user name or password.
 const MAX_LOGIN: usize = 1_024;

@@ -1,11 +1,11 @@
 //! The mailed code that confirms an address. Unlike a link it works only in a session of the account.
 
+use hellojohn_domain::rng::{Rng, bytes};
+use hellojohn_domain::typed_code::code_characters;
+use hellojohn_domain::user::UserId;
 use sha2::{Digest as _, Sha256};
 
 use super::secret::SecretString;
-use crate::domain::rng::{Rng, bytes};
-use crate::domain::typed_code::code_characters;
-use crate::domain::user::UserId;
 
 /// 32 characters, without those that people mix up.
 const ALPHABET: &[u8; 32] = b"ABCDEFGHJKLMNPQRSTUVWXYZ23456789";

@@ -5,12 +5,12 @@
 
 use aes_gcm::aead::{Aead, Payload};
 use aes_gcm::{Aes256Gcm, KeyInit};
+use hellojohn_domain::rng::{self, Rng};
 use hkdf::Hkdf;
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
 use super::secret::SecretBytes;
-use crate::domain::rng::{self, Rng};
 
 /// Bytes of a nonce.
 pub(super) const NONCE_LEN: usize = 12;

@@ -79,8 +79,9 @@ impl CookieTokens {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::rng::OsRng;
+
     use super::*;
-    use crate::domain::rng::OsRng;
 
     fn token(tenant: &str) -> OpaqueToken {
         OpaqueToken::generate_of(TokenKind::Browser, &OsRng, &Slug::parse(tenant).unwrap())

@@ -16,10 +16,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
+use hellojohn_domain::rng::Rng;
 use tokio::sync::oneshot;
 
 use super::password::{HashError, HashParams, Hasher, Password, PasswordCheck};
-use crate::domain::rng::Rng;
 
 /// Default number of jobs that may wait.
 pub const DEFAULT_QUEUE: usize = 64;

@@ -8,12 +8,12 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::Slug;
+use hellojohn_domain::rng::{self, Rng};
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 use zeroize::Zeroizing;
 
 use super::secret::SecretString;
-use crate::domain::rng::{self, Rng};
 
 /// The purpose of a token. Its prefix is part of the hash, so a token cannot be used for another purpose.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -144,10 +144,11 @@ pub fn password_fingerprint(phc: Option<&str>) -> [u8; 32] {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::*;
-    use crate::domain::rng::OsRng;
+    use hellojohn_domain::rng::OsRng;
 
-    pub(in crate::crypto) fn fresh() -> OpaqueToken {
+    use super::*;
+
+    pub(crate) fn fresh() -> OpaqueToken {
         OpaqueToken::generate(&OsRng, &Slug::parse("acme").unwrap())
     }
 

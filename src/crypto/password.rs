@@ -10,17 +10,15 @@ mod frameworks;
 mod imported;
 mod stored;
 
-pub use firebase::FirebaseProject;
-
 use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};
 use argon2::{Algorithm, Argon2, Params, Version};
+pub use firebase::FirebaseProject;
+use hellojohn_domain::rng::{self, Rng};
+use stored::StoredHash;
 use unicode_normalization::UnicodeNormalization as _;
 use zeroize::Zeroizing;
 
-use stored::StoredHash;
-
 use super::secret::SecretString;
-use crate::domain::rng::{self, Rng};
 
 /// Longest password in bytes, before normalisation.
 pub const MAX_PASSWORD_BYTES: usize = 1024;

@@ -8,15 +8,15 @@ use std::str::FromStr;
 
 use data_encoding::BASE32_NOPAD;
 use hellojohn_control::Slug;
+use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::typed_code::code_characters;
+use hellojohn_domain::user::UserId;
 use serde::{Deserialize, Deserializer, de};
 use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
 
 use super::secret::SecretString;
 use super::subject_key::SubjectHasher;
-use crate::domain::rng::{self, Rng};
-use crate::domain::typed_code::code_characters;
-use crate::domain::user::UserId;
 
 const RANDOM_BYTES: usize = 15;
 /// Characters of base32 for 120 bits: no bit is left over, so every code has one text.
@@ -135,11 +135,11 @@ impl<'de> Deserialize<'de> for RecoveryCode {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::rng::OsRng;
     use proptest::prelude::*;
     use uuid::Uuid;
 
     use super::*;
-    use crate::domain::rng::OsRng;
 
     fn hash(code: &RecoveryCode, tenant: &str, user: u128) -> [u8; 32] {
         code.hash(

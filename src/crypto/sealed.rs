@@ -22,11 +22,11 @@ use aes_gcm::Aes256Gcm;
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD_PAD_INDIFFERENT, URL_SAFE_NO_PAD};
 use hellojohn_control::{Sealed, Slug};
+use hellojohn_domain::rng::Rng;
 use zeroize::Zeroizing;
 
 use super::aead::{self, CipherFailure};
 use super::secret::SecretBytes;
-use crate::domain::rng::Rng;
 
 mod mfa;
 

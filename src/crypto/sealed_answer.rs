@@ -6,10 +6,10 @@
 use std::fmt;
 
 use aes_gcm::Aes256Gcm;
+use hellojohn_domain::rng::Rng;
 
 use super::aead::{self, CipherFailure};
 use super::secret::SecretBytes;
-use crate::domain::rng::Rng;
 
 /// What follows from one form.
 pub struct FormKey {
@@ -51,8 +51,9 @@ impl fmt::Debug for FormKey {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::rng::OsRng;
+
     use super::*;
-    use crate::domain::rng::OsRng;
 
     #[test]
     fn only_the_same_form_opens_its_answer() {

@@ -9,10 +9,10 @@ use std::fmt;
 use aes_gcm::Aes256Gcm;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hellojohn_domain::rng::Rng;
 
 use super::aead::{self, CipherFailure};
 use super::secret::SecretBytes;
-use crate::domain::rng::Rng;
 
 /// Longest text that is opened, in characters.
 pub const MAX_SEALED_STATE: usize = 12 * 1024;
@@ -64,8 +64,9 @@ impl fmt::Debug for StateSealer {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::rng::OsRng;
+
     use super::*;
-    use crate::domain::rng::OsRng;
 
     fn tickets() -> StateSealer {
         StateSealer::new(&[7; 32], b"test/v1").unwrap()

@@ -7,9 +7,10 @@
 //! Layout: version byte `1` ‖ nonce (12) ‖ AES-256-GCM of R2's text ‖ tag (16).
 //! Key: HKDF-SHA256 of R1's text, info `hellojohn/refresh-overlap/v1`. Associated data: the same label.
 
+use hellojohn_domain::rng::Rng;
+
 use super::aead::{self, CipherFailure};
 use super::opaque_token::OpaqueToken;
-use crate::domain::rng::Rng;
 
 const VERSION: u8 = 1;
 const LABEL: &[u8] = b"hellojohn/refresh-overlap/v1";
@@ -37,9 +38,10 @@ pub fn open_successor(r1: &OpaqueToken, blob: &[u8]) -> Option<OpaqueToken> {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::rng::OsRng;
+
     use super::*;
-    use crate::crypto::opaque_token::tests::fresh;
-    use crate::domain::rng::OsRng;
+    use crate::opaque_token::tests::fresh;
 
     fn pair() -> (OpaqueToken, OpaqueToken, Vec<u8>) {
         let (r1, r2) = (fresh(), fresh());

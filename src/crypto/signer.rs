@@ -147,11 +147,11 @@ impl KeyOpener {
 #[cfg(test)]
 mod tests {
     use hellojohn_control::Sealed;
+    use hellojohn_domain::rng::OsRng;
 
     use super::super::keys::generate_eddsa_key;
     use super::super::keys::tests::{document, sealer};
     use super::*;
-    use crate::domain::rng::OsRng;
 
     fn opener() -> KeyOpener {
         KeyOpener::new(Arc::new(sealer()))

@@ -8,6 +8,8 @@ use std::fmt;
 
 use data_encoding::BASE32_NOPAD;
 use hellojohn_control::Timestamp;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_domain::rng::Rng;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use sha1::Sha1;
@@ -15,8 +17,6 @@ use subtle::{Choice, ConditionallySelectable as _, ConstantTimeEq as _};
 use zeroize::Zeroizing;
 
 use super::secret::{SecretBytes, SecretString};
-use crate::domain::mfa::TotpCode;
-use crate::domain::rng::Rng;
 
 /// 160 bits, as RFC 4226 §4 recommends.
 const SECRET_BYTES: usize = 20;

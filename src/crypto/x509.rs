@@ -10,13 +10,13 @@ use aws_lc_rs::{aead, iv};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hellojohn_control::Timestamp;
+use hellojohn_domain::pem_blocks::pem_blocks;
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use time::{Duration, OffsetDateTime};
 use zeroize::Zeroizing;
 
 use super::CipherFailure;
 use super::secret::SecretString;
-use crate::domain::pem_blocks::pem_blocks;
 
 /// How a signature was made. SHA-1 is not among them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

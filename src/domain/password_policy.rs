@@ -7,11 +7,10 @@
 mod common;
 mod context;
 
-pub use context::PasswordContext;
-
 use std::collections::HashSet;
 use std::fmt;
 
+pub use context::PasswordContext;
 use unicode_normalization::UnicodeNormalization as _;
 
 /// The rules. The default is 8 to 128 characters of any kind.

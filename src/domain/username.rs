@@ -73,7 +73,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::domain::rng::OsRng;
+    use crate::rng::OsRng;
 
     fn stem(email: &str) -> UsernameStem {
         UsernameStem::of(&Email::parse(email).unwrap())

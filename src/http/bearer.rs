@@ -3,8 +3,7 @@
 use std::fmt;
 
 use axum::http::{HeaderMap, header};
-
-use crate::service::{Code, Error};
+use hellojohn_service::{Code, Error};
 
 /// Longest token that is read, in bytes.
 const MAX_TOKEN: usize = 8 * 1024;
@@ -52,9 +51,9 @@ pub fn bearer_of(headers: &HeaderMap) -> Result<BearerToken, Error> {
 #[cfg(test)]
 mod tests {
     use axum::http::HeaderValue;
+    use hellojohn_service::Payload;
 
     use super::*;
-    use crate::service::Payload;
 
     fn headers(values: &[&str]) -> HeaderMap {
         let mut headers = HeaderMap::new();

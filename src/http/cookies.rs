@@ -4,16 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue, header};
+use hellojohn_config::auth::DEVICE_COOKIE;
+use hellojohn_config::{Config, SameSite};
 use hellojohn_control::Slug;
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::DEVICE_TTL;
+use hellojohn_service::{Error, Result};
 
-use crate::config::auth::DEVICE_COOKIE;
-use crate::config::{Config, SameSite};
-use crate::crypto::cookie_tokens::CookieTokens;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::DEVICE_TTL;
-use crate::http::same_origin::OwnOrigins;
-use crate::service::Result;
+use crate::same_origin::OwnOrigins;
 
 /// The cookie of trusted devices.
 pub const DEVICE: &str = DEVICE_COOKIE;
@@ -60,7 +60,7 @@ impl CookieRules {
     }
 
     /// The pages whose requests may be answered with the cookie of a session.
-    pub(in crate::http) fn pages(&self) -> &OwnOrigins {
+    pub(crate) fn pages(&self) -> &OwnOrigins {
         &self.0.pages
     }
 
@@ -81,7 +81,7 @@ impl CookieRules {
     ///
     /// # Errors
     /// `internal` for a value that no header can carry.
-    pub(in crate::http) fn set_until_closed(&self, name: &str, value: &str) -> Result<HeaderValue> {
+    pub(crate) fn set_until_closed(&self, name: &str, value: &str) -> Result<HeaderValue> {
         let secure = if self.0.secure { "; Secure" } else { "" };
         header_of(format!("{name}={value}; Path=/; HttpOnly; SameSite=Lax{secure}"))
     }
@@ -98,17 +98,13 @@ impl CookieRules {
     }
 
     /// The header that adds a new session to those in the request.
-    pub(in crate::http) fn add_session(
-        &self,
-        headers: &HeaderMap,
-        token: &OpaqueToken,
-    ) -> Result<HeaderValue> {
+    pub(crate) fn add_session(&self, headers: &HeaderMap, token: &OpaqueToken) -> Result<HeaderValue> {
         self.set_sessions(&self.sessions_in(headers).with(token))
     }
 
     /// The header that keeps a session after the browser is closed. That is a second cookie, because the first one also
     /// has the sessions in other tenants.
-    pub(in crate::http) fn add_staying(
+    pub(crate) fn add_staying(
         &self,
         headers: &HeaderMap,
         token: &OpaqueToken,
@@ -118,16 +114,12 @@ impl CookieRules {
     }
 
     /// Whether this session outlasts a closed browser.
-    pub(in crate::http) fn stays(&self, headers: &HeaderMap, token: &OpaqueToken) -> bool {
+    pub(crate) fn stays(&self, headers: &HeaderMap, token: &OpaqueToken) -> bool {
         self.staying_in(headers).of(token.tenant()).is_some_and(|held| held.hash() == token.hash())
     }
 
     /// The headers after a logout, which leaves the sessions `kept`.
-    pub(in crate::http) fn after_logout(
-        &self,
-        headers: &HeaderMap,
-        kept: &CookieTokens,
-    ) -> Result<Vec<HeaderValue>> {
+    pub(crate) fn after_logout(&self, headers: &HeaderMap, kept: &CookieTokens) -> Result<Vec<HeaderValue>> {
         let mut set = vec![self.set_sessions(kept)?];
         if !self.staying_in(headers).is_empty() && !kept.iter().any(|token| self.stays(headers, token)) {
             set.push(self.set_staying(&CookieTokens::default(), Duration::ZERO)?);
@@ -149,12 +141,12 @@ impl CookieRules {
     }
 
     /// Whether the browser has stayed logged in to this tenant.
-    pub(in crate::http) fn has_stayed(&self, headers: &HeaderMap, tenant: &Slug) -> bool {
+    pub(crate) fn has_stayed(&self, headers: &HeaderMap, tenant: &Slug) -> bool {
         self.staying_in(headers).of(tenant).is_some()
     }
 
     /// The names of both cookies of sessions.
-    pub(in crate::http) fn session_names(&self) -> [String; 2] {
+    pub(crate) fn session_names(&self) -> [String; 2] {
         ["", STAY].map(|end| format!("{}{end}", self.session_name()))
     }
 
@@ -163,18 +155,18 @@ impl CookieRules {
     }
 
     /// Whether the public URL is https.
-    pub(in crate::http) fn is_https(&self) -> bool {
+    pub(crate) fn is_https(&self) -> bool {
         self.0.secure
     }
 
     /// Whether browsers leave out the session cookie when a link of another site leads here.
-    pub(in crate::http) fn session_stays_home(&self) -> bool {
+    pub(crate) fn session_stays_home(&self) -> bool {
         matches!(self.0.session.same_site, SameSite::Strict)
     }
 
     /// The name of a cookie of the hosted pages. With https, `__Host-` prevents other hosts of the domain from
     /// setting it.
-    pub(in crate::http) fn own_name(&self, name: &str) -> String {
+    pub(crate) fn own_name(&self, name: &str) -> String {
         if self.0.secure { format!("__Host-{name}") } else { name.to_owned() }
     }
 
@@ -186,28 +178,24 @@ impl CookieRules {
     }
 
     /// The session tokens in the request.
-    pub(in crate::http) fn sessions_in(&self, headers: &HeaderMap) -> CookieTokens {
+    pub(crate) fn sessions_in(&self, headers: &HeaderMap) -> CookieTokens {
         held_in(headers, self.session_name(), TokenKind::Browser).or(&self.staying_in(headers))
     }
 
     /// The header that adds a trusted-device token to those in the request.
-    pub(in crate::http) fn add_device(
-        &self,
-        headers: &HeaderMap,
-        token: &OpaqueToken,
-    ) -> Result<HeaderValue> {
+    pub(crate) fn add_device(&self, headers: &HeaderMap, token: &OpaqueToken) -> Result<HeaderValue> {
         self.set(DEVICE, &held_in(headers, DEVICE, TokenKind::Device).with(token).text(), DEVICE_TTL)
     }
 }
 
 fn header_of(text: String) -> Result<HeaderValue> {
-    let mut header = HeaderValue::try_from(text)?;
+    let mut header = HeaderValue::try_from(text).map_err(Error::internal)?;
     header.set_sensitive(true);
     Ok(header)
 }
 
 /// The tokens in the cookie of this name.
-pub(in crate::http) fn held_in(headers: &HeaderMap, name: &str, kind: TokenKind) -> CookieTokens {
+pub(crate) fn held_in(headers: &HeaderMap, name: &str, kind: TokenKind) -> CookieTokens {
     value_of(headers, name).map(|value| CookieTokens::parse(kind, value.expose())).unwrap_or_default()
 }
 
@@ -223,8 +211,9 @@ pub fn value_of(headers: &HeaderMap, name: &str) -> Option<SecretString> {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::rng::OsRng;
+
     use super::*;
-    use crate::domain::rng::OsRng;
 
     fn headers(lines: &[&str]) -> HeaderMap {
         let mut headers = HeaderMap::new();
@@ -247,7 +236,7 @@ mod tests {
     }
 
     fn rules(more: &[(&str, &str)]) -> CookieRules {
-        CookieRules::from_config(&crate::config::tests::loaded(more).config)
+        CookieRules::from_config(&crate::testing::config_with(more))
     }
 
     #[test]

@@ -5,18 +5,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use hellojohn_config::Config;
+use hellojohn_domain::rng::Rng;
+use hellojohn_service::explain::RecentRefusals;
+use hellojohn_service::limits::RateLimiter;
+use hellojohn_service::{Authorizer, LeaderGate};
 use tokio::sync::Semaphore;
 
-use crate::config::Config;
-use crate::domain::rng::Rng;
-use crate::http::error::leader::LeaderRedirects;
-use crate::http::extract::client_info::TrustedProxies;
-use crate::http::forward::SharedForwarder;
-use crate::http::middleware::origins::Origins;
-use crate::http::middleware::{Meters, Refusals};
-use crate::service::explain::RecentRefusals;
-use crate::service::limits::RateLimiter;
-use crate::service::{Authorizer, LeaderGate};
+use crate::error::leader::LeaderRedirects;
+use crate::extract::client_info::TrustedProxies;
+use crate::forward::SharedForwarder;
+use crate::middleware::origins::Origins;
+use crate::middleware::{Meters, Refusals};
 
 /// The limits and policies of the edge.
 #[derive(Debug, Clone)]

@@ -18,17 +18,17 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::Route;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt as _};
+use hellojohn_cluster::ControlPlane;
+use hellojohn_service::{Code, Error, Payload};
 use http_body_util::BodyExt as _;
 use tokio::time::{Instant, sleep};
 use tower::ServiceExt as _;
 
 use self::wire::{ForwardedAnswer, ForwardedRequest};
-use crate::cluster::ControlPlane;
-use crate::http::edge::{Connection, Edge};
-use crate::http::error::ApiError;
-use crate::http::extract::body;
-use crate::http::route::{READYZ, RouteSpec};
-use crate::service::{Code, Error, Payload};
+use crate::edge::{Connection, Edge};
+use crate::error::ApiError;
+use crate::extract::body;
+use crate::route::{READYZ, RouteSpec};
 
 /// How long a write waits for a leader.
 const HOLD: Duration = Duration::from_secs(2);

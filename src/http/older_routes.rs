@@ -1,8 +1,7 @@
 //! What users of the systems that hellojohn replaces send, and the present way to it.
 
 use axum::http::HeaderMap;
-
-use crate::service::{Code, Error};
+use hellojohn_service::{Code, Error};
 
 /// The answer to a path without a route.
 pub(super) fn not_found(path: &str) -> Error {

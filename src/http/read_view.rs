@@ -7,12 +7,12 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use hellojohn_control::View;
+use hellojohn_service::{Code, Error, LeaderGate as _};
 use serde::Deserialize;
 
-use crate::http::error::{ApiError, ApiResult};
-use crate::http::extract::{MinIndex, Query};
-use crate::http::state::AppState;
-use crate::service::{Code, Error, LeaderGate as _};
+use crate::error::{ApiError, ApiResult};
+use crate::extract::{MinIndex, Query};
+use crate::state::AppState;
 
 /// The header with the log index of the state that the answer was read from.
 pub const APPLIED_INDEX: HeaderName = HeaderName::from_static("x-applied-index");

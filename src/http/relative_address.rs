@@ -3,7 +3,7 @@
 
 /// The relative reference (RFC 3986 §4.2) that leads from the path of a request to `target`, a path of this server
 /// with an optional query.
-pub(in crate::http) fn relative_address(from: &str, target: &str) -> String {
+pub(crate) fn relative_address(from: &str, target: &str) -> String {
     let (path, query) = target.split_at(target.find('?').unwrap_or(target.len()));
     let (here, _) = from.rsplit_once('/').unwrap_or_default();
     let (there, page) = path.rsplit_once('/').unwrap_or_default();

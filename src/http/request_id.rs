@@ -1,9 +1,8 @@
 //! Request ids: taken from `X-Request-ID` when bounded and printable, else made.
 
 use axum::http::{Extensions, HeaderMap, HeaderName, HeaderValue};
+use hellojohn_domain::rng::{self, Rng};
 use uuid::Uuid;
-
-use crate::domain::rng::{self, Rng};
 
 /// The header, both ways.
 pub const HEADER: HeaderName = HeaderName::from_static("x-request-id");
@@ -53,8 +52,9 @@ impl RequestId {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::rng::OsRng;
+
     use super::*;
-    use crate::domain::rng::OsRng;
 
     fn id(value: &[u8]) -> String {
         let mut headers = HeaderMap::new();

@@ -11,16 +11,16 @@ use axum::extract::{FromRequestParts, Request};
 use axum::http::{Method, request::Parts};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, Route};
+use hellojohn_service::principal::ACCOUNT_SCOPE;
+use hellojohn_service::{AdminTask, Code, Error, IdempotencyKey, WriteContext};
 
-use crate::http::bearer::bearer_of;
-use crate::http::edge::Edge;
-use crate::http::error::{ApiError, ApiResult, oauth};
-use crate::http::extract::{Caller, ClientInfo, idempotency, precondition_of};
-use crate::http::forward;
-use crate::http::read_view::{APPLIED_INDEX, set_applied};
-use crate::http::request_id::RequestId;
-use crate::service::principal::ACCOUNT_SCOPE;
-use crate::service::{AdminTask, Code, Error, IdempotencyKey, WriteContext};
+use crate::bearer::bearer_of;
+use crate::edge::Edge;
+use crate::error::{ApiError, ApiResult, oauth};
+use crate::extract::{Caller, ClientInfo, Extracted, idempotency, precondition_of};
+use crate::forward;
+use crate::read_view::{APPLIED_INDEX, set_applied};
+use crate::request_id::RequestId;
 
 /// Which half of the system a route works on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -288,7 +288,7 @@ where
     response
 }
 
-impl<S: Sync> FromRequestParts<S> for WriteContext {
+impl<S: Sync> FromRequestParts<S> for Extracted<WriteContext> {
     type Rejection = ApiError;
 
     /// The context of a control-plane write: the caller, the request id, the address and the
@@ -303,7 +303,8 @@ impl<S: Sync> FromRequestParts<S> for WriteContext {
         let precondition = precondition_of(&parts.headers)?;
         let key = parts.extensions.get::<IdempotencyKey>().cloned();
         let request_id = request_id.as_str().to_owned();
-        Ok(WriteContext::after_gate(principal, request_id, client.ip, precondition).with_idempotency_key(key))
+        let context = WriteContext::after_gate(principal, request_id, client.ip, precondition);
+        Ok(Self(context.with_idempotency_key(key)))
     }
 }
 

@@ -10,15 +10,15 @@ use std::sync::Arc;
 use axum::Router;
 use axum::handler::Handler;
 use axum::routing::{MethodRouter, Route, any};
+use hellojohn_service::Code;
 use tower::{layer::layer_fn, service_fn};
 
-use crate::http::edge::Edge;
-use crate::http::error::ApiError;
-use crate::http::middleware::conventions;
-use crate::http::middleware::cors::Cors;
-use crate::http::response_cache::ListenerService;
-use crate::http::route::{Auth, Plane, RouteSpec, Verb, guard};
-use crate::service::Code;
+use crate::edge::Edge;
+use crate::error::ApiError;
+use crate::middleware::conventions;
+use crate::middleware::cors::Cors;
+use crate::response_cache::ListenerService;
+use crate::route::{Auth, Plane, RouteSpec, Verb, guard};
 
 /// A path at the root, and the same one below a tenant.
 macro_rules! tenant_paths {
@@ -26,7 +26,7 @@ macro_rules! tenant_paths {
         [$path, concat!("/t/{slug}", $path)]
     };
 }
-pub(in crate::http) use tenant_paths;
+pub(crate) use tenant_paths;
 
 /// A set of routes for the state `S`.
 pub struct Surface<S> {
@@ -107,7 +107,7 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
 
     /// Answers paths without a route by `handler`, which wraps [`not_found`].
     #[must_use]
-    pub(in crate::http) fn or_missing<H: Handler<T, S>, T: 'static>(self, handler: H) -> Self {
+    pub(crate) fn or_missing<H: Handler<T, S>, T: 'static>(self, handler: H) -> Self {
         Self { missing: Some(any(handler)), ..self }
     }
 
@@ -176,7 +176,7 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
 }
 
 /// The answer to a path without a route.
-pub(in crate::http) async fn not_found(uri: axum::http::Uri) -> ApiError {
+pub(crate) async fn not_found(uri: axum::http::Uri) -> ApiError {
     super::older_routes::not_found(uri.path()).into()
 }
 

@@ -8,17 +8,17 @@ use std::collections::BTreeSet;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
+use hellojohn_config::Config;
+use hellojohn_service::{Code, Error, Result};
 
-use crate::config::Config;
-use crate::http::error::{ApiError, ApiResult};
-use crate::http::state::AppState;
-use crate::service::{Code, Error, Result};
+use crate::error::{ApiError, ApiResult};
+use crate::state::AppState;
 
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
 /// The origins of the pages that log people in: this server's own, and `UI_PUBLIC_ORIGIN`.
 #[derive(Debug)]
-pub(in crate::http) struct OwnOrigins {
+pub(crate) struct OwnOrigins {
     origins: BTreeSet<String>,
     /// Whether the public URL is http.
     plain: bool,
@@ -27,7 +27,7 @@ pub(in crate::http) struct OwnOrigins {
 
 impl OwnOrigins {
     /// The origins of this node.
-    pub(in crate::http) fn from_config(config: &Config) -> Self {
+    pub(crate) fn from_config(config: &Config) -> Self {
         let own = config.server.public_url.url().origin().ascii_serialization();
         let ui = config.server.ui_public_origin.clone();
         let plain = !config.server.public_url.is_https();
@@ -35,7 +35,7 @@ impl OwnOrigins {
     }
 
     /// The origin of the console alone.
-    pub(in crate::http) fn of_console(origin: &str) -> Self {
+    pub(crate) fn of_console(origin: &str) -> Self {
         Self { origins: BTreeSet::from([origin.to_owned()]), plain: !origin.starts_with("https:"), ui: None }
     }
 
@@ -43,7 +43,7 @@ impl OwnOrigins {
     ///
     /// # Errors
     /// `csrf_refused`, `unsupported_media_type`.
-    pub(in crate::http) fn check(&self, headers: &HeaderMap) -> Result<()> {
+    pub(crate) fn check(&self, headers: &HeaderMap) -> Result<()> {
         if !self.admits(headers) {
             return Err(Code::CsrfRefused.into());
         }
@@ -54,7 +54,7 @@ impl OwnOrigins {
     ///
     /// # Errors
     /// `csrf_refused`.
-    pub(in crate::http) fn check_form(&self, headers: &HeaderMap) -> Result<()> {
+    pub(crate) fn check_form(&self, headers: &HeaderMap) -> Result<()> {
         if self.admits(headers) { Ok(()) } else { Err(Code::CsrfRefused.into()) }
     }
 
@@ -91,7 +91,7 @@ impl OwnOrigins {
 }
 
 /// Whether a page of another site caused this request.
-pub(in crate::http) fn is_cross_site(headers: &HeaderMap) -> bool {
+pub(crate) fn is_cross_site(headers: &HeaderMap) -> bool {
     headers.get(FETCH_SITE).is_some_and(|site| site == "cross-site")
 }
 
@@ -105,7 +105,7 @@ fn is_json(headers: &HeaderMap) -> bool {
 
 /// Proof that the request passed [`OwnOrigins::check`].
 #[derive(Debug, Clone, Copy)]
-pub(in crate::http) struct SameOrigin;
+pub(crate) struct SameOrigin;
 
 impl FromRequestParts<AppState> for SameOrigin {
     type Rejection = ApiError;
@@ -118,7 +118,7 @@ impl FromRequestParts<AppState> for SameOrigin {
 
 /// As [`SameOrigin`], for a request that needs no body. Without a content type it is no form either.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::http) struct SameOriginLogout;
+pub(crate) struct SameOriginLogout;
 
 impl FromRequestParts<AppState> for SameOriginLogout {
     type Rejection = ApiError;

@@ -1,9 +1,8 @@
 //! The response body of a live session, for its owner and for administrators.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::refresh_token::{FamilyId, Session};
 use serde::Serialize;
-
-use crate::domain::refresh_token::{FamilyId, Session};
 
 /// A session.
 #[derive(Serialize)]

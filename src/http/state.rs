@@ -4,23 +4,23 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use axum::extract::FromRef;
+use hellojohn_config::Config;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::rng::Rng;
+use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::console::{ConsoleService, NodeHistory};
+use hellojohn_service::delivery::MailSamples;
+use hellojohn_service::explain::ExplainService;
+use hellojohn_service::login::LoginService;
+use hellojohn_service::oauth::OAuthService;
+use hellojohn_service::own_account::OwnAccountService;
+use hellojohn_service::people::PeopleService;
+use hellojohn_service::user_store::UserStores;
 
-use crate::config::Config;
-use crate::domain::clock::Clock;
-use crate::domain::rng::Rng;
-use crate::http::Edge;
-use crate::http::cookies::CookieRules;
-use crate::http::health::HealthState;
-use crate::http::openapi::LazyOpenApi;
-use crate::service::catalogue::CatalogueService;
-use crate::service::console::{ConsoleService, NodeHistory};
-use crate::service::delivery::MailSamples;
-use crate::service::explain::ExplainService;
-use crate::service::login::LoginService;
-use crate::service::oauth::OAuthService;
-use crate::service::own_account::OwnAccountService;
-use crate::service::people::PeopleService;
-use crate::service::user_store::UserStores;
+use crate::Edge;
+use crate::cookies::CookieRules;
+use crate::health::HealthState;
+use crate::openapi::LazyOpenApi;
 
 /// The state of all routes. Each group of routes is generic over a state that has the parts it needs ([`FromRef`]).
 /// This is one pointer, because axum clones it for every request.

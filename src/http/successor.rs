@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use hellojohn_cluster::{ControlPlane, Handover, HandoverError, PeerStatus};
 use serde::Deserialize;
 
 use super::forward::ask_readiness;
-use crate::cluster::{ControlPlane, Handover, HandoverError, PeerStatus};
 
 /// How long a node may take to answer. Of one that takes longer, only the log counts.
 const ANSWER: Duration = Duration::from_millis(1200);

@@ -7,18 +7,18 @@ use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, Request, Response, StatusCode};
 use futures::future::{BoxFuture, FutureExt as _};
+use hellojohn_config::{Config, Inputs, load};
 use hellojohn_control::Timestamp;
+use hellojohn_domain::clock::ManualClock;
+use hellojohn_domain::rng::OsRng;
+use hellojohn_service::explain::RecentRefusals;
+use hellojohn_service::limits::RateLimiter;
+use hellojohn_service::{Authorizer, Code, Error, LeaderGate, Principal};
 use http_body_util::BodyExt as _;
 use tower::ServiceExt as _;
 
-use crate::config::{Inputs, load};
-use crate::domain::clock::ManualClock;
-use crate::domain::rng::OsRng;
-use crate::http::middleware::origins::Origins;
-use crate::http::{Edge, EdgeParts, EdgeSettings};
-use crate::service::explain::RecentRefusals;
-use crate::service::limits::RateLimiter;
-use crate::service::{Authorizer, Code, Error, LeaderGate, Principal};
+use crate::middleware::origins::Origins;
+use crate::{Edge, EdgeParts, EdgeSettings};
 
 /// A gate with a fixed answer that counts its calls.
 #[derive(Debug, Default)]
@@ -58,7 +58,7 @@ pub(crate) fn principal(subject: &str) -> Principal {
         scopes: vec!["openid".to_owned()],
         expires_at: Timestamp::from_secs(4_000_000_000),
         delegated: false,
-        rights: crate::service::AdminRights::Installation,
+        rights: hellojohn_service::AdminRights::Installation,
     }
 }
 
@@ -89,15 +89,20 @@ pub(crate) fn edge_with(settings: EdgeSettings, gate: Arc<FakeGate>) -> Edge {
     Edge::new(parts(settings, gate, RateLimiter::none()))
 }
 
-/// A leader's edge with default settings, a limit of `times` requests for each address, and a stopped clock.
-pub(crate) fn edge_that_lets_ask(times: u32) -> Edge {
-    let env = [
+/// The default configuration, with these variables set.
+pub(crate) fn config_with(variables: &[(&str, &str)]) -> Config {
+    let keys = [
         ("SIGNING_MASTER_KEY", "0123456789abcdef0123456789abcdef"),
         ("SECRETBOX_MASTER_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="),
-        ("RATE_MAX_REQUESTS", &times.to_string()),
     ];
-    let env = env.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-    let config = load(&Inputs { env, ..Inputs::default() }).unwrap().config;
+    let env =
+        keys.iter().chain(variables).map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
+    load(&Inputs { env, ..Inputs::default() }).unwrap().config
+}
+
+/// A leader's edge with default settings, a limit of `times` requests for each address, and a stopped clock.
+pub(crate) fn edge_that_lets_ask(times: u32) -> Edge {
+    let config = config_with(&[("RATE_MAX_REQUESTS", &times.to_string())]);
     let clock = ManualClock::at(Timestamp::from_secs(1_800_000_000));
     let limits = RateLimiter::new(&config, Arc::new(clock)).unwrap();
     Edge::new(parts(EdgeSettings::default(), Arc::default(), limits))

@@ -1,7 +1,7 @@
-//! L4: jobs: they take no input, are idempotent, and run on a timer and on signals.
+//! Jobs: they take no input, are idempotent, and run on a timer and on signals.
 //!
-//! A job compares what is with what should be and closes the gap. If a run fails, the next one makes up for it. May import
-//! `service` and below. Must never serve a request, and logs a problem only when it begins, changes or ends.
+//! A job compares what is with what should be and closes the gap. If a run fails, the next one makes up for it.
+//! Must never serve a request, and logs a problem only when it begins, changes or ends.
 
 mod timer;
 
@@ -10,21 +10,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use hellojohn_cluster::ControlPlane;
 use hellojohn_control::{TenantEntry, View};
+use hellojohn_domain::rng::OsRng;
+use hellojohn_service::Result;
+use hellojohn_service::catalogue::{AuditCopy, CatalogueService};
+use hellojohn_service::delivery::{LogoutOutbox, MailOutbox, SmsOutbox};
+use hellojohn_service::limits::RateLimiter;
+use hellojohn_service::login::LoginService;
+use hellojohn_service::people::PeopleService;
+use hellojohn_service::user_store::UserStores;
 use metrics_exporter_prometheus::PrometheusHandle;
-use tokio_util::sync::CancellationToken;
-
-use crate::cluster::ControlPlane;
-use crate::domain::rng::OsRng;
-use crate::service::Result;
-use crate::service::catalogue::{AuditCopy, CatalogueService};
-use crate::service::delivery::{LogoutOutbox, MailOutbox, SmsOutbox};
-use crate::service::limits::RateLimiter;
-use crate::service::login::LoginService;
-use crate::service::people::PeopleService;
-use crate::service::user_store::UserStores;
-
 pub use timer::Timer;
+use tokio_util::sync::CancellationToken;
 
 /// The parts of a node that jobs use.
 pub struct JobParts {

@@ -6,11 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_control::View;
+use hellojohn_domain::rng::{self, Rng};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
-
-use crate::domain::rng::{self, Rng};
 
 /// Shortest pause between two runs, however often the view changes.
 const SETTLE: Duration = Duration::from_millis(100);
@@ -108,8 +107,9 @@ fn tell(job: &'static str, before: Option<&str>, now: Option<&str>) {
 mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};
 
+    use hellojohn_domain::rng::OsRng;
+
     use super::*;
-    use crate::domain::rng::OsRng;
 
     fn timer(every: Duration) -> Timer {
         let (stop, rng) = (CancellationToken::new(), Arc::new(OsRng));

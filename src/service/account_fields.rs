@@ -1,15 +1,15 @@
 //! Checks the fields of an account. All errors are collected, so that one answer names them all.
 
 use hellojohn_control::documents::{PasswordRules, Tenant};
+use hellojohn_crypto::password::Password;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::password_policy::{PasswordContext, PasswordPolicy};
+use hellojohn_domain::pasted;
 use serde_json::{Map, Value};
 use url::Url;
 
-use crate::crypto::password::Password;
-use crate::domain::email::Email;
-use crate::domain::password_policy::{PasswordContext, PasswordPolicy};
-use crate::domain::pasted;
-use crate::service::login::AccountSettings;
-use crate::service::{Error, FieldError, Result};
+use crate::login::AccountSettings;
+use crate::{Error, FieldError, Result};
 
 /// Most characters of a given or family name.
 const MAX_NAME: usize = 200;
@@ -22,17 +22,17 @@ const MAX_LOCALE: usize = 35;
 
 /// The errors so far.
 #[derive(Debug, Default)]
-pub(crate) struct FieldErrors(Vec<FieldError>);
+pub struct FieldErrors(Vec<FieldError>);
 
 impl FieldErrors {
     /// Parses an address.
-    pub(in crate::service) fn email(&mut self, text: &str) -> Option<Email> {
+    pub fn email(&mut self, text: &str) -> Option<Email> {
         let parsed = Email::parse(text);
         parsed.map_err(|error| self.add("email", "invalid_email", error.to_string())).ok()
     }
 
     /// Checks and trims a name; `None` if it is empty.
-    pub(crate) fn name(&mut self, field: &'static str, text: Option<&str>) -> Option<String> {
+    pub fn name(&mut self, field: &'static str, text: Option<&str>) -> Option<String> {
         let text = pasted::trim(text?);
         if text.chars().any(char::is_control) {
             self.add(field, "invalid", "must not contain control characters".to_owned());
@@ -43,7 +43,7 @@ impl FieldErrors {
     }
 
     /// Checks the URL of a picture: absolute, https, without credentials. `None` if it is empty.
-    pub(in crate::service) fn picture(&mut self, text: &str) -> Option<String> {
+    pub fn picture(&mut self, text: &str) -> Option<String> {
         let text = pasted::trim(text);
         if text.is_empty() {
             return None;
@@ -57,7 +57,7 @@ impl FieldErrors {
     }
 
     /// Checks a language tag; `None` if it is empty.
-    pub(in crate::service) fn locale(&mut self, text: &str) -> Option<String> {
+    pub fn locale(&mut self, text: &str) -> Option<String> {
         let text = pasted::trim(text);
         if text.is_empty() {
             return None;
@@ -71,7 +71,7 @@ impl FieldErrors {
     }
 
     /// Checks the custom attributes as they would be stored.
-    pub(in crate::service) fn custom(&mut self, custom: &Map<String, Value>) {
+    pub fn custom(&mut self, custom: &Map<String, Value>) {
         let text = Value::from(custom.clone()).to_string();
         if text.len() > MAX_CUSTOM {
             self.add("custom", "too_long", format!("must have at most {MAX_CUSTOM} bytes of JSON"));
@@ -83,12 +83,12 @@ impl FieldErrors {
     }
 
     /// Adds the error that a field cannot be removed.
-    pub(in crate::service) fn required(&mut self, field: &'static str) {
+    pub fn required(&mut self, field: &'static str) {
         self.add(field, "required", "cannot be removed".to_owned());
     }
 
     /// Checks a new password.
-    pub(in crate::service) fn new_password(
+    pub fn new_password(
         &mut self,
         field: &'static str,
         password: &Password,
@@ -110,23 +110,23 @@ impl FieldErrors {
     }
 
     /// Adds the error that the new password is the current one.
-    pub(in crate::service) fn unchanged_password(&mut self, field: &'static str) {
+    pub fn unchanged_password(&mut self, field: &'static str) {
         self.add(field, "unchanged", "must differ from the current password".to_owned());
     }
 
     /// Adds any other error.
-    pub(in crate::service) fn add(&mut self, field: &'static str, code: &'static str, message: String) {
+    pub fn add(&mut self, field: &'static str, code: &'static str, message: String) {
         self.0.push(FieldError::new(field, code, message));
     }
 
     /// The errors, for a caller that does not refuse the whole request.
-    pub(crate) fn into_errors(self) -> Vec<FieldError> {
+    pub fn into_errors(self) -> Vec<FieldError> {
         self.0
     }
 
     /// # Errors
     /// `validation_failed` with all errors.
-    pub(in crate::service) fn into_result(self) -> Result<()> {
+    pub fn into_result(self) -> Result<()> {
         if self.0.is_empty() { Ok(()) } else { Err(Error::invalid(self.0)) }
     }
 }
@@ -150,10 +150,7 @@ fn is_locale(text: &str) -> bool {
 }
 
 /// The password rules of a tenant: its own, and those of the node for the rest.
-pub(in crate::service) fn password_policy_of(
-    base: &PasswordPolicy,
-    own: Option<&PasswordRules>,
-) -> PasswordPolicy {
+pub fn password_policy_of(base: &PasswordPolicy, own: Option<&PasswordRules>) -> PasswordPolicy {
     let Some(own) = own else { return *base };
     PasswordPolicy {
         min_length: own.min_length.map_or(base.min_length, usize::from),
@@ -166,7 +163,7 @@ pub(in crate::service) fn password_policy_of(
 }
 
 /// A name from another system, if it is valid here.
-pub(in crate::service) fn valid_name(text: Option<&str>) -> Option<String> {
+pub fn valid_name(text: Option<&str>) -> Option<String> {
     let mut findings = FieldErrors::default();
     findings.name("name", text).filter(|_| findings.0.is_empty())
 }

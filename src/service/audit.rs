@@ -11,20 +11,18 @@
 mod event;
 mod search;
 
-pub use event::{AccountEvent, AdminEvent, Administrator, AuditEvent, Requester};
-pub use search::{AuditSearch, TenantName};
-
 use std::time::Duration;
 
+pub use event::{AccountEvent, AdminEvent, Administrator, AuditEvent, Requester};
 use hellojohn_control::Timestamp;
+pub use hellojohn_domain::audit::{AccountAction, AdminAction, AuditOutcome};
+use hellojohn_store::pg::audit::AuditRow;
+use hellojohn_store::{Database, UnitOfWork};
+pub use search::{AuditSearch, TenantName};
 use uuid::Uuid;
-
-pub use crate::domain::audit::{AccountAction, AdminAction, AuditOutcome};
 
 use super::user_store::UserStores;
 use super::{Code, Error, Result};
-use crate::store::pg::audit::AuditRow;
-use crate::store::{Database, UnitOfWork};
 
 /// How long a request waits for the row of a refusal.
 const PATIENCE: Duration = Duration::from_secs(2);

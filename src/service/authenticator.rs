@@ -10,22 +10,22 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 use futures::future::{BoxFuture, FutureExt as _};
+use hellojohn_cluster::ControlPlane;
 use hellojohn_control::documents::TenantStatus;
 use hellojohn_control::{KeyRing, Slug, TenantEntry, Timestamp, View};
+use hellojohn_crypto::jwt::{AccessClaims, ExpectedClaims, TokenError, UnverifiedToken, keys_of};
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
 use serde_json::{Map, Value};
 
 use super::principal::{ADMIN_SCOPE, Authorizer, Principal};
 use super::tokens::SYS_CLAIM;
 use super::user_store::UserStores;
 use super::{AdminRights, Code, Error, Result};
-use crate::cluster::ControlPlane;
-use crate::crypto::jwt::{AccessClaims, ExpectedClaims, TokenError, UnverifiedToken, keys_of};
-use crate::domain::clock::Clock;
-use crate::domain::refresh_token::FamilyId;
-use crate::domain::role::Role;
-use crate::domain::user::{User, UserId, UserStatus};
-use crate::service::break_glass;
-use crate::store::pg::token_status::{ClaimedSession, TokenStatus};
+use crate::break_glass;
 
 /// Who may administer the installation.
 #[derive(Debug, Clone)]

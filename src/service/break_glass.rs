@@ -9,18 +9,18 @@ use std::time::Duration;
 
 use hellojohn_control::documents::SigningKey;
 use hellojohn_control::{Timestamp, View};
+use hellojohn_crypto::jwt::{AccessClaims, ExpectedClaims, UnverifiedToken, keys_of};
+use hellojohn_crypto::keys::KeyError;
+use hellojohn_crypto::sealed::Sealer;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::signer::{KeyOpener, SignError};
+use hellojohn_domain::rng::{self, Rng};
 use serde_json::{Map, json};
 
 use super::authenticator::{claimed_rights, invalid_token, principal_of, token_refused};
 use super::principal::Principal;
 use super::tokens::SYS_CLAIM;
 use super::{AdminRights, Result};
-use crate::crypto::jwt::{AccessClaims, ExpectedClaims, UnverifiedToken, keys_of};
-use crate::crypto::keys::KeyError;
-use crate::crypto::sealed::Sealer;
-use crate::crypto::secret::SecretString;
-use crate::crypto::signer::{KeyOpener, SignError};
-use crate::domain::rng::{self, Rng};
 
 /// The `tid` of every break-glass token.
 pub const TENANT: &str = "_system";

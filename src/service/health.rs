@@ -7,15 +7,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwapOption;
+use hellojohn_cluster::{ControlPlane, NodeStatus, Role, Sealing};
 use hellojohn_control::View;
+use hellojohn_crypto::signer::KeyOpener;
+use hellojohn_store::{Outage, Pools};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::{ControlPlane, NodeStatus, Role, Sealing};
-use crate::crypto::signer::KeyOpener;
-use crate::service::limits::RateLimiter;
-use crate::store::{Outage, Pools};
+use crate::limits::RateLimiter;
 
 /// How long a result of the database check is used again, so that probes do not load the database.
 const DATABASE_FRESH: Duration = Duration::from_secs(1);

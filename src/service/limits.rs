@@ -14,20 +14,20 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_config::{CacheKind, Config, RateConfig};
 use hellojohn_control::{Slug, Timestamp};
-
-use super::{Code, Error, Payload, RateLimit, Result};
-use crate::config::{CacheKind, Config, RateConfig};
-use crate::crypto::CipherFailure;
-use crate::crypto::subject_key::SubjectHasher;
-use crate::domain::clock::Clock;
-use crate::domain::email::Email;
-use crate::domain::fixed_window::FixedWindow;
-use crate::domain::user::UserId;
-use crate::store::limiter::{
+use hellojohn_crypto::CipherFailure;
+use hellojohn_crypto::subject_key::SubjectHasher;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::fixed_window::FixedWindow;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::limiter::{
     Counter, CounterStatus, Counters as _, LimitDecision, MemoryCounters, RedisCounters, RequestCounters,
     UnusableRedis,
 };
+
+use super::{Code, Error, Payload, RateLimit, Result};
 
 /// An address may do this many times more than an account, because people share addresses.
 pub const ADDRESS_FACTOR: u32 = 10;

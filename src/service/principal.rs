@@ -32,7 +32,7 @@ pub struct Principal {
     pub rights: AdminRights,
 }
 
-pub use crate::domain::consent::{ACCOUNT_SCOPE, ADMIN_SCOPE};
+pub use hellojohn_domain::consent::{ACCOUNT_SCOPE, ADMIN_SCOPE};
 
 impl Principal {
     /// Whether the token carries `scope`.

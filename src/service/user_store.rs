@@ -5,18 +5,18 @@
 
 use std::sync::Arc;
 
+use hellojohn_cluster::{ControlPlane, Sealing};
 use hellojohn_control::documents::{Tenant, TenantPatch};
 use hellojohn_control::{Slug, TenantEntry, Timestamp, View};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_store::migrate::{self, MigrationError, TestedConnection};
+use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
+use hellojohn_store::{self as store, Database, Dsn, Pools, TenantGeneration, UnitOfWork};
 use uuid::Uuid;
 
 use super::audit::{AdminAction, AdminEvent, Administrator};
 use super::delivery::outbox::OutboxSignal;
 use super::{Code, Error, Result};
-use crate::cluster::{ControlPlane, Sealing};
-use crate::crypto::secret::SecretString;
-use crate::store::migrate::{self, MigrationError, TestedConnection};
-use crate::store::pg::token_status::{ClaimedSession, TokenStatus};
-use crate::store::{self, Database, Dsn, Pools, TenantGeneration, UnitOfWork};
 
 /// The user databases of all tenants. Cheap to clone.
 #[derive(Debug, Clone)]

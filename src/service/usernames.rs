@@ -7,12 +7,11 @@
 use std::collections::HashMap;
 
 use hellojohn_control::TenantEntry;
-
-use crate::domain::rng::Rng;
-use crate::domain::user::{User, UserId};
-use crate::domain::username::UsernameStem;
-use crate::store::pg::usernames::ProposedUsername;
-use crate::store::{StoreError, UnitOfWork};
+use hellojohn_domain::rng::Rng;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::username::UsernameStem;
+use hellojohn_store::pg::usernames::ProposedUsername;
+use hellojohn_store::{StoreError, UnitOfWork};
 
 /// Length of the first suffix. Each further attempt has a longer one.
 const SUFFIX: usize = 4;

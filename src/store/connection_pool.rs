@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
+use hellojohn_domain::rng::{OsRng, bytes};
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 use tokio::sync::oneshot::{self, error::RecvError};
@@ -22,7 +23,6 @@ use tokio_util::task::TaskTracker;
 use super::connect::{Connected, connect};
 use super::dsn::Dsn;
 use super::error::{Outage, is_not_primary};
-use crate::domain::rng::{OsRng, bytes};
 
 /// A connection that was idle for less than this is handed out without a ping.
 const TRUSTED: Duration = Duration::from_millis(500);

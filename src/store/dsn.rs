@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use hellojohn_config::value::pem::{Pem, PemSource};
+use hellojohn_config::value::pem_reader::PemKind;
 use sha2::{Digest as _, Sha256};
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use tokio::task::spawn_blocking;
@@ -13,8 +15,6 @@ use zeroize::Zeroizing;
 
 pub use super::dsn_parts::InvalidDsn;
 use super::dsn_parts::{DsnParts, SSL_CERT, SSL_ROOT_CERT, SslMode};
-use crate::config::value::pem::{Pem, PemSource};
-use crate::config::value::pem_reader::PemKind;
 
 /// The address of a database. `Debug` shows nothing of it.
 #[derive(Clone)]

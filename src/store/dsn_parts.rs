@@ -6,10 +6,9 @@
 
 use std::time::Duration;
 
+use hellojohn_domain::host_list;
 use url::Url;
 use zeroize::Zeroizing;
-
-use crate::domain::host_list;
 
 /// Longest DSN in bytes.
 const MAX_BYTES: usize = 4096;

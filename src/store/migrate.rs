@@ -92,7 +92,7 @@ pub struct Migrations {
 impl Migrations {
     /// Those of this release.
     pub fn embedded() -> Self {
-        Self::new(sqlx::migrate!("src/store/additive_migrations"))
+        Self::new(sqlx::migrate!("./additive_migrations"))
     }
 
     /// Those of a release with these additive ones.
@@ -103,7 +103,7 @@ impl Migrations {
     fn new(mut additive: Migrator) -> Self {
         additive.dangerous_set_table_name("additive_migrations");
         additive.set_ignore_missing(true);
-        Self { first: sqlx::migrate!("src/store/migrations"), additive }
+        Self { first: sqlx::migrate!("./migrations"), additive }
     }
 
     /// Runs the missing migrations in order and returns their number.
@@ -295,7 +295,7 @@ mod tests {
 
     /// The `.sql` files of a directory below `src/store`, and those that the program has of it.
     fn files_and_embedded(directory: &str, migrator: &Migrator) -> (Vec<String>, Vec<String>) {
-        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/store").join(directory);
+        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(directory);
         let mut files: Vec<String> = std::fs::read_dir(path)
             .unwrap()
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())

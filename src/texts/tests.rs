@@ -67,7 +67,7 @@ fn faults_of_a_translation_are_found() {
 
 #[test]
 fn every_file_is_listed() {
-    let directory = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/texts")).unwrap();
+    let directory = std::fs::read_dir(env!("CARGO_MANIFEST_DIR")).unwrap();
     let names = directory.map(|entry| entry.unwrap().file_name().into_string().unwrap());
     let tags: BTreeSet<String> =
         names.filter_map(|name| Some(name.strip_suffix(".properties")?.to_owned())).collect();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use hellojohn::boot::surface;
-use hellojohn::http::{Plane, RouteSpec};
+use hellojohn_http::{Plane, RouteSpec};
 
 use crate::harness::node::{FollowerGate, TestNode, send};
 

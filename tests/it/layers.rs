@@ -1,4 +1,4 @@
-//! Checks the layers of docs/architecture.md: which module may name which.
+//! Checks the rules of docs/architecture.md that the manifests cannot hold: which file may name what.
 
 #![expect(clippy::unwrap_used, reason = "a helper of tests that meets the unexpected should fail them")]
 
@@ -11,15 +11,8 @@ use std::path::Path;
 
 use source::SourceFile;
 
-/// The layers of `src/`, lowest first. A module names lower layers, and its siblings in one direction only.
-const LAYERS: [&[&str]; 6] = [
-    &["domain", "texts"],
-    &["crypto", "config"],
-    &["store", "cluster", "mail", "outbound", "providers", "saml"],
-    &["service"],
-    &["http", "jobs"],
-    &["boot", "cli"],
-];
+/// The modules that share a crate. They name each other in one direction only.
+const SIBLINGS: &[&str] = &["boot", "cli", "jobs", "mail", "outbound", "providers", "saml"];
 
 /// The only places that may name a crate or path, as prefixes from the workspace root.
 const HOMES: &[(&str, &[&str])] = &[
@@ -31,8 +24,8 @@ const HOMES: &[(&str, &[&str])] = &[
     ("sqlx", &["src/store/", "src/boot/private_postgres"]),
     ("axum", &["src/http/", "src/boot/"]),
     ("redis", &["src/store/limiter/"]),
-    ("lettre", &["src/mail/"]),
-    ("minijinja", &["src/mail/", "src/http/pages/", "src/http/console/", "src/http/openapi/"]),
+    ("lettre", &["src/connectors/mail/"]),
+    ("minijinja", &["src/connectors/mail/", "src/http/pages/", "src/http/console/", "src/http/openapi/"]),
 ];
 
 /// Names that a part of the tree must not use.
@@ -93,7 +86,6 @@ fn violations(sources: &[SourceFile]) -> BTreeSet<String> {
         found.extend(never(source));
         found.extend(writers_of_projected_files(source));
         found.extend(makers_of_write_contexts(source));
-        found.extend(layer(source));
     }
     found.extend(sibling_cycles(sources));
     found.extend(second_homes_of_yaml(sources));
@@ -132,45 +124,15 @@ fn makers_of_write_contexts(source: &SourceFile) -> Option<String> {
         .then(|| format!("{}: only the leader gate makes a WriteContext", source.path))
 }
 
-fn layer_of(module: &str) -> Option<usize> {
-    LAYERS.iter().position(|layer| layer.contains(&module))
-}
-
-/// The top-level modules of `src/` that a source names, itself excluded.
-fn named_modules(source: &SourceFile) -> BTreeSet<String> {
-    let own = source.module().first().map(|own| (*own).to_owned());
-    source
-        .own_modules()
-        .filter_map(|path| path.first().map(|first| (*first).to_owned()))
-        .filter(|module| Some(module) != own.as_ref() && layer_of(module).is_some())
-        .collect()
-}
-
-fn layer(source: &SourceFile) -> Vec<String> {
-    let Some(inside) = source.path.strip_prefix("src/") else { return vec![] };
-    if matches!(inside, "lib.rs" | "main.rs") {
-        return vec![];
-    }
-    let own = source.module().first().copied().unwrap_or_default();
-    let Some(height) = layer_of(own) else {
-        return vec![format!(
-            "{}: module {own} has no layer; give it one in tests/it/layers.rs",
-            source.path
-        )];
-    };
-    named_modules(source)
-        .into_iter()
-        .filter(|module| layer_of(module).is_some_and(|other| other > height))
-        .map(|module| format!("{}: {own} is below {module} and must not name it", source.path))
-        .collect()
-}
-
 fn sibling_cycles(sources: &[SourceFile]) -> Vec<String> {
     let mut edges: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for source in sources.iter().filter(|source| source.path.starts_with("src/")) {
-        let Some(own) = source.module().first().map(|own| (*own).to_owned()) else { continue };
-        let siblings = named_modules(source).into_iter().filter(|other| layer_of(other) == layer_of(&own));
-        edges.entry(own.clone()).or_default().extend(siblings);
+    for source in sources {
+        let Some(own) = source.module().first().copied().filter(|own| SIBLINGS.contains(own)) else {
+            continue;
+        };
+        let named = source.own_modules().filter_map(|path| path.first().copied());
+        let siblings = named.filter(|other| *other != own && SIBLINGS.contains(other));
+        edges.entry(own.to_owned()).or_default().extend(siblings.map(str::to_owned));
     }
     let reaches = |from: &str, to: &str| {
         let (mut open, mut seen) = (vec![from.to_owned()], BTreeSet::new());
@@ -187,7 +149,7 @@ fn sibling_cycles(sources: &[SourceFile]) -> Vec<String> {
         false
     };
     let modules = edges.keys().filter(|module| reaches(module, module));
-    modules.map(|module| format!("src/{module}: siblings of one layer name each other in a circle")).collect()
+    modules.map(|module| format!("{module}: modules of one crate name each other in a circle")).collect()
 }
 
 /// One module for each crate, so that replacing the library changes one file.

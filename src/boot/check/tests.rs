@@ -1,10 +1,10 @@
 use std::path::Path;
 
+use hellojohn_config::{Inputs, load};
+use hellojohn_domain::clock::SystemClock;
 use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
 use super::*;
-use crate::config::{Inputs, load};
-use crate::domain::clock::SystemClock;
 
 /// What is found out about a node with these settings.
 fn found(settings: &[(&str, &str)]) -> (Vec<String>, Vec<String>) {

@@ -9,6 +9,8 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::http::{HeaderValue, Request, Version, header};
+use hellojohn_http::edge::Connection;
+use hellojohn_http::response_cache::ListenerService;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
@@ -21,8 +23,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::Limits;
 use crate::boot::lifecycle::Shutdown;
-use crate::http::edge::Connection;
-use crate::http::response_cache::ListenerService;
 
 /// How long a connection that was asked to close may take to send what it has.
 const LINGER: Duration = Duration::from_secs(5);

@@ -11,6 +11,10 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use connection::Serving;
+use hellojohn_config::HttpConfig;
+use hellojohn_config::value::net::ListenAddr;
+use hellojohn_http::response_cache::ListenerService;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use hyper_util::server::conn::auto;
 use socket2::{Domain, Protocol, Socket, Type};
@@ -20,10 +24,6 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::task::TaskTracker;
 
 use super::lifecycle::Shutdown;
-use crate::config::HttpConfig;
-use crate::config::value::net::ListenAddr;
-use crate::http::response_cache::ListenerService;
-use connection::Serving;
 
 /// Connections that the kernel queues for us while the cap is reached.
 const BACKLOG: i32 = 1024;

@@ -5,6 +5,9 @@ use std::net::SocketAddr;
 
 use axum::routing::get;
 use axum::{Extension, Router};
+use hellojohn_config::Secret;
+use hellojohn_config::value::net::Host;
+use hellojohn_http::edge::Connection;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
@@ -15,9 +18,6 @@ use tokio_rustls::TlsConnector;
 
 use super::*;
 use crate::boot::tls::ServerTls;
-use crate::config::Secret;
-use crate::config::value::net::Host;
-use crate::http::edge::Connection;
 
 const DEADLINE: Duration = Duration::from_secs(20);
 const IDLE: Duration = Duration::from_secs(60);

@@ -5,10 +5,10 @@ use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
+use hellojohn_domain::rng::{OsRng, bytes};
 use nix::unistd::{Gid, Pid, Uid, User, chown};
 
 use super::{PrivatePostgresError, file};
-use crate::domain::rng::{OsRng, bytes};
 
 /// Longest path of a Unix socket that every system accepts, in bytes, without the name of the socket itself.
 const MAX_SOCKET_DIRECTORY: usize = 103 - "/.s.PGSQL.65535".len();

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use clap::Args;
+use hellojohn_config::value::url::BaseUrl;
+use hellojohn_service::break_glass::is_subject;
+use hellojohn_service::console::{ConsoleTickets, LINK_LIFE};
 use serde_json::json;
 
 use crate::boot::node_name;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
-use crate::config::value::url::BaseUrl;
-use crate::service::break_glass::is_subject;
-use crate::service::console::{ConsoleTickets, LINK_LIFE};
 
 /// Print an address that opens the console's cluster page without a login
 ///

@@ -7,20 +7,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use hellojohn_config::value::duration;
+use hellojohn_config::{Config, yaml};
 use hellojohn_control::documents::{Alg, KeySet, KeyState, SigningKey};
+use hellojohn_crypto::sealed::Sealer;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::rng::Rng;
+use hellojohn_service::break_glass::{self, BreakGlassRequest, mint_break_glass};
 use serde_json::json;
 
 use crate::cli::context::CommandContext;
 use crate::cli::document;
 use crate::cli::error::{CommandError, ExitKind};
 use crate::cli::terminal::Output;
-use crate::config::value::duration;
-use crate::config::{Config, yaml};
-use crate::crypto::sealed::Sealer;
-use crate::crypto::secret::SecretString;
-use crate::domain::clock::Clock;
-use crate::domain::rng::Rng;
-use crate::service::break_glass::{self, BreakGlassRequest, mint_break_glass};
 
 /// Most key files that are read.
 const MAX_KEYS: usize = 1_000;
@@ -126,15 +126,15 @@ fn parse_ttl(text: &str) -> Result<Duration, String> {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_config::{Inputs, load};
     use hellojohn_control::Timestamp;
-    use hellojohn_control::documents::NewKey;
+    use hellojohn_control::documents::{Alg, NewKey};
+    use hellojohn_crypto::jwt::{ExpectedClaims, UnverifiedToken, keys_of};
+    use hellojohn_crypto::keys::generate_key;
+    use hellojohn_domain::clock::ManualClock;
+    use hellojohn_domain::rng::OsRng;
 
     use super::*;
-    use crate::config::{Inputs, load};
-    use crate::crypto::jwt::{ExpectedClaims, UnverifiedToken, keys_of};
-    use crate::crypto::keys::generate_eddsa_key;
-    use crate::domain::clock::ManualClock;
-    use crate::domain::rng::OsRng;
 
     const MASTER_KEY: &str = "0123456789abcdef0123456789abcdef";
 
@@ -162,7 +162,7 @@ mod tests {
         fn key(&self, state: KeyState, not_before: i64) -> SigningKey {
             let sealer = Sealer::signing(MASTER_KEY).unwrap();
             let NewKey { kid, alg, public_jwk, private_key } =
-                generate_eddsa_key(&OsRng, &sealer, None).unwrap();
+                generate_key(&OsRng, &sealer, None, Alg::EdDsa).unwrap();
             let not_before = Timestamp::from_secs(not_before);
             let key = SigningKey {
                 kid,

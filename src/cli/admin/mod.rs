@@ -8,21 +8,19 @@ mod ping;
 mod scopes;
 mod tenants;
 
-use clap::Subcommand;
-
-use serde_json::{Value, json};
-
-use super::api::ApiAnswer;
-use super::context::CommandContext;
-use super::error::{CommandError, ExitKind};
-
 pub use audit::ShowAudit;
+use clap::Subcommand;
 pub use clients::ClientsCommand;
 pub use console_link::ConsoleLink;
 pub use mint_token::{MintToken, mint};
 pub use ping::Ping;
 pub use scopes::ScopesCommand;
+use serde_json::{Value, json};
 pub use tenants::TenantsCommand;
+
+use super::api::ApiAnswer;
+use super::context::CommandContext;
+use super::error::{CommandError, ExitKind};
 
 /// The commands under `admin`. The help of a variant without a comment is that of its type.
 #[derive(Debug, Subcommand)]

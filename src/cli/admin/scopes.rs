@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use hellojohn_control::documents::{ClaimSource, Scope};
 use hellojohn_control::{ScopeName, Slug};
+use hellojohn_domain::applications::missing_scopes;
 use serde_json::{Value, json};
 
 use crate::cli::api::{ApiAnswer, ApiClient, Condition};
@@ -13,7 +14,6 @@ use crate::cli::context::CommandContext;
 use crate::cli::document;
 use crate::cli::error::{CommandError, ExitKind};
 use crate::cli::terminal::{cell, table};
-use crate::domain::applications::missing_scopes;
 
 #[derive(Debug, Subcommand)]
 pub enum ScopesCommand {

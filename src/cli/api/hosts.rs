@@ -1,8 +1,9 @@
 //! Where credentials may go: a node that lies about the leader's address must not receive them.
 
+use hellojohn_config::value::net::Host;
+use hellojohn_config::value::url::{BaseUrl, HostPattern};
+
 use super::error::{ApiRefusal, CallError};
-use crate::config::value::net::Host;
-use crate::config::value::url::{BaseUrl, HostPattern};
 
 /// The hosts that a call may be sent on to with its credentials: those that the caller listed, and the host
 /// of the address that the caller gave, on any port.

@@ -1,13 +1,13 @@
 //! Logging in with e-mail and password.
 
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::TotpCode;
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::error::CallError;
 use super::{ApiCall, ApiClient, call};
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::TotpCode;
 
 /// What an account logs in with.
 #[derive(Debug, Clone)]

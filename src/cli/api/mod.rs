@@ -18,22 +18,20 @@ mod transport;
 #[cfg(test)]
 mod tests;
 
-pub use answer::ApiAnswer;
-pub use error::{ApiRefusal, CallError};
-pub use hosts::AllowedHosts;
-pub use login::PasswordLogin;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+pub use answer::ApiAnswer;
+pub use error::{ApiRefusal, CallError};
+use hellojohn_config::value::url::BaseUrl;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::rng::{self, Rng};
+pub use hosts::AllowedHosts;
+pub use login::PasswordLogin;
 use reqwest::Method;
 use reqwest::header::HeaderValue;
 use serde_json::Value;
-
-use crate::config::value::url::BaseUrl;
-use crate::crypto::secret::SecretString;
-use crate::domain::rng::{self, Rng};
 
 /// Most times that a call is sent on to a leader.
 pub const MAX_HOPS: u32 = 3;

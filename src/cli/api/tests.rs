@@ -8,14 +8,14 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_config::value::url::HostPattern;
+use hellojohn_domain::rng::OsRng;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
 use super::*;
 use crate::cli::error::{CommandError, ExitKind};
-use crate::config::value::url::HostPattern;
-use crate::domain::rng::OsRng;
 
 const TOKEN: &str = "planted.access.token";
 

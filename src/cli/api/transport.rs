@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hellojohn_config::value::url::BaseUrl;
 use reqwest::Method;
 use reqwest::header::{AUTHORIZATION, HeaderValue, IF_NONE_MATCH};
 use serde_json::Value;
@@ -9,7 +10,6 @@ use serde_json::Value;
 use super::answer::{ApiAnswer, header, number};
 use super::error::{ApiRefusal, CallError};
 use super::{ApiCall, ApiClient, Condition, call};
-use crate::config::value::url::BaseUrl;
 
 /// Longest body that is read, in bytes.
 const MAX_BODY: usize = 16 << 20;

@@ -1,9 +1,9 @@
 //! The peer network of `hellojohn-raft` checks the certificates, because it will use them.
 
+use hellojohn_domain::clock::ManualClock;
 use hellojohn_raft::network::{PeerTls, PeerTlsError, TlsMaterial};
 
 use super::*;
-use crate::domain::clock::ManualClock;
 
 const NOW: i64 = 1_790_000_000;
 

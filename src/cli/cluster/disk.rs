@@ -2,12 +2,12 @@
 
 use std::path::PathBuf;
 
+use hellojohn_cluster::offline::{ArchiveError, ArchiveSummary, OfflineError};
 use serde_json::{Value, json};
 
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
 use crate::cli::terminal::pairs;
-use crate::cluster::offline::{ArchiveError, ArchiveSummary, OfflineError};
 
 /// A temporary directory for copies of files that are only read.
 pub(super) fn scratch(context: &CommandContext<'_>) -> PathBuf {

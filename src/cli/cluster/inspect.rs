@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use hellojohn_cluster::offline::{Archive, Disk, DiskReport, TailEntry};
 use serde_json::{Value, json};
 
 use super::disk::{lines, refused, refused_archive, scratch, state, to_json};
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
-use crate::cluster::offline::{Archive, Disk, DiskReport, TailEntry};
 
 /// Entries that are shown to people one by one.
 const SHOWN: usize = 20;

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use hellojohn_control::Slug;
 use hellojohn_control::audit::{AuditRecord, ChainHead};
+use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::{Value, json};
 
 use crate::cli::context::CommandContext;
 use crate::cli::terminal::printable;
-use crate::store::{Dsn, PoolSettings, Pools};
 
 /// How long the end of the connections may take.
 const CLOSE: Duration = Duration::from_secs(5);

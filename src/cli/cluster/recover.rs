@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use hellojohn_cluster::offline::{RecoveredMember, recover};
+use hellojohn_domain::rng;
 use serde_json::json;
 
 use super::disk::{lines, refused, scratch, state, to_json};
@@ -10,8 +12,6 @@ use super::inspect::{disk, tail};
 use super::lost_writes::LostWrites;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
-use crate::cluster::offline::{RecoveredMember, recover};
-use crate::domain::rng;
 
 /// Make a new cluster of one surviving member, after a majority is lost for good
 ///

@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use hellojohn_cluster::offline::reset_promise;
 use serde_json::json;
 
 use super::disk::{refused, scratch};
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
-use crate::cluster::offline::reset_promise;
 
 /// Free a node that waits for a cluster which will never form
 ///

@@ -3,15 +3,15 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use hellojohn_cluster::offline::{Archive, Disk, restore};
+use hellojohn_config::cluster::NodeName;
+use hellojohn_domain::rng;
 use serde_json::json;
 
 use super::disk::{lines, refused, refused_archive, scratch, state, to_json};
 use super::lost_writes::LostWrites;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
-use crate::cluster::offline::{Archive, Disk, restore};
-use crate::config::cluster::NodeName;
-use crate::domain::rng;
 
 /// Name of a node that runs alone and was given none.
 const ALONE: &str = "single";

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use hellojohn_cluster::offline::{Archive, ArchiveError, Disk, MAX_BYTES, write_new};
 
 use super::disk::{refused, refused_archive, scratch, wrote};
 use super::inspect::Inspect;
@@ -12,7 +13,6 @@ use crate::cli::api::ApiClient;
 use crate::cli::connection::ApiConnection;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
-use crate::cluster::offline::{Archive, ArchiveError, Disk, MAX_BYTES, write_new};
 
 /// How long an archive may take to come over the network.
 const DOWNLOAD: Duration = Duration::from_secs(600);

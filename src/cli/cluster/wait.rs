@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use hellojohn_config::value::duration;
+use hellojohn_config::value::url::BaseUrl;
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 
@@ -15,8 +17,6 @@ use crate::cli::connection::NodeAddress;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
 use crate::cli::terminal::{Output, cell, pairs};
-use crate::config::value::duration;
-use crate::config::value::url::BaseUrl;
 
 /// Pause between two looks.
 const PAUSE: Duration = Duration::from_millis(500);

@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hellojohn_config::{Inputs, TextFile};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::rng::{self, Rng};
 
 use super::super::seed::generate_password;
 use crate::cli::context::Variables;
 use crate::cli::document;
 use crate::cli::error::CommandError;
-use crate::config::{Inputs, TextFile};
-use crate::crypto::secret::SecretString;
-use crate::domain::rng::{self, Rng};
 
 const SIGNING: &str = "SIGNING_MASTER_KEY";
 const SECRETBOX: &str = "SECRETBOX_MASTER_KEY";
@@ -123,8 +123,9 @@ impl DataDirectory {
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
+    use hellojohn_domain::rng::OsRng;
+
     use super::*;
-    use crate::domain::rng::OsRng;
 
     #[test]
     fn secrets_are_made_once_and_readable_by_their_owner_only() {

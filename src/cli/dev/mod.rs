@@ -12,6 +12,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use data_directory::{DataDirectory, Secrets};
+use guide::Guide;
+use hellojohn_config::value::pem::{Pem, PemSource};
+use hellojohn_config::value::url::BaseUrl;
+use hellojohn_config::{self as config, Config, Options, table};
+use hellojohn_crypto::secret::SecretString;
 use tokio::runtime::Runtime;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
@@ -23,12 +29,6 @@ use super::seed::{self, SeedReport, Seeder};
 use super::{migrate, runtime, serve};
 use crate::boot::private_postgres::{PrivatePostgres, PrivatePostgresOptions};
 use crate::boot::{self, BootError};
-use crate::config::value::pem::{Pem, PemSource};
-use crate::config::value::url::BaseUrl;
-use crate::config::{self, Config, Options, table};
-use crate::crypto::secret::SecretString;
-use data_directory::{DataDirectory, Secrets};
-use guide::Guide;
 
 const PORT: u16 = 8080;
 const CONSOLE_PORT: u16 = 9080;

@@ -1,6 +1,8 @@
 //! Tenants, scopes and clients of a seed, through the HTTP API.
 
 use hellojohn_control::Timestamp;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_store::TenantGeneration;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -9,8 +11,6 @@ use super::file::{SeedClient, SeedTenant};
 use super::report::{SeedOutcome, SeedReport};
 use crate::cli::api::{ApiClient, CallError, Condition};
 use crate::cli::error::{CommandError, ExitKind};
-use crate::crypto::secret::SecretString;
-use crate::store::TenantGeneration;
 
 /// A tenant as the server describes it.
 #[derive(Debug, Deserialize)]

@@ -2,21 +2,21 @@
 
 use std::collections::BTreeSet;
 
+use hellojohn_config::text_file::MIB;
+use hellojohn_config::yaml;
 use hellojohn_control::documents::{ClientPatch, Scope};
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::Payload;
+use hellojohn_service::account_fields::FieldErrors;
+use hellojohn_service::catalogue::TenantInput;
+use hellojohn_service::json;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use crate::cli::error::CommandError;
-use crate::config::text_file::MIB;
-use crate::config::yaml;
-use crate::crypto::secret::SecretString;
-use crate::domain::email::Email;
-use crate::domain::user::UserId;
-use crate::http::json;
-use crate::service::Payload;
-use crate::service::account_fields::FieldErrors;
-use crate::service::catalogue::TenantInput;
 
 /// Largest file; room for the most clients and users of a tenant.
 pub(super) const MAX_BYTES: usize = 16 * MIB;

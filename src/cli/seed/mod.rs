@@ -8,15 +8,23 @@ mod file;
 mod people;
 mod report;
 
-pub use file::{SeedFile, parse};
-pub use people::generate_password;
-pub use report::SeedReport;
-
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+pub use file::{SeedFile, parse};
+use hellojohn_config::Config;
+use hellojohn_crypto::password::{HashParams, Hasher};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::password_policy::Blacklist;
+use hellojohn_domain::rng::Rng;
+use hellojohn_service::login::AccountSettings;
+use hellojohn_store::{Database, Dsn, PoolSettings, Pools, TenantGeneration};
+use people::PeopleSeeder;
+pub use people::generate_password;
+pub use report::SeedReport;
 
 use super::admin::mint;
 use super::api::ApiClient;
@@ -24,15 +32,6 @@ use super::connection::ApiConnection;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::{document, migrate};
-use crate::config::Config;
-use crate::crypto::password::{HashParams, Hasher};
-use crate::crypto::secret::SecretString;
-use crate::domain::clock::Clock;
-use crate::domain::password_policy::Blacklist;
-use crate::domain::rng::Rng;
-use crate::service::login::AccountSettings;
-use crate::store::{Database, Dsn, PoolSettings, Pools, TenantGeneration};
-use people::PeopleSeeder;
 
 /// The default seed.
 pub(super) const EXAMPLE: &str = include_str!("../../../configs/seed.example.yaml");

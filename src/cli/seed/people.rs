@@ -5,19 +5,19 @@ use std::sync::Arc;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::Slug;
+use hellojohn_crypto::password::{Hasher, Password};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::password_policy::{Blacklist, PasswordContext, PasswordPolicy};
+use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::user::{PasswordHash, User, UserId};
+use hellojohn_service::usernames::{AddressSource, give_usernames};
+use hellojohn_store::{self as store, Database, MigrationState, TenantGeneration};
 use tokio::task::spawn_blocking;
 
 use super::file::SeedUser;
 use super::report::{SeedOutcome, SeedReport};
 use crate::cli::error::{CommandError, ExitKind};
-use crate::crypto::password::{Hasher, Password};
-use crate::crypto::secret::SecretString;
-use crate::domain::clock::Clock;
-use crate::domain::password_policy::{Blacklist, PasswordContext, PasswordPolicy};
-use crate::domain::rng::{self, Rng};
-use crate::domain::user::{PasswordHash, User, UserId};
-use crate::service::usernames::{AddressSource, give_usernames};
-use crate::store::{self, Database, MigrationState, TenantGeneration};
 
 /// Creates accounts.
 #[derive(Debug)]
@@ -195,9 +195,10 @@ fn unavailable(error: &store::StoreError) -> CommandError {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::email::Email;
+    use hellojohn_domain::rng::OsRng;
+
     use super::*;
-    use crate::domain::email::Email;
-    use crate::domain::rng::OsRng;
 
     #[test]
     fn what_an_account_is_and_the_file_does_not_say_is_told_of() {

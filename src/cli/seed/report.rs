@@ -1,9 +1,9 @@
 //! What a seeding did, and the secrets that are shown once.
 
+use hellojohn_crypto::secret::SecretString;
 use serde_json::{Value, json};
 
 use crate::cli::terminal::{pairs, table};
-use crate::crypto::secret::SecretString;
 
 /// What was done about an item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,7 +6,11 @@ use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 
 use clap::Args;
+use hellojohn_config::text_file;
 use hellojohn_control::Slug;
+use hellojohn_crypto::password::FirebaseProject;
+use hellojohn_service::people::MAX_IMPORT;
+use hellojohn_service::people::import_file::{ColumnChoice, Columns, LineProblem, UserRecord, UserRecords};
 use serde_json::Value;
 
 use super::progress::ImportProgress;
@@ -15,10 +19,6 @@ use super::sender::{ImportSender, LineStatus, NotSent};
 use crate::cli::connection::ApiConnection;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
-use crate::config::text_file;
-use crate::crypto::password::FirebaseProject;
-use crate::http::people_file::{ColumnChoice, Columns, LineProblem, UserRecord, UserRecords};
-use crate::service::people::MAX_IMPORT;
 
 /// Most bytes of one batch; half of what a node takes unless HTTP_MAX_BODY_BYTES says otherwise.
 const MAX_BYTES: usize = 512 * 1024;

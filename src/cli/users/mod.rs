@@ -7,11 +7,11 @@ mod reset_mfa;
 mod sender;
 
 use clap::Subcommand;
+use import::Import;
+use reset_mfa::ResetMfa;
 
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
-use import::Import;
-use reset_mfa::ResetMfa;
 
 /// The commands under `users`. The help of a variant without a comment is that of its type.
 #[derive(Debug, Subcommand)]

@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io::{BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
+use hellojohn_service::people::import_file::LineProblem;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -12,7 +13,6 @@ use super::progress::ImportProgress;
 use crate::cli::context::CommandContext;
 use crate::cli::error::CommandError;
 use crate::cli::terminal::{Output, pairs};
-use crate::http::people_file::LineProblem;
 
 #[derive(Serialize)]
 struct RefusedLine<'a> {

@@ -2,12 +2,12 @@
 
 use clap::Args;
 use hellojohn_control::Slug;
+use hellojohn_domain::user::UserId;
 use serde_json::json;
 
 use crate::cli::connection::ApiConnection;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
-use crate::domain::user::UserId;
 
 /// Remove the second factor of somebody who lost it
 ///

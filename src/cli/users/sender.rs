@@ -4,6 +4,8 @@
 use std::time::Duration;
 
 use hellojohn_control::Slug;
+use hellojohn_domain::rng;
+use hellojohn_service::people::import_file::LineProblem;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -11,8 +13,6 @@ use crate::cli::api::{ApiAnswer, ApiClient, CallError};
 use crate::cli::connection::{ApiConnection, CODE};
 use crate::cli::context::CommandContext;
 use crate::cli::error::CommandError;
-use crate::domain::rng;
-use crate::http::people_file::LineProblem;
 
 const PATH: &str = "/v1/admin/users/import";
 /// How often a batch is sent again.

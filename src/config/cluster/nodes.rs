@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::config::setting::RawValue;
-use crate::config::value::net::{Host, HostPort};
-use crate::config::value::url::BaseUrl;
-use crate::config::value::{Invalid, quoted};
+use crate::setting::RawValue;
+use crate::value::net::{Host, HostPort};
+use crate::value::url::BaseUrl;
+use crate::value::{Invalid, quoted};
 
 /// Most members that a list names; Raft itself wants three, five or seven.
 const MAX_NODES: usize = 64;

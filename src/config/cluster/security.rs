@@ -2,10 +2,10 @@
 
 use super::nodes::NodeName;
 use super::settings::ClusterSettings;
-use crate::config::section_reader::SectionReader;
-use crate::config::value::net::{Host, HostPort, ListenAddr};
-use crate::config::value::pem::{Pem, PemSource};
-use crate::config::value::pem_reader::PemKind;
+use crate::section_reader::SectionReader;
+use crate::value::net::{Host, HostPort, ListenAddr};
+use crate::value::pem::{Pem, PemSource};
+use crate::value::pem_reader::PemKind;
 
 /// Protection of the connections between nodes.
 #[derive(Debug, Clone)]

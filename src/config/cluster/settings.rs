@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use super::nodes::{self, NodeName};
 use super::{ClusterMode, WriteMode, mode, timers, write_mode};
-use crate::config::setting::section;
-use crate::config::value::net::{self, Host, HostPort, ListenAddr};
-use crate::config::value::pem::{self, PemSource};
-use crate::config::value::url::{self, BaseUrl, HostPattern};
-use crate::config::value::{duration, switch, whole};
+use crate::setting::section;
+use crate::value::net::{self, Host, HostPort, ListenAddr};
+use crate::value::pem::{self, PemSource};
+use crate::value::url::{self, BaseUrl, HostPattern};
+use crate::value::{duration, switch, whole};
 
 section! {
     /// Every cluster setting, before the checks between them.

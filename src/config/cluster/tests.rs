@@ -1,7 +1,7 @@
 //! Cluster mode: what must be given, what it means, the plaintext rule.
 
 use super::*;
-use crate::config::tests::{inputs, loaded, refusal};
+use crate::tests::{inputs, loaded, refusal};
 
 const CERT: &str = "-----BEGIN CERTIFICATE-----\nMA==\n-----END CERTIFICATE-----\n";
 const KEY: &str = "-----BEGIN PRIVATE KEY-----\nMA==\n-----END PRIVATE KEY-----\n";

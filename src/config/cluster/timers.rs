@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use super::settings::ClusterSettings;
-use crate::config::layers::Resolved;
-use crate::config::section_reader::SectionReader;
-use crate::config::table;
-use crate::config::value::duration;
+use crate::layers::Resolved;
+use crate::section_reader::SectionReader;
+use crate::table;
+use crate::value::duration;
 
 /// Heartbeat and election times.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

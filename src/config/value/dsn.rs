@@ -3,11 +3,11 @@
 use std::fmt;
 
 use ::url::Url;
+use hellojohn_domain::host_list;
 
 use super::Invalid;
-use crate::config::secret::Secret;
-use crate::config::setting::{REDACTED, RawValue};
-use crate::domain::host_list;
+use crate::secret::Secret;
+use crate::setting::{REDACTED, RawValue};
 
 /// Query parameters that hold a secret.
 const SECRET_PARAMETERS: [&str; 2] = ["password", "sslpassword"];
@@ -80,7 +80,7 @@ pub fn redact(text: &str) -> String {
 }
 
 /// A connection URL.
-pub(in crate::config) fn dsn(raw: &RawValue) -> Result<PostgresUrl, Invalid> {
+pub(crate) fn dsn(raw: &RawValue) -> Result<PostgresUrl, Invalid> {
     PostgresUrl::parse(raw.text()?)
 }
 

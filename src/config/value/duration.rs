@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{Invalid, quoted};
-use crate::config::setting::RawValue;
+use crate::setting::RawValue;
 
 /// Longest duration that any setting takes: ten years.
 const LONGEST: Duration = Duration::from_secs(10 * 365 * 86_400);
@@ -48,15 +48,12 @@ pub fn show(duration: Duration) -> String {
 }
 
 /// A duration from `min` to `max`; a plain number is seconds.
-pub(in crate::config) fn between(
-    min: Duration,
-    max: Duration,
-) -> impl Fn(&RawValue) -> Result<Duration, Invalid> {
+pub(crate) fn between(min: Duration, max: Duration) -> impl Fn(&RawValue) -> Result<Duration, Invalid> {
     ranged(min, max, parse, "15m, 168h, 7d or plain seconds")
 }
 
 /// A duration from `min` to `max`, for settings whose name ends in `_MS`: a plain number is milliseconds.
-pub(in crate::config) fn millis(min: u64, max: u64) -> impl Fn(&RawValue) -> Result<Duration, Invalid> {
+pub(crate) fn millis(min: u64, max: u64) -> impl Fn(&RawValue) -> Result<Duration, Invalid> {
     let plain_millis = |text: &str| {
         if text.bytes().all(|b| b.is_ascii_digit()) {
             text.parse().ok().map(Duration::from_millis)

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use rustls::pki_types::DnsName;
 
 use super::{Invalid, each, quoted};
-use crate::config::setting::RawValue;
+use crate::setting::RawValue;
 
 /// A host: an address or a name, lower-case.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -140,7 +140,7 @@ fn split_port(text: &str) -> Option<(&str, u16)> {
 }
 
 /// `:port` or `host:port`.
-pub(in crate::config) fn listen_addr(raw: &RawValue) -> Result<ListenAddr, Invalid> {
+pub(crate) fn listen_addr(raw: &RawValue) -> Result<ListenAddr, Invalid> {
     let text = raw.text()?;
     ListenAddr::parse(text).ok_or_else(|| {
         Invalid::new(
@@ -209,7 +209,7 @@ impl fmt::Display for Network {
 }
 
 /// A list of networks.
-pub(in crate::config) fn networks(raw: &RawValue) -> Result<Vec<Network>, Invalid> {
+pub(crate) fn networks(raw: &RawValue) -> Result<Vec<Network>, Invalid> {
     each(raw, |item| {
         Network::parse(item).ok_or_else(|| {
             Invalid::new(

@@ -8,8 +8,8 @@ use zeroize::Zeroizing;
 
 use super::pem_reader::{PemKind, read_pem};
 use super::{Invalid, path, quoted};
-use crate::config::secret::Secret;
-use crate::config::setting::{PEM_MARK, RawValue};
+use crate::secret::Secret;
+use crate::setting::{PEM_MARK, RawValue};
 
 /// Largest PEM file that is read, in bytes.
 const MAX_PEM: u64 = 1 << 20;
@@ -68,7 +68,7 @@ fn read(path: &Path) -> Result<Zeroizing<Vec<u8>>, Invalid> {
 }
 
 /// A path or inline PEM; nothing is read yet.
-pub(in crate::config) fn source(raw: &RawValue) -> Result<PemSource, Invalid> {
+pub(crate) fn source(raw: &RawValue) -> Result<PemSource, Invalid> {
     // Inline text keeps its line breaks, so the surrounding spaces are all that may go.
     let text = raw.text()?;
     if text.contains(PEM_MARK) {
@@ -86,11 +86,11 @@ pub fn read_certificates(text: &str) -> Result<Pem, Invalid> {
 }
 
 /// Certificates, read at once.
-pub(in crate::config) fn certificates(raw: &RawValue) -> Result<Pem, Invalid> {
+pub(crate) fn certificates(raw: &RawValue) -> Result<Pem, Invalid> {
     source(raw)?.load(PemKind::Certificates)
 }
 
 /// A private key, read at once.
-pub(in crate::config) fn private_key(raw: &RawValue) -> Result<Pem, Invalid> {
+pub(crate) fn private_key(raw: &RawValue) -> Result<Pem, Invalid> {
     source(raw)?.load(PemKind::PrivateKey)
 }

@@ -7,15 +7,15 @@ use percent_encoding::percent_decode_str;
 
 use super::Invalid;
 use super::net::{Host, HostPort};
-use crate::config::secret::Secret;
-use crate::config::setting::{REDACTED, RawValue};
-use crate::config::value::dsn;
+use crate::secret::Secret;
+use crate::setting::{REDACTED, RawValue};
+use crate::value::dsn;
 
 const REMEDY: &str = "write host:port, or redis://user:password@host:6379/0 (rediss:// for TLS), with special \
                       characters of the password percent-encoded";
 const PORT: u16 = 6379;
 /// Highest number of a database. Redis has 16 by default.
-pub(in crate::config) const MAX_DB: u16 = 9_999;
+pub(crate) const MAX_DB: u16 = 9_999;
 
 /// An address of Redis. `Debug` shows no password.
 #[derive(Clone)]
@@ -108,7 +108,7 @@ impl fmt::Debug for RedisAddr {
 }
 
 /// The text with its password replaced; all of it when it cannot be taken apart safely.
-pub(in crate::config) fn redact(text: &str) -> String {
+pub(crate) fn redact(text: &str) -> String {
     match RedisAddr::parse(text.trim()) {
         Ok(RedisAddr { password: None, .. }) => text.to_owned(),
         Ok(_) => dsn::redact(text.trim()),
@@ -117,7 +117,7 @@ pub(in crate::config) fn redact(text: &str) -> String {
 }
 
 /// An address of Redis.
-pub(in crate::config) fn redis_addr(raw: &RawValue) -> Result<RedisAddr, Invalid> {
+pub(crate) fn redis_addr(raw: &RawValue) -> Result<RedisAddr, Invalid> {
     RedisAddr::parse(raw.text()?)
 }
 

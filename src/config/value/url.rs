@@ -6,7 +6,7 @@ use ::url::Url;
 
 use super::net::{Host, HostPort, ListenAddr};
 use super::{Invalid, each, quoted};
-use crate::config::setting::RawValue;
+use crate::setting::RawValue;
 
 /// Longest URL that a setting takes.
 const MAX_URL: usize = 2_048;
@@ -94,17 +94,17 @@ impl fmt::Display for BaseUrl {
 }
 
 /// A base URL.
-pub(in crate::config) fn base_url(raw: &RawValue) -> Result<BaseUrl, Invalid> {
+pub(crate) fn base_url(raw: &RawValue) -> Result<BaseUrl, Invalid> {
     BaseUrl::parse(raw.text()?)
 }
 
 /// Origins as browsers write them in the `Origin` header: `scheme://host[:port]`, lower-case, no path.
-pub(in crate::config) fn origins(raw: &RawValue) -> Result<Vec<String>, Invalid> {
+pub(crate) fn origins(raw: &RawValue) -> Result<Vec<String>, Invalid> {
     each(raw, parse_origin)
 }
 
 /// One origin.
-pub(in crate::config) fn origin(raw: &RawValue) -> Result<String, Invalid> {
+pub(crate) fn origin(raw: &RawValue) -> Result<String, Invalid> {
     parse_origin(raw.text()?)
 }
 
@@ -152,7 +152,7 @@ pub fn parse_host_patterns(text: &str) -> Result<Vec<HostPattern>, Invalid> {
 }
 
 /// A list of hosts.
-pub(in crate::config) fn host_patterns(raw: &RawValue) -> Result<Vec<HostPattern>, Invalid> {
+pub(crate) fn host_patterns(raw: &RawValue) -> Result<Vec<HostPattern>, Invalid> {
     each(raw, |item| {
         HostPattern::parse(item).ok_or_else(|| {
             Invalid::new(

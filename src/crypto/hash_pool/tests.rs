@@ -1,8 +1,9 @@
 use std::time::{Duration, Instant};
 
+use hellojohn_domain::rng::OsRng;
+
 use super::*;
-use crate::crypto::password::Hasher;
-use crate::domain::rng::OsRng;
+use crate::password::Hasher;
 
 /// Randomness that can be held back, so that a hash stays in flight for exactly as long as a test wants; or
 /// that panics, as a fault inside a job would.

@@ -8,7 +8,7 @@ use hellojohn_control::Timestamp;
 use serde_json::{Value, json};
 
 use super::SKEW_SECS;
-use crate::crypto::secret::SecretString;
+use crate::secret::SecretString;
 
 /// Apple allows six months. One is made for each login, so minutes do.
 const LIFE_SECS: i64 = 300;

@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::jws::CompactJws;
 use super::{SKEW_SECS, claims, strict_json};
-use crate::crypto::keys::{jwk_members, verify_signature};
+use crate::keys::{jwk_members, verify_signature};
 
 /// Longest time until an assertion expires. Used ones are stored until then, so this bounds the storage.
 const LIFE_SECS: i64 = 60 * 60;

@@ -74,7 +74,7 @@ pub(super) mod audience {
         }
     }
 
-    pub(in crate::crypto::jwt) fn deserialize<'de, D: Deserializer<'de>>(
+    pub(in crate::jwt) fn deserialize<'de, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<Vec<String>, D::Error> {
         Ok(match OneOrMany::deserialize(deserializer)? {

@@ -15,7 +15,7 @@ use subtle::ConstantTimeEq as _;
 
 use super::assertion::names_algorithm;
 use super::{SKEW_SECS, strict_json};
-use crate::crypto::keys::{jwk_members, verify_signature};
+use crate::keys::{jwk_members, verify_signature};
 
 /// Longest accepted token, in bytes. Some issuers put a person's groups into it.
 const MAX_ID_TOKEN_BYTES: usize = 32 * 1024;

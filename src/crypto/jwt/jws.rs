@@ -14,7 +14,7 @@ use serde::Deserialize;
 
 use super::signature_cache::SignatureCache;
 use super::{MAX_TOKEN_BYTES, TokenError, TokenType, strict_json};
-use crate::crypto::keys::{jwk_members, verify_signature};
+use crate::keys::{jwk_members, verify_signature};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

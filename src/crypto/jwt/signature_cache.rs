@@ -9,7 +9,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwapOption;
 use sha2::{Digest as _, Sha256};
 
-use crate::crypto::keys::JwkMembers;
+use crate::keys::JwkMembers;
 
 /// Size of the cache. A new entry replaces the one in its slot.
 const SLOTS: usize = 4096;

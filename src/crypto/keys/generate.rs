@@ -9,13 +9,13 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ed25519_dalek::pkcs8::{EncodePrivateKey as _, KeypairBytes};
 use hellojohn_control::documents::{Alg, NewKey};
 use hellojohn_control::{Kid, Slug};
+use hellojohn_domain::rng::{self, Rng};
 use zeroize::Zeroizing;
 
 use super::{KeyError, PrivateKey, sealed_field};
-use crate::crypto::CipherFailure;
-use crate::crypto::sealed::Sealer;
-use crate::crypto::secret::SecretBytes;
-use crate::domain::rng::{self, Rng};
+use crate::CipherFailure;
+use crate::sealed::Sealer;
+use crate::secret::SecretBytes;
 
 /// A new private key that belongs to nobody yet.
 #[derive(Debug)]

@@ -10,10 +10,9 @@ mod public;
 #[cfg(test)]
 pub(super) mod tests;
 
+pub use generate::{UnsealedKey, generate_key};
 use hellojohn_control::documents::{Alg, SigningKey};
 use hellojohn_control::{Kid, Slug};
-
-pub use generate::{UnsealedKey, generate_key};
 pub(super) use private::PrivateKey;
 pub(super) use public::{JwkMembers, jwk_members, verify_signature};
 
@@ -58,7 +57,7 @@ pub enum KeyError {
 /// Makes an Ed25519 key for `tenant`, or for the global set when there is none.
 #[cfg(test)]
 pub(crate) fn generate_eddsa_key(
-    rng: &dyn crate::domain::rng::Rng,
+    rng: &dyn hellojohn_domain::rng::Rng,
     sealer: &Sealer,
     tenant: Option<&Slug>,
 ) -> Result<hellojohn_control::documents::NewKey, KeyError> {

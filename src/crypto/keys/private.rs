@@ -12,10 +12,10 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::documents::{Alg, PublicJwk};
 
 use super::public::{ED25519, P256};
-use crate::crypto::CipherFailure;
+use crate::CipherFailure;
 
 /// One variant for each algorithm. `Debug` hides the key.
-pub(in crate::crypto) enum PrivateKey {
+pub(crate) enum PrivateKey {
     Ed25519(Ed25519KeyPair),
     P256(EcdsaKeyPair),
     Rsa(RsaKeyPair),
@@ -65,7 +65,7 @@ impl PrivateKey {
     ///
     /// # Errors
     /// [`CipherFailure`] when the library fails.
-    pub(in crate::crypto) fn sign(&self, message: &[u8]) -> Result<Vec<u8>, CipherFailure> {
+    pub(crate) fn sign(&self, message: &[u8]) -> Result<Vec<u8>, CipherFailure> {
         match self {
             Self::Ed25519(pair) => Ok(pair.sign(message).as_ref().to_vec()),
             Self::P256(pair) => {

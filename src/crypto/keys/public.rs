@@ -7,10 +7,10 @@ pub(super) const ED25519: &str = "Ed25519";
 pub(super) const P256: &str = "P-256";
 
 /// The parts that identify a public key: the algorithm and the JWK's members.
-pub(in crate::crypto) type JwkMembers<'a> = [&'a str; 3];
+pub(crate) type JwkMembers<'a> = [&'a str; 3];
 
 /// The members of `jwk`, if it is a key for `alg`.
-pub(in crate::crypto) fn jwk_members(alg: Alg, jwk: &PublicJwk) -> Option<JwkMembers<'_>> {
+pub(crate) fn jwk_members(alg: Alg, jwk: &PublicJwk) -> Option<JwkMembers<'_>> {
     match (alg, jwk) {
         (Alg::EdDsa, PublicJwk::Okp { crv, x }) if crv == ED25519 => Some([alg.as_str(), x, ""]),
         (Alg::Es256, PublicJwk::Ec { crv, x, y }) if crv == P256 => Some([alg.as_str(), x, y]),
@@ -20,7 +20,7 @@ pub(in crate::crypto) fn jwk_members(alg: Alg, jwk: &PublicJwk) -> Option<JwkMem
 }
 
 /// Whether `signature` (base64url) is valid for `message`.
-pub(in crate::crypto) fn verify_signature(
+pub(crate) fn verify_signature(
     alg: Alg,
     [_, first, second]: JwkMembers<'_>,
     message: &str,

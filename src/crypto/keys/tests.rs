@@ -2,17 +2,17 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{KeyState, NewKey, PublicJwk};
+use hellojohn_domain::rng::OsRng;
 
 use super::*;
-use crate::domain::rng::OsRng;
 
 const ALGS: [Alg; 3] = [Alg::EdDsa, Alg::Es256, Alg::Rs256];
 
-pub(in crate::crypto) fn sealer() -> Sealer {
+pub(crate) fn sealer() -> Sealer {
     Sealer::signing("a master key of thirty-two bytes!").unwrap()
 }
 
-pub(in crate::crypto) fn document(new: NewKey) -> SigningKey {
+pub(crate) fn document(new: NewKey) -> SigningKey {
     SigningKey {
         kid: new.kid,
         alg: new.alg,

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::crypto::password::{FirebaseProject, is_known_to_first_release};
+use crate::password::{FirebaseProject, is_known_to_first_release};
 
 const PASSWORD: &str = "it's quartz 27";
 

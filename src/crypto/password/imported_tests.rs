@@ -1,9 +1,8 @@
 //! Vectors say by which program they were made; the password is [`WORD`] unless another one is named.
 
-use crate::crypto::password::{
-    HashError, HashParams, Hasher, MAX_MEMORY_KIB, Password, PasswordCheck, check_stored,
-};
-use crate::domain::rng::OsRng;
+use hellojohn_domain::rng::OsRng;
+
+use crate::password::{HashError, HashParams, Hasher, MAX_MEMORY_KIB, Password, PasswordCheck, check_stored};
 
 const WORD: &str = "correct horse battery";
 

@@ -1,7 +1,7 @@
+use hellojohn_domain::rng::OsRng;
 use proptest::prelude::*;
 
 use super::*;
-use crate::domain::rng::OsRng;
 
 fn password(text: &str) -> Password {
     Password::parse(&text.into()).unwrap()

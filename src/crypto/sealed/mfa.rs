@@ -9,13 +9,13 @@
 //! u32. A secret that is copied to another account or tenant does not open there.
 
 use hellojohn_control::Slug;
+use hellojohn_domain::mfa::SealedTotpSecret;
+use hellojohn_domain::rng::Rng;
+use hellojohn_domain::user::UserId;
 
 use super::{OpenError, Sealer, associated};
-use crate::crypto::aead::CipherFailure;
-use crate::crypto::totp::TotpSecret;
-use crate::domain::mfa::SealedTotpSecret;
-use crate::domain::rng::Rng;
-use crate::domain::user::UserId;
+use crate::aead::CipherFailure;
+use crate::totp::TotpSecret;
 
 const PREFIX: &str = "GCMV1-MFA";
 const AAD_DOMAIN: &[u8] = b"hellojohn/GCMV1-MFA";
@@ -59,12 +59,12 @@ fn aad(tenant: &Slug, user: UserId) -> Result<Vec<u8>, CipherFailure> {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::rng::OsRng;
     use uuid::Uuid;
 
     use super::*;
-    use crate::crypto::sealed::{Aad, Purpose};
-    use crate::crypto::secret::SecretBytes;
-    use crate::domain::rng::OsRng;
+    use crate::sealed::{Aad, Purpose};
+    use crate::secret::SecretBytes;
 
     const MASTER: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
 

@@ -1,7 +1,7 @@
+use hellojohn_domain::rng::OsRng;
 use proptest::prelude::*;
 
 use super::*;
-use crate::domain::rng::OsRng;
 
 const MASTER: &str = "a master key of thirty-two bytes!";
 

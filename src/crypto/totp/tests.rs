@@ -1,7 +1,7 @@
+use hellojohn_domain::rng::OsRng;
 use proptest::prelude::*;
 
 use super::*;
-use crate::domain::rng::OsRng;
 
 /// The secret of RFC 6238 appendix B.
 fn rfc() -> TotpSecret {

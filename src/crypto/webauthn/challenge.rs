@@ -4,10 +4,10 @@
 //! 16 random bytes, the end of its life, and a keyed hash of both and of what it is for.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::rng::{self, Rng};
 use subtle::ConstantTimeEq as _;
 
-use crate::crypto::subject_key::SubjectHasher;
-use crate::domain::rng::{self, Rng};
+use crate::subject_key::SubjectHasher;
 
 /// A challenge for the `purpose`, such as a login in one browser.
 pub fn issue(keyed: &SubjectHasher, rng: &dyn Rng, purpose: [&str; 3], expires_at: Timestamp) -> Vec<u8> {

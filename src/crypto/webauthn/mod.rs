@@ -8,14 +8,13 @@ pub mod challenge;
 mod cose_key;
 
 pub use cose_key::ALGORITHMS;
-
+use hellojohn_domain::any_base64;
 use serde::Deserialize;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use self::cbor::Cbor;
 use self::cose_key::CoseKey;
-use crate::domain::any_base64;
 
 /// Flags of authenticator data (§6.1).
 const USER_PRESENT: u8 = 0x01;

@@ -1,13 +1,13 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hellojohn_control::Timestamp;
+use hellojohn_domain::rng::OsRng;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::json;
 
 use super::*;
-use crate::crypto::subject_key::SubjectHasher;
-use crate::domain::rng::OsRng;
+use crate::subject_key::SubjectHasher;
 
 const PARTY: RelyingParty<'_> = RelyingParty { id: "id.example", origin: "https://id.example" };
 

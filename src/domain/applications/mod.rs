@@ -316,7 +316,7 @@ mod tests {
     /// If the page differs from the table, the test writes it anew: look at the change and commit it.
     #[test]
     fn the_page_of_applications_is_made_from_the_table() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/applications.md");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/applications.md");
         let page_now = std::fs::read_to_string(&path).unwrap();
         let mut new = page_now.clone();
         for (name, text) in page() {

@@ -17,7 +17,7 @@ pub(super) fn contains(folded: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::password_policy::fold;
+    use crate::password_policy::fold;
 
     /// At least the 3,000 most common ones that the policy would allow, in the form that they are looked up in.
     #[test]

@@ -3,10 +3,10 @@
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use hellojohn_service::catalogue::{DeletedDocument, TokenCleanup};
 use serde::Serialize;
 
-use crate::http::read_view::{set_applied, set_etag};
-use crate::service::catalogue::{DeletedDocument, TokenCleanup};
+use crate::read_view::{set_applied, set_etag};
 
 /// A document or list, and the log index of the state that it was read from.
 #[derive(Debug, Clone)]
@@ -56,14 +56,12 @@ struct CleanupPending {
     cleanup: &'static str,
 }
 
-impl IntoResponse for DeletedDocument {
-    /// 204, or 200 `{"cleanup":"pending"}` when rows in the user database are still to be deleted.
-    fn into_response(self) -> Response {
-        let mut response = match self.cleanup {
-            TokenCleanup::Done => StatusCode::NO_CONTENT.into_response(),
-            TokenCleanup::Pending => Json(CleanupPending { cleanup: "pending" }).into_response(),
-        };
-        set_applied(response.headers_mut(), self.index);
-        response
-    }
+/// 204, or 200 `{"cleanup":"pending"}` when rows in the user database are still to be deleted.
+pub(super) fn deletion_answer(deleted: &DeletedDocument) -> Response {
+    let mut response = match deleted.cleanup {
+        TokenCleanup::Done => StatusCode::NO_CONTENT.into_response(),
+        TokenCleanup::Pending => Json(CleanupPending { cleanup: "pending" }).into_response(),
+    };
+    set_applied(response.headers_mut(), deleted.index);
+    response
 }

@@ -4,18 +4,18 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::audit::SYSTEM;
+use hellojohn_service::audit::{AuditSearch, TenantName};
+use hellojohn_service::user_store::UserStores;
+use hellojohn_service::{Code, Error};
+use hellojohn_store::pg::audit::{AuditQuery, AuditRow};
 use serde::de::IntoDeserializer as _;
 use serde::{Deserialize as _, Serialize};
 
 use super::READ;
-use crate::domain::audit::SYSTEM;
-use crate::http::extract::{Caller, Page, PathParam as _, Query};
-use crate::http::state::AppState;
-use crate::http::{ApiResult, Plane, Surface, Verb};
-use crate::service::audit::{AuditSearch, TenantName};
-use crate::service::user_store::UserStores;
-use crate::service::{Code, Error};
-use crate::store::pg::audit::{AuditQuery, AuditRow};
+use crate::extract::{Caller, Page, PathParam as _, Query};
+use crate::state::AppState;
+use crate::{ApiResult, Plane, Surface, Verb};
 
 /// Longest text to look for, in bytes: as long as an actor.
 const MAX_TEXT: usize = 512;

@@ -5,13 +5,12 @@
 
 use hellojohn_control::documents::ClientPatch;
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::catalogue::TenantInput;
+use hellojohn_service::json;
+use hellojohn_service::{Error, Result};
 use serde::Deserialize;
 use serde_json::{Map, Value};
-
-use crate::crypto::secret::SecretString;
-use crate::http::json;
-use crate::service::catalogue::TenantInput;
-use crate::service::{Error, Result};
 
 /// A JSON object, member by member.
 pub(super) type Object = Map<String, Value>;
@@ -102,10 +101,10 @@ fn same_name(body: &mut Object, names: &[&'static str], expected: &str) -> Resul
 #[cfg(test)]
 mod tests {
     use hellojohn_control::documents::Patch;
+    use hellojohn_service::{Code, Payload};
     use serde_json::json;
 
     use super::*;
-    use crate::service::{Code, Payload};
 
     fn acme() -> Slug {
         Slug::parse("acme").unwrap()

@@ -5,20 +5,20 @@ use std::net::IpAddr;
 use axum::extract::State;
 use hellojohn_control::audit::{AuditRecord, ChangedMember, DocumentFate};
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::audit::SYSTEM;
+use hellojohn_domain::change_id::{ChangeId, InvalidChangeId};
+use hellojohn_service::catalogue::{CatalogueService, RevertObstacle};
+use hellojohn_service::user_store::UserStores;
+use hellojohn_service::{Code, WriteContext};
+use hellojohn_store::pg::control_audit::ChangeQuery;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::answer::AdminAnswer;
 use super::audit::text;
-use crate::domain::audit::SYSTEM;
-use crate::domain::change_id::{ChangeId, InvalidChangeId};
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, Page, PageOf, PathParam, Query, Segment};
-use crate::http::read_view::ReadView;
-use crate::service::catalogue::{CatalogueService, RevertObstacle};
-use crate::service::user_store::UserStores;
-use crate::service::{Code, WriteContext};
-use crate::store::pg::control_audit::ChangeQuery;
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, Page, PageOf, PathParam, Query, Segment};
+use crate::read_view::ReadView;
 
 #[derive(Debug, Serialize)]
 pub(super) struct ShownChange {
@@ -127,7 +127,7 @@ pub(super) async fn revert(
     State(control): State<CatalogueService>,
     State(stores): State<UserStores>,
     Segment(id): Segment<ChangeId>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<ShownChange>> {
     let (change, index) = control.revert(&context, id, &stores).await?;
     Ok(AdminAnswer::list(index, change.into()))

@@ -7,19 +7,19 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::catalogue::{CatalogueService, StoredClient};
+use hellojohn_service::user_store::UserStores;
+use hellojohn_service::{Code, Error, WriteCondition, WriteContext};
 use serde::Deserialize;
 
-use super::answer::AdminAnswer;
+use super::answer::{AdminAnswer, deletion_answer};
 use super::body::{self, Object};
 use super::shown::ShownClient;
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, JsonBody, OptionalJsonBody, Page, PageOf, Query, Segment};
-use crate::http::read_view::{ReadView, set_applied};
-use crate::service::audit::Administrator;
-use crate::service::catalogue::{CatalogueService, StoredClient};
-use crate::service::user_store::UserStores;
-use crate::service::{Code, Error, WriteCondition, WriteContext};
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, JsonBody, OptionalJsonBody, Page, PageOf, Query, Segment};
+use crate::read_view::{ReadView, set_applied};
 
 /// Longest search text in characters.
 const MAX_SEARCH: usize = 200;
@@ -82,7 +82,7 @@ pub(super) async fn put(
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<Object>,
 ) -> ApiResult<AdminAnswer<ShownClient>> {
     let (patch, secret) = body::client(body, &client_id)?;
@@ -102,8 +102,8 @@ pub(super) async fn delete(
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
     Query(how): Query<DeleteClientQuery>,
-    by: Administrator,
-    context: WriteContext,
+    Extracted(by): Extracted<Administrator>,
+    Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<Response> {
     if how.soft {
         if context.idempotency.is_some() {
@@ -113,7 +113,7 @@ pub(super) async fn delete(
         control.revoke_client_tokens(&by, &slug, &client_id, context.precondition, &stores).await?;
         return Ok(revoked(&control));
     }
-    Ok(control.delete_client(&context, &slug, &client_id, &stores).await?.into_response())
+    Ok(deletion_answer(&control.delete_client(&context, &slug, &client_id, &stores).await?))
 }
 
 pub(super) async fn revoke(
@@ -121,7 +121,7 @@ pub(super) async fn revoke(
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
     control.revoke_client_tokens(&by, &slug, &client_id, WriteCondition::None, &stores).await?;
     Ok(revoked(&control))
@@ -148,7 +148,7 @@ pub(super) async fn rotate_secret(
     State(control): State<CatalogueService>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(body): OptionalJsonBody<NewSecret>,
 ) -> ApiResult<AdminAnswer<ShownClient>> {
     let NewSecret { overlap_seconds, client_secret } = body;

@@ -5,18 +5,18 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use hellojohn_cluster::{Handover, MemberStatus};
+use hellojohn_config::cluster::NodeName;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::user_store::UserStores;
+use hellojohn_service::{Code, Error, WriteContext};
 use serde::{Deserialize, Serialize};
 
 use super::answer::AdminAnswer;
-use crate::cluster::{Handover, MemberStatus};
-use crate::config::cluster::NodeName;
-use crate::http::extract::{JsonBody, OptionalJsonBody, PathParam, Segment};
-use crate::http::read_view::{ReadView, set_applied};
-use crate::http::{ApiResult, successor};
-use crate::service::audit::Administrator;
-use crate::service::catalogue::CatalogueService;
-use crate::service::user_store::UserStores;
-use crate::service::{Code, Error, WriteContext};
+use crate::extract::{Extracted, JsonBody, OptionalJsonBody, PathParam, Segment};
+use crate::read_view::{ReadView, set_applied};
+use crate::{ApiResult, successor};
 
 /// The cluster, as this node knows it.
 #[derive(Debug, Serialize)]
@@ -78,7 +78,7 @@ pub(super) struct NewMember {
 
 pub(super) async fn add(
     State(control): State<CatalogueService>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<NewMember>,
 ) -> ApiResult<AdminAnswer<Option<MemberStatus>>> {
     let name = NodeName::parse(&body.name)
@@ -90,7 +90,7 @@ pub(super) async fn add(
 pub(super) async fn promote(
     State(control): State<CatalogueService>,
     Segment(name): Segment<NodeName>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<Option<MemberStatus>>> {
     let settled = control.promote_member(&context, name.as_str()).await?;
     Ok(AdminAnswer::list(settled.index, settled.member))
@@ -100,7 +100,7 @@ pub(super) async fn promote(
 pub(super) async fn remove(
     State(control): State<CatalogueService>,
     Segment(name): Segment<NodeName>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<Response> {
     let settled = control.remove_member(&context, name.as_str()).await?;
     Ok(match settled.member {
@@ -122,7 +122,7 @@ pub(super) struct Format {
 /// Raises the format. After that, the previous release can no longer read the state.
 pub(super) async fn raise_format(
     State(control): State<CatalogueService>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<Format>> {
     let raised = control.raise_format(&context).await?;
     Ok(AdminAnswer::list(raised.index, Format { format: raised.format }))
@@ -138,8 +138,8 @@ pub(super) struct StepDown {
 pub(super) async fn step_down(
     State(control): State<CatalogueService>,
     State(stores): State<UserStores>,
-    by: Administrator,
-    context: WriteContext,
+    Extracted(by): Extracted<Administrator>,
+    Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(body): OptionalJsonBody<StepDown>,
 ) -> ApiResult<AdminAnswer<Handover>> {
     if context.idempotency.is_some() {

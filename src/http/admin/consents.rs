@@ -5,20 +5,22 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::{ClientId, ScopeName, Slug, Timestamp};
+use hellojohn_domain::consent::Consent;
+use hellojohn_domain::exported_values;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::{ConsentKey, ConsentSearch, PeopleService};
+use hellojohn_service::{Code, Error, Principal};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::tenant_or_own::TenantOrOwn;
 use super::{FIND_PEOPLE, MANAGE};
-use crate::domain::consent::Consent;
-use crate::domain::exported_values;
-use crate::domain::user::UserId;
-use crate::http::extract::{Caller, JsonBody, OptionalQueryTenant, Page, PathParam as _, Query, Segment};
-use crate::http::state::AppState;
-use crate::http::{ApiResult, Plane, Surface, Verb};
-use crate::service::audit::Administrator;
-use crate::service::people::{ConsentKey, ConsentSearch, PeopleService};
-use crate::service::{Code, Error, Principal};
+use crate::extract::{
+    Caller, Extracted, JsonBody, OptionalQueryTenant, Page, PathParam as _, Query, Segment,
+};
+use crate::state::AppState;
+use crate::{ApiResult, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
@@ -131,7 +133,7 @@ fn answer(page: &Page, consents: Vec<Consent>) -> Response {
 
 async fn upsert(
     State(people): State<PeopleService>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     Caller(caller): Caller,
     JsonBody(body): JsonBody<UpsertBody>,
 ) -> ApiResult<Response> {
@@ -142,7 +144,7 @@ async fn upsert(
 
 async fn list(
     State(people): State<PeopleService>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     OptionalQueryTenant(tenant): OptionalQueryTenant,
     Caller(caller): Caller,
     Query(filter): Query<ConsentFilter>,
@@ -158,7 +160,7 @@ async fn list(
 
 async fn of_user(
     State(people): State<PeopleService>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(user): Segment<UserId>,
     Query(filter): Query<ConsentFilter>,
@@ -172,7 +174,7 @@ async fn of_user(
 
 async fn revoke(
     State(people): State<PeopleService>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     Caller(caller): Caller,
     JsonBody(body): JsonBody<PairBody>,
 ) -> ApiResult<StatusCode> {
@@ -186,7 +188,7 @@ async fn delete(
     OptionalQueryTenant(tenant): OptionalQueryTenant,
     Segment(user): Segment<UserId>,
     Segment(client_id): Segment<ClientId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     Caller(caller): Caller,
 ) -> ApiResult<StatusCode> {
     people.delete_consent(&by, &pair(&people, &caller, tenant, user, client_id)?).await?;

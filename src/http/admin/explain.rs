@@ -7,15 +7,15 @@ use axum::routing::get;
 use axum::{Json, Router};
 use data_encoding::HEXLOWER;
 use futures::future::join_all;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::explain::{Explanation, RefusalsByNode};
 use serde::Deserialize;
 
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::extract::JsonBody;
-use crate::http::forward::ask_node;
-use crate::http::state::AppState;
-use crate::service::audit::Administrator;
-use crate::service::explain::{Explanation, RefusalsByNode};
+use crate::ApiResult;
+use crate::extract::{Extracted, JsonBody};
+use crate::forward::ask_node;
+use crate::state::AppState;
 
 /// Served on the connections between nodes only. The query is the request id in hex.
 const PEER_PATH: &str = "/peer/refusals";
@@ -30,7 +30,7 @@ pub(super) struct ExplainBody {
 
 pub(super) async fn explain(
     State(app): State<AppState>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<ExplainBody>,
 ) -> ApiResult<Json<Explanation>> {
     Ok(Json(

@@ -1,14 +1,13 @@
 //! One account of an import, read member by member, so that the answer names all its faults at once.
 
 use hellojohn_control::Timestamp;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::user::UserStatus;
+use hellojohn_domain::{exported_values, pasted};
+use hellojohn_service::FieldError;
+use hellojohn_service::people::{ImportLine, SubmittedLine};
 use serde_json::{Map, Value};
 use uuid::Uuid;
-
-use crate::crypto::secret::SecretString;
-use crate::domain::user::UserStatus;
-use crate::domain::{exported_values, pasted};
-use crate::service::FieldError;
-use crate::service::people::{ImportLine, SubmittedLine};
 
 /// Most unknown members that are named, and most characters of each name.
 const MOST_UNKNOWN: usize = 16;

@@ -3,17 +3,17 @@
 use axum::Json;
 use axum::extract::State;
 use hellojohn_control::Slug;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::FieldError;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::{ImportedLine, PeopleService, UserImport};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{MANAGE, import_line};
-use crate::domain::user::UserId;
-use crate::http::extract::JsonBody;
-use crate::http::state::AppState;
-use crate::http::{ApiResult, Plane, Surface, Verb};
-use crate::service::FieldError;
-use crate::service::audit::Administrator;
-use crate::service::people::{ImportedLine, PeopleService, UserImport};
+use crate::extract::{Extracted, JsonBody};
+use crate::state::AppState;
+use crate::{ApiResult, Plane, Surface, Verb};
 
 /// The route.
 pub(super) fn surface() -> Surface<AppState> {
@@ -60,7 +60,7 @@ struct ImportFieldError {
 
 async fn import(
     State(people): State<PeopleService>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<ImportBody>,
 ) -> ApiResult<Json<ImportAnswer>> {
     let ImportBody { tenant_id: tenant, users, dry_run } = body;

@@ -3,15 +3,15 @@
 use axum::extract::State;
 use hellojohn_control::documents::{Alg, KeySet, KeyState};
 use hellojohn_control::{Kid, Slug, Timestamp, View};
+use hellojohn_service::catalogue::{ActivationTime, CatalogueService, RotationOptions};
+use hellojohn_service::{Code, Error, WriteContext};
 use serde::{Deserialize, Serialize};
 
 use super::answer::AdminAnswer;
 use super::shown::ShownKey;
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, OptionalJsonBody, PageOf, Segment};
-use crate::http::read_view::ReadView;
-use crate::service::catalogue::{ActivationTime, CatalogueService, RotationOptions};
-use crate::service::{Code, Error, WriteContext};
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, OptionalJsonBody, PageOf, Segment};
+use crate::read_view::ReadView;
 
 pub(super) async fn list_tenant(
     ReadView(view): ReadView,
@@ -63,7 +63,7 @@ struct Retiring {
 pub(super) async fn rotate_tenant(
     State(control): State<CatalogueService>,
     Segment(slug): Segment<Slug>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(wanted): OptionalJsonBody<RotateKeysBody>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
     rotate(&control, &context, KeySet::Tenant(slug), &wanted).await
@@ -71,7 +71,7 @@ pub(super) async fn rotate_tenant(
 
 pub(super) async fn rotate_global(
     State(control): State<CatalogueService>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(wanted): OptionalJsonBody<RotateKeysBody>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
     rotate(&control, &context, KeySet::Global, &wanted).await

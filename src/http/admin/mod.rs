@@ -27,10 +27,10 @@ pub mod user_store;
 pub mod users;
 
 pub use explain::with_refusals;
+use hellojohn_service::AdminTask;
 
-use crate::http::state::AppState;
-use crate::http::{Auth, Plane, Surface, Verb};
-use crate::service::AdminTask;
+use crate::state::AppState;
+use crate::{Auth, Plane, Surface, Verb};
 
 // Routes that tenant roles may call, too.
 const FIND_PEOPLE: Auth = Auth::TenantAdmin(AdminTask::FindPeople);

@@ -3,12 +3,12 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use hellojohn_control::Slug;
+use hellojohn_service::WriteContext;
+use hellojohn_service::catalogue::CatalogueService;
 use serde::Deserialize;
 
-use crate::http::ApiResult;
-use crate::http::extract::{JsonBody, Segment};
-use crate::service::WriteContext;
-use crate::service::catalogue::CatalogueService;
+use crate::ApiResult;
+use crate::extract::{Extracted, JsonBody, Segment};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -19,7 +19,7 @@ pub(super) struct Rename {
 pub(super) async fn rename(
     State(control): State<CatalogueService>,
     Segment(slug): Segment<Slug>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<Rename>,
 ) -> ApiResult<StatusCode> {
     control.rename_tenant(&context, slug, body.name).await?;

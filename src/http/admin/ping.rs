@@ -2,13 +2,13 @@
 
 use axum::extract::State;
 use hellojohn_control::documents::TenantRole;
+use hellojohn_service::AdminRights;
+use hellojohn_service::catalogue::CatalogueService;
 use serde::Serialize;
 
 use super::answer::AdminAnswer;
-use crate::http::extract::Caller;
-use crate::http::read_view::ReadView;
-use crate::service::AdminRights;
-use crate::service::catalogue::CatalogueService;
+use crate::extract::Caller;
+use crate::read_view::ReadView;
 
 #[derive(Debug, Serialize)]
 pub(super) struct Pong {

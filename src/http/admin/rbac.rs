@@ -2,17 +2,17 @@
 
 use axum::Json;
 use axum::extract::State;
+use hellojohn_domain::role::{Permission, Role};
+use hellojohn_domain::user::UserId;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::{NameChanges, PeopleService};
 use serde::{Deserialize, Serialize};
 
 use super::tenant_or_own::TenantOrOwn;
 use super::{FIND_PEOPLE, MANAGE, READ};
-use crate::domain::role::{Permission, Role};
-use crate::domain::user::UserId;
-use crate::http::extract::{JsonBody, Segment};
-use crate::http::state::AppState;
-use crate::http::{ApiResult, Plane, Surface, Verb};
-use crate::service::audit::Administrator;
-use crate::service::people::{NameChanges, PeopleService};
+use crate::extract::{Extracted, JsonBody, Segment};
+use crate::state::AppState;
+use crate::{ApiResult, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
@@ -52,7 +52,7 @@ struct PermissionsAnswer {
 
 async fn roles(
     State(people): State<PeopleService>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(id): Segment<UserId>,
 ) -> ApiResult<Json<RolesAnswer>> {
@@ -63,7 +63,7 @@ async fn change_roles(
     State(people): State<PeopleService>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(id): Segment<UserId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<ChangeBody<Role>>,
 ) -> ApiResult<Json<RolesAnswer>> {
     Ok(Json(RolesAnswer { roles: people.change_roles(&by, &tenant, id, &body.into()).await? }))
@@ -71,7 +71,7 @@ async fn change_roles(
 
 async fn permissions(
     State(people): State<PeopleService>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(role): Segment<Role>,
 ) -> ApiResult<Json<PermissionsAnswer>> {
@@ -82,7 +82,7 @@ async fn change_permissions(
     State(people): State<PeopleService>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(role): Segment<Role>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<ChangeBody<Permission>>,
 ) -> ApiResult<Json<PermissionsAnswer>> {
     let permissions = people.change_permissions(&by, &tenant, &role, &body.into()).await?;

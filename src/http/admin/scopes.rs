@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use axum::extract::State;
 use hellojohn_control::documents::{ClaimSource, Scope};
 use hellojohn_control::{ScopeName, ScopesMode, Slug};
+use hellojohn_service::WriteContext;
+use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::user_store::UserStores;
 use serde::{Deserialize, Serialize};
 
 use super::answer::AdminAnswer;
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, JsonBody, Query, Segment};
-use crate::http::read_view::ReadView;
-use crate::service::WriteContext;
-use crate::service::catalogue::CatalogueService;
-use crate::service::user_store::UserStores;
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, JsonBody, Query, Segment};
+use crate::read_view::ReadView;
 
 /// The catalogue, in answers.
 #[derive(Debug, Serialize)]
@@ -76,7 +76,7 @@ pub(super) async fn put(
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Query(query): Query<PutScopesQuery>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<PutScopesBody>,
 ) -> ApiResult<AdminAnswer<ScopesBody>> {
     let scopes = body.scopes.into_iter().map(Scope::from).collect();

@@ -7,14 +7,15 @@ use axum::extract::State;
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use futures::stream;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::catalogue::{CatalogueService, SavedArchive};
+use hellojohn_service::user_store::UserStores;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::http::ApiResult;
-use crate::http::read_view::set_applied;
-use crate::service::audit::Administrator;
-use crate::service::catalogue::{CatalogueService, SavedArchive};
-use crate::service::user_store::UserStores;
+use crate::ApiResult;
+use crate::extract::Extracted;
+use crate::read_view::set_applied;
 
 /// Bytes in one chunk.
 const CHUNK: usize = 64 * 1024;
@@ -27,7 +28,7 @@ const STALL: Duration = Duration::from_secs(30);
 pub(super) async fn save(
     State(control): State<CatalogueService>,
     State(stores): State<UserStores>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
     let saved = control.save_archive(&by, &stores).await?;
     let (index, length) = (saved.index, saved.bytes.len());

@@ -4,9 +4,9 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use hellojohn_control::Slug;
 
-use crate::http::extract::{Caller, OptionalQueryTenant};
-use crate::http::state::AppState;
-use crate::http::{ApiError, ApiResult};
+use crate::extract::{Caller, OptionalQueryTenant};
+use crate::state::AppState;
+use crate::{ApiError, ApiResult};
 
 #[derive(Debug)]
 pub(super) struct TenantOrOwn(pub(super) Slug);

@@ -3,19 +3,20 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use axum::response::Response;
 use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_service::WriteContext;
+use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::user_store::UserStores;
 use serde::Deserialize;
 
-use super::answer::AdminAnswer;
+use super::answer::{AdminAnswer, deletion_answer};
 use super::body::{self, Object};
 use super::clients::search_text;
 use super::shown::ShownTenant;
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, JsonBody, Page, PageOf, Query, Segment};
-use crate::http::read_view::ReadView;
-use crate::service::WriteContext;
-use crate::service::catalogue::{CatalogueService, DeletedDocument};
-use crate::service::user_store::UserStores;
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, JsonBody, Page, PageOf, Query, Segment};
+use crate::read_view::ReadView;
 
 #[derive(Debug, Deserialize)]
 pub(super) struct TenantFilter {
@@ -60,7 +61,7 @@ pub(super) async fn put(
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Query(query): Query<PutTenantQuery>,
-    context: WriteContext,
+    Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<Object>,
 ) -> ApiResult<AdminAnswer<ShownTenant>> {
     let input = body::tenant(body, &slug)?;
@@ -78,7 +79,7 @@ pub(super) async fn delete(
     State(control): State<CatalogueService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
-    context: WriteContext,
-) -> ApiResult<DeletedDocument> {
-    Ok(control.delete_tenant(&context, &slug, &stores).await?)
+    Extracted(context): Extracted<WriteContext>,
+) -> ApiResult<Response> {
+    Ok(deletion_answer(&control.delete_tenant(&context, &slug, &stores).await?))
 }

@@ -3,14 +3,14 @@
 use axum::Json;
 use axum::extract::State;
 use hellojohn_control::Slug;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::user_store::UserStores;
+use hellojohn_store::MigrationState;
 use serde::Serialize;
 
-use crate::http::extract::Segment;
-use crate::http::state::AppState;
-use crate::http::{ApiResult, Auth, Plane, Surface, Verb};
-use crate::service::audit::Administrator;
-use crate::service::user_store::UserStores;
-use crate::store::MigrationState;
+use crate::extract::{Extracted, Segment};
+use crate::state::AppState;
+use crate::{ApiResult, Auth, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
@@ -43,7 +43,7 @@ struct Migrated {
 async fn test_connection(
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Json<Tested>> {
     let tested = stores.test_connection(&by, &slug).await?;
     let (migrations, pending) = match tested.migrations {
@@ -58,7 +58,7 @@ async fn test_connection(
 async fn migrate(
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Json<Migrated>> {
     Ok(Json(Migrated { applied: stores.migrate(&by, &slug).await? }))
 }

@@ -4,18 +4,18 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{Credentials, LoginService};
 use serde::Deserialize;
 
 use super::response::login_response;
-use crate::crypto::recovery_code::RecoveryCode;
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::TotpCode;
-use crate::http::ApiResult;
-use crate::http::cookies::{self, CookieRules};
-use crate::http::extract::JsonBody;
-use crate::http::mfa::proof_of;
-use crate::service::audit::Requester;
-use crate::service::login::{Credentials, LoginService};
+use crate::ApiResult;
+use crate::cookies::{self, CookieRules};
+use crate::extract::{Extracted, JsonBody};
+use crate::mfa::proof_of;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -34,7 +34,7 @@ pub(super) struct LoginBody {
 
 pub(super) async fn login(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     State(rules): State<CookieRules>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<LoginBody>,

@@ -2,14 +2,14 @@
 
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LoginService, LogoutTokens};
 use serde::Deserialize;
 
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::bearer::bearer_of;
-use crate::http::extract::OptionalJsonBody;
-use crate::service::audit::Requester;
-use crate::service::login::{LoginService, LogoutTokens};
+use crate::ApiResult;
+use crate::bearer::bearer_of;
+use crate::extract::{Extracted, OptionalJsonBody};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -20,7 +20,7 @@ pub(super) struct LogoutBody {
 
 pub(super) async fn logout(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     OptionalJsonBody(body): OptionalJsonBody<LogoutBody>,
 ) -> ApiResult<StatusCode> {

@@ -2,16 +2,16 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::LoginService;
 
-use crate::http::ApiResult;
-use crate::http::extract::Caller;
-use crate::service::audit::Requester;
-use crate::service::login::LoginService;
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted};
 
 pub(super) async fn logout_all(
     State(accounts): State<LoginService>,
     Caller(principal): Caller,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
 ) -> ApiResult<StatusCode> {
     accounts.logout_all(&requester, &principal).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -6,22 +6,22 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LinkRequest, LoginService, PasswordReset};
+use hellojohn_service::{Code, Error, FieldError};
 use serde::Deserialize;
 use serde_json::json;
 
 use super::accepted;
 use super::response::login_response;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::bearer::{BearerToken, bearer_of};
-use crate::http::cookies::CookieRules;
-use crate::http::extract::{JsonBody, OptionalJsonBody, Query};
-use crate::http::redirect::redirect;
-use crate::http::relative_address::relative_address;
-use crate::service::audit::Requester;
-use crate::service::login::{LinkRequest, LoginService, PasswordReset};
-use crate::service::{Code, Error, FieldError};
+use crate::ApiResult;
+use crate::bearer::{BearerToken, bearer_of};
+use crate::cookies::CookieRules;
+use crate::extract::{Extracted, JsonBody, OptionalJsonBody, Query};
+use crate::redirect::redirect;
+use crate::relative_address::relative_address;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -58,7 +58,7 @@ pub(super) struct VerificationBody {
 
 pub(super) async fn start_verification(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     OptionalJsonBody(body): OptionalJsonBody<VerificationBody>,
 ) -> ApiResult<Response> {
@@ -85,7 +85,7 @@ pub(super) async fn start_verification(
 
 pub(super) async fn forgot(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<LinkRequestBody>,
 ) -> ApiResult<Response> {
@@ -94,15 +94,15 @@ pub(super) async fn forgot(
 }
 
 #[derive(Debug, Deserialize)]
-pub(in crate::http) struct MailTokenQuery {
-    pub(in crate::http) token: SecretString,
+pub(crate) struct MailTokenQuery {
+    pub(crate) token: SecretString,
 }
 
 /// Confirms the address for programs that ask for JSON. Browsers are sent to a page with a button, because mail
 /// scanners open links before people do.
 pub(super) async fn verify_email(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     uri: Uri,
     headers: HeaderMap,
     Query(MailTokenQuery { token }): Query<MailTokenQuery>,
@@ -142,7 +142,7 @@ pub(super) struct ResetPasswordBody {
 pub(super) async fn reset(
     State(accounts): State<LoginService>,
     State(rules): State<CookieRules>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<ResetPasswordBody>,
 ) -> ApiResult<Response> {

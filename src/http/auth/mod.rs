@@ -10,15 +10,14 @@ mod refresh;
 mod register;
 mod response;
 
-pub(super) use response::{OwnAccountBody, TokensBody, login_response, session_response};
-
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
+pub(super) use response::{OwnAccountBody, TokensBody, login_response, session_response};
 use serde_json::json;
 
-use crate::http::state::AppState;
-use crate::http::{Auth, Plane, Surface, Verb};
+use crate::state::AppState;
+use crate::{Auth, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {

@@ -4,14 +4,14 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LoginService, RefreshRequest};
 use serde::Deserialize;
 
 use super::response::TokensBody;
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::extract::JsonBody;
-use crate::service::audit::Requester;
-use crate::service::login::{LoginService, RefreshRequest};
+use crate::ApiResult;
+use crate::extract::{Extracted, JsonBody};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -26,7 +26,7 @@ pub(super) struct RefreshBody {
 
 pub(super) async fn refresh(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<RefreshBody>,
 ) -> ApiResult<Response> {
     let exchange = RefreshRequest {

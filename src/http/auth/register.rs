@@ -5,14 +5,14 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{FirstSession, LoginService, NewSession, Registration, RegistrationOutcome};
 use serde::{Deserialize, Serialize};
 
 use super::response::{OwnAccountBody, TokensBody};
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::extract::JsonBody;
-use crate::service::audit::Requester;
-use crate::service::login::{FirstSession, LoginService, NewSession, Registration, RegistrationOutcome};
+use crate::ApiResult;
+use crate::extract::{Extracted, JsonBody};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -38,7 +38,7 @@ struct RegisteredBody<'a> {
 
 pub(super) async fn register(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<RegisterBody>,
 ) -> ApiResult<Response> {
     let registration = Registration {

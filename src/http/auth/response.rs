@@ -4,19 +4,19 @@ use axum::Json;
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::Timestamp;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_service::Result;
+use hellojohn_service::login::{LoginOutcome, NewSession};
+use hellojohn_service::tokens::TokenSet;
 use serde::Serialize;
 
-use crate::crypto::secret::SecretString;
-use crate::domain::return_to::ReturnTo;
-use crate::domain::user::{User, UserId};
-use crate::http::cookies::CookieRules;
-use crate::service::Result;
-use crate::service::login::{LoginOutcome, NewSession};
-use crate::service::tokens::TokenSet;
+use crate::cookies::CookieRules;
 
 /// An account, as its owner sees it.
 #[derive(Debug, Serialize)]
-pub(in crate::http) struct OwnAccountBody<'a> {
+pub(crate) struct OwnAccountBody<'a> {
     id: UserId,
     email: &'a str,
     email_verified: bool,
@@ -48,7 +48,7 @@ impl<'a> From<&'a User> for OwnAccountBody<'a> {
 
 /// Tokens (RFC 6749 §5.1), with the absolute expiry as well.
 #[derive(Serialize)]
-pub(in crate::http) struct TokensBody<'a> {
+pub(crate) struct TokensBody<'a> {
     access_token: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     refresh_token: Option<&'a str>,
@@ -92,7 +92,7 @@ struct BrowserSessionBody<'a> {
 ///
 /// # Errors
 /// `internal`, as [`CookieRules::set`].
-pub(in crate::http) fn login_response(
+pub(crate) fn login_response(
     login: &LoginOutcome,
     rules: &CookieRules,
     headers: &HeaderMap,
@@ -110,7 +110,7 @@ pub(in crate::http) fn login_response(
 ///
 /// # Errors
 /// `internal`, as [`CookieRules::set`].
-pub(in crate::http) fn session_response(
+pub(crate) fn session_response(
     session: &NewSession,
     rules: &CookieRules,
     headers: &HeaderMap,

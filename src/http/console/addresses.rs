@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use hellojohn_control::Slug;
+use hellojohn_domain::user::UserId;
 use serde_json::Value;
 
 use super::api::text_at;
 use super::visit::Visit;
-use crate::domain::user::UserId;
 
 /// Tenants that are asked at the same time.
 const AT_ONCE: usize = 4;

@@ -7,18 +7,18 @@ use axum::body::{Body, to_bytes};
 use axum::http::{HeaderMap, HeaderName, Method, Request, StatusCode, header};
 use axum::response::Response;
 use hellojohn_control::format::APPLICATIONS_FORMAT;
+use hellojohn_service::{Code, Error, WriteCondition};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use tower::ServiceExt as _;
 
 use super::visit::{Cookie, VisitParts, with_query};
-use crate::http::edge::Connection;
-use crate::http::error::{problem, status_of};
-use crate::http::extract::{ClientInfo, conditions};
-use crate::http::middleware::render::log;
-use crate::http::read_view::APPLIED_INDEX;
-use crate::http::request_id;
-use crate::service::{Code, Error, WriteCondition};
+use crate::edge::Connection;
+use crate::error::{problem, status_of};
+use crate::extract::{ClientInfo, conditions};
+use crate::middleware::render::log;
+use crate::read_view::APPLIED_INDEX;
+use crate::request_id;
 
 /// Largest answer of the API that is read.
 const MAX_ANSWER: usize = 16 * 1024 * 1024;

@@ -1,5 +1,6 @@
 //! The applications (clients) of a tenant.
 
+use hellojohn_domain::consent::ADMIN_SCOPE;
 use serde_json::{Value, json};
 
 use super::Shown;
@@ -7,7 +8,6 @@ use super::api::{items, segment};
 use super::editor::Editor;
 use super::fields::CLIENT;
 use super::visit::{Visit, go_to, with_query};
-use crate::domain::consent::ADMIN_SCOPE;
 
 pub(super) async fn list(visit: Visit) -> Shown {
     let q = visit.value("q");

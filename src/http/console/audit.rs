@@ -2,13 +2,13 @@
 
 use axum::http::{HeaderValue, header};
 use axum::response::IntoResponse as _;
+use hellojohn_service::Error;
 use serde_json::{Map, Value, json};
 
 use super::Shown;
 use super::addresses::addresses;
 use super::api::{Problem, items, text_at};
 use super::visit::{Visit, with_query};
-use crate::service::Error;
 
 const FILTERS: [&str; 7] = ["tenant_id", "action", "outcome", "actor", "target", "from", "to"];
 const COLUMNS: [&str; 11] = [

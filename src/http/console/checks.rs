@@ -2,13 +2,13 @@
 //! secret goes to its stored address only.
 
 use axum::http::Method;
+use hellojohn_service::{AdminTask, Code, Error};
 use serde_json::{Value, json};
 
 use super::Shown;
 use super::api::{segment, text_at};
 use super::look::mail_kind;
 use super::visit::Visit;
-use crate::service::{AdminTask, Code, Error};
 
 pub(super) async fn test(visit: Visit) -> Shown {
     let (app, tenant, of) = (visit.app(), visit.tenant()?, visit.value("of"));

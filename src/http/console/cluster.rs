@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use axum::http::Method;
 use futures::future::join_all;
 use hellojohn_control::Timestamp;
+use hellojohn_service::console::Minute;
 use serde_json::{Value, json};
 
 use super::Shown;
 use super::api::{Problem, items, text_at};
 use super::node_report::NodeReport;
 use super::visit::{Visit, go_to, with_query};
-use crate::service::console::Minute;
 
 /// A certificate that ends within this many days is marked.
 const CERTIFICATE_DAYS: i64 = 30;

@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use hellojohn_crypto::pkce::new_verifier;
 use serde_json::{Value, json};
 
 use super::Shown;
@@ -9,7 +10,6 @@ use super::api::segment;
 use super::editor::Editor;
 use super::fields::{DIRECTORY, Field, SCIM_SOURCE, SETUP_LINK};
 use super::visit::{Visit, go_to};
-use crate::crypto::pkce::new_verifier;
 
 /// A map of the settings.
 pub(super) struct SettingsMap {

@@ -1,17 +1,17 @@
 //! Connects an application: makes its client, and shows what to enter at the other side.
 
 use axum::http::Method;
+use hellojohn_config::value::Invalid;
+use hellojohn_config::value::url::BaseUrl;
+use hellojohn_domain::applications::{
+    APPLICATIONS, Application, ApplicationValues, ProviderMetadata, missing_scopes,
+};
+use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use serde_json::{Value, json};
 
 use super::Shown;
 use super::api::{Problem, items, segment, text_at};
 use super::visit::Visit;
-use crate::config::value::Invalid;
-use crate::config::value::url::BaseUrl;
-use crate::domain::applications::{
-    APPLICATIONS, Application, ApplicationValues, ProviderMetadata, missing_scopes,
-};
-use crate::service::{AdminTask, Code, Error, WriteCondition};
 
 /// Kinds of applications that are not in the table.
 const PLAIN: [&str; 4] = ["web", "spa", "mobile", "service"];

@@ -4,12 +4,12 @@
 //! comes again with both changes, and nothing is lost.
 
 use axum::http::Method;
+use hellojohn_service::WriteCondition;
 use serde_json::{Value, json};
 
 use super::api::Problem;
 use super::fields::{Field, FieldKind, SAML};
 use super::visit::Visit;
-use crate::service::WriteCondition;
 
 /// A form with these fields, as the visitor sees or has sent it.
 #[derive(Debug, Clone, Copy)]

@@ -6,10 +6,10 @@ use axum::http::header;
 use axum::http::request::Parts;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hellojohn_service::{Code, Error};
 use url::form_urlencoded;
 
-use crate::http::extract::body;
-use crate::service::{Code, Error};
+use crate::extract::body;
 
 /// The fields. That of a file has its content in base64url, so that a later form can carry it in a hidden field.
 pub(super) async fn fields(parts: &Parts, body: Body) -> Result<Vec<(String, String)>, Error> {

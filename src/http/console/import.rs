@@ -5,15 +5,15 @@ use std::io::Cursor;
 
 use axum::http::Method;
 use hellojohn_control::Timestamp;
+use hellojohn_service::people::MAX_IMPORT;
+use hellojohn_service::people::import_file::{Columns, UserRecord, UserRecords};
+use hellojohn_service::{AdminTask, Error};
 use serde_json::{Value, json};
 
 use super::Shown;
 use super::api::{Problem, items, text_at};
 use super::form::file_of;
 use super::visit::Visit;
-use crate::http::people_file::{Columns, UserRecord, UserRecords};
-use crate::service::people::MAX_IMPORT;
-use crate::service::{AdminTask, Error};
 
 /// Largest file. It fits into a body of the default size.
 const MAX_BYTES: usize = 1000 * 1024;

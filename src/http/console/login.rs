@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use hellojohn_control::Slug;
+use hellojohn_crypto::pkce::{CodeChallenge, new_verifier};
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::{AdminRights, Code, Error};
 use serde_json::json;
 
 use super::Shown;
 use super::api::Problem;
 use super::visit::{Cookie, Visit, go_to, with_query};
-use crate::crypto::pkce::{CodeChallenge, new_verifier};
-use crate::domain::return_to::ReturnTo;
-use crate::service::{AdminRights, Code, Error};
 
 /// How long a login at the issuer may take, a forgotten password included.
 const LOGIN_LIFE: Duration = Duration::from_secs(60 * 60);

@@ -3,6 +3,8 @@
 use axum::body::to_bytes;
 use axum::http::{HeaderValue, Method, header};
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_domain::mail::MailKind;
+use hellojohn_service::{AdminTask, Error, WriteCondition};
 use serde_json::{Value, json};
 
 use super::Shown;
@@ -10,8 +12,6 @@ use super::api::segment;
 use super::editor::Editor;
 use super::fields::TENANT;
 use super::visit::{Visit, go_to};
-use crate::domain::mail::MailKind;
-use crate::service::{AdminTask, Error, WriteCondition};
 
 /// The operator may have replaced the templates of mails, so they get no script and no origin.
 const MAIL_POLICY: &str =

@@ -29,21 +29,20 @@ mod tenants;
 mod trial;
 mod visit;
 
-pub use node_report::with_node_report;
-
 use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use futures::FutureExt as _;
+use hellojohn_service::{Code, Error};
+pub use node_report::with_node_report;
 
 use self::api::Problem;
 use self::visit::{Audience, Visit};
-use crate::http::same_origin::OwnOrigins;
-use crate::http::state::AppState;
-use crate::http::{Auth, Plane, Surface, Verb};
-use crate::service::{Code, Error};
+use crate::same_origin::OwnOrigins;
+use crate::state::AppState;
+use crate::{Auth, Plane, Surface, Verb};
 
 /// The state of the console's routes. Cheap to clone.
 #[derive(Debug, Clone)]

@@ -5,13 +5,13 @@ use std::time::Duration;
 use axum::body::to_bytes;
 use axum::routing::get;
 use axum::{Json, Router};
+use hellojohn_service::console::{LeaderChange, Minute};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::http::forward::{ask_node, ask_readiness};
-use crate::http::health::readiness;
-use crate::http::state::AppState;
-use crate::service::console::{LeaderChange, Minute};
+use crate::forward::{ask_node, ask_readiness};
+use crate::health::readiness;
+use crate::state::AppState;
 
 /// Served on the connections between nodes only.
 const PATH: &str = "/peer/report";

@@ -1,14 +1,14 @@
 //! The people of a tenant: search, new accounts, and everything about one person.
 
 use axum::http::Method;
+use hellojohn_service::AdminTask;
+use hellojohn_texts::device;
 use serde_json::{Value, json};
 
 use super::Shown;
 use super::addresses::addresses;
 use super::api::{Problem, items, segment, text_at};
 use super::visit::{Visit, go_to};
-use crate::service::AdminTask;
-use crate::texts::device;
 
 /// Events and sessions on a person's page.
 const LATEST: &str = "20";

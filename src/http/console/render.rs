@@ -5,6 +5,8 @@ use std::sync::LazyLock;
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_service::{AdminRights, AdminTask, Error};
+use hellojohn_texts::{self as texts, Language};
 use minijinja::value::Serde;
 use minijinja::{AutoEscape, Environment, UndefinedBehavior, context, escape_formatter};
 use serde_json::{Value, json};
@@ -12,10 +14,9 @@ use serde_json::{Value, json};
 use super::Shown;
 use super::api::{Problem, segment};
 use super::visit::VisitParts;
-use crate::http::error::ApiError;
-use crate::http::pages::hash_for_policy;
-use crate::service::{AdminRights, AdminTask, Error};
-use crate::texts::{self, Language};
+use crate::error::ApiError;
+use crate::pages::hash_for_policy;
+use crate::pages::language::RequestLanguage as _;
 
 const STYLE: &str = include_str!("templates/style.css");
 const SCRIPT: &str = include_str!("templates/console.js");

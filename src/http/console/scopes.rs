@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use axum::http::Method;
+use hellojohn_service::WriteCondition;
 use serde_json::{Value, json};
 
 use super::Shown;
@@ -10,7 +11,6 @@ use super::api::{items, segment};
 use super::editor::Editor;
 use super::fields::{Field, FieldKind};
 use super::visit::{Visit, go_to};
-use crate::service::WriteCondition;
 
 static SCOPE: LazyLock<[Field; 3]> = LazyLock::new(|| {
     [

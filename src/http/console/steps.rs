@@ -1,13 +1,13 @@
 //! Steps that are one call of the API. A destructive one is explained first, and needs a fresh login.
 
 use axum::http::{Method, header};
+use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use serde_json::{Value, json};
 
 use super::Shown;
 use super::api::{segment, text_at};
 use super::companies::MAPS;
 use super::visit::{Visit, go_to};
-use crate::service::{AdminTask, Code, Error, WriteCondition};
 
 /// Seconds for which the old secret of a client still works.
 const SECRET_OVERLAP: u32 = 24 * 60 * 60;
@@ -137,8 +137,9 @@ async fn download(visit: &Visit, step: &ConsoleStep) -> Shown {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_texts::{Language, text};
+
     use super::*;
-    use crate::texts::{Language, text};
 
     #[test]
     fn every_step_has_its_texts() {

@@ -1,6 +1,8 @@
 //! Tenants: the list, and the settings, providers and keys of one.
 
 use axum::http::Method;
+use hellojohn_service::saml::saml_url;
+use hellojohn_service::{AdminTask, WriteCondition};
 use serde_json::{Value, json};
 
 use super::Shown;
@@ -9,8 +11,6 @@ use super::companies::MAPS;
 use super::editor::Editor;
 use super::fields::{PROVIDER, SAML, TENANT};
 use super::visit::{Visit, go_to, with_query};
-use crate::service::saml::saml_url;
-use crate::service::{AdminTask, WriteCondition};
 
 /// Tenants on a page.
 const PAGE: usize = 50;

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use hellojohn_control::ClientId;
+use hellojohn_crypto::pkce::new_verifier;
+use hellojohn_service::explain::DecodedJwt;
+use hellojohn_service::oauth::{ClientTrial, TrialStart};
+use hellojohn_service::tokens::TokenSet;
+use hellojohn_service::{Code, Error};
 use serde_json::json;
 
 use super::Shown;
 use super::api::{Problem, segment};
 use super::visit::{Cookie, Visit, go_to};
-use crate::crypto::pkce::new_verifier;
-use crate::service::explain::DecodedJwt;
-use crate::service::oauth::{ClientTrial, TrialStart};
-use crate::service::tokens::TokenSet;
-use crate::service::{Code, Error};
 
 /// How long the login may take.
 const LIFE: Duration = Duration::from_secs(60 * 60);

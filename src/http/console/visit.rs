@@ -11,19 +11,20 @@ use axum::http::{HeaderValue, Method, header};
 use axum::response::Response;
 use futures::future::BoxFuture;
 use hellojohn_control::Slug;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::console::ConsoleUser;
+use hellojohn_service::{AdminRights, Code, Error};
+use hellojohn_texts::Language;
 use sha2::{Digest as _, Sha256};
 use url::form_urlencoded;
 
 use super::api::Problem;
 use super::{ConsoleState, Shown, form};
-use crate::http::cookies::value_of;
-use crate::http::extract::ClientInfo;
-use crate::http::redirect::redirect;
-use crate::http::state::AppState;
-use crate::service::audit::Requester;
-use crate::service::console::ConsoleUser;
-use crate::service::{AdminRights, Code, Error};
-use crate::texts::Language;
+use crate::cookies::value_of;
+use crate::extract::{ClientInfo, Extracted};
+use crate::pages::language::RequestLanguage as _;
+use crate::redirect::redirect;
+use crate::state::AppState;
 
 /// How long reads wait for the visitor's last write. After that every working node has it.
 const INDEX_LIFE: Duration = Duration::from_secs(30);
@@ -90,7 +91,7 @@ pub(super) async fn answer(
     handler: &PageHandler,
 ) -> Response {
     let (mut parts, body) = request.into_parts();
-    let Ok(requester) = Requester::from_request_parts(&mut parts, &()).await;
+    let Ok(Extracted(requester)) = Extracted::<Requester>::from_request_parts(&mut parts, &()).await;
     let named = RawPathParams::from_request_parts(&mut parts, &()).await.ok();
     let named =
         |name| named.iter().flatten().find(|(key, _)| *key == name).map_or("", |(_, value)| value).to_owned();

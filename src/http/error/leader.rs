@@ -7,11 +7,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use hellojohn_config::ClusterConfig;
+use hellojohn_config::cluster::WriteMode;
+use hellojohn_config::value::url::BaseUrl;
 use percent_encoding::percent_decode_str;
-
-use crate::config::ClusterConfig;
-use crate::config::cluster::WriteMode;
-use crate::config::value::url::BaseUrl;
 
 /// The prefix of the only routes that are ever redirected.
 const ADMIN: &str = "/v1/admin";

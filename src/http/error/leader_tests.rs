@@ -1,8 +1,8 @@
+use hellojohn_config as config;
 use proptest::prelude::*;
 use url::Url;
 
 use super::*;
-use crate::config;
 
 const TARGETS: [(&str, &str); 3] =
     [("n1", "http://one.test:8081"), ("n2", "https://two.test"), ("n3", "http://[::1]:8083")];

@@ -10,18 +10,9 @@ pub mod problem;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
-use axum::http::header::InvalidHeaderValue;
 use axum::response::{IntoResponse, Response};
-
-use crate::service;
-use crate::service::oauth::NamedClient;
-
-impl From<InvalidHeaderValue> for service::Error {
-    /// The server made the value, so it is the one at fault.
-    fn from(error: InvalidHeaderValue) -> Self {
-        Self::internal(error)
-    }
-}
+use hellojohn_service as service;
+use hellojohn_service::oauth::NamedClient;
 
 /// An error of a service, as the answer of a handler.
 #[derive(Debug, Clone)]
@@ -72,7 +63,7 @@ fn status_from(status: u16) -> StatusCode {
 }
 
 /// The first segment of a path, or the one after `/t/{slug}`. It decides the form of errors.
-pub(in crate::http) fn area_of(path: &str) -> Option<&str> {
+pub(crate) fn area_of(path: &str) -> Option<&str> {
     let mut segments = path.split('/').skip(1);
     match segments.next() {
         Some("t") => segments.nth(1),

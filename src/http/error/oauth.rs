@@ -1,10 +1,10 @@
 //! Errors of `/oauth2` and `/userinfo`, in the form of RFC 6749 §5.2 and RFC 6750 §3.
 
 use axum::http::StatusCode;
+use hellojohn_service::{Code, Error};
 use serde::Serialize;
 
-use crate::http::error::{area_of, status_from};
-use crate::service::{Code, Error};
+use crate::error::{area_of, status_from};
 
 #[derive(Serialize)]
 struct OAuthErrorBody<'a> {

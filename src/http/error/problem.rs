@@ -1,8 +1,7 @@
 //! Errors as problem details (RFC 9457), for all routes that are not OAuth.
 
+use hellojohn_service::{Error, Payload};
 use serde::Serialize;
-
-use crate::service::{Error, Payload};
 
 /// The media type of RFC 9457 §3.
 pub const MEDIA_TYPE: &str = "application/problem+json";

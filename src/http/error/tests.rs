@@ -1,9 +1,10 @@
 use std::time::Duration;
 
+use hellojohn_service::{Code, Error, FieldError, RateLimit};
+
 use super::*;
-use crate::http::testing::{edge, request, send};
-use crate::http::{Auth, Plane, Surface, Verb};
-use crate::service::{Code, Error, FieldError, RateLimit};
+use crate::testing::{edge, request, send};
+use crate::{Auth, Plane, Surface, Verb};
 
 #[test]
 fn every_code_has_an_oauth_name_of_the_rfcs() {
@@ -35,7 +36,7 @@ fn every_code_has_an_oauth_name_of_the_rfcs() {
     }
 }
 
-async fn answer_at(path: &'static str, error: Error) -> crate::http::testing::RouterAnswer {
+async fn answer_at(path: &'static str, error: Error) -> crate::testing::RouterAnswer {
     let handler = move || {
         let error = error.clone();
         async move { ApiResult::<()>::Err(error.into()) }
@@ -90,7 +91,7 @@ async fn retry_after_is_rounded_up_and_present_on_every_503() {
 /// RFC 6750 §3
 #[tokio::test]
 async fn bearer_challenges_tell_absent_from_invalid_and_name_the_scope() {
-    let challenge = |answer: crate::http::testing::RouterAnswer| {
+    let challenge = |answer: crate::testing::RouterAnswer| {
         answer.header("www-authenticate").map(std::borrow::ToOwned::to_owned)
     };
     let answer = answer_at("/x", Error::no_credentials()).await;

@@ -6,13 +6,13 @@
 use axum::body::{Body, Bytes, HttpBody};
 use axum::extract::{FromRequest, Request};
 use axum::http::Extensions;
+use hellojohn_service::json;
+use hellojohn_service::{Code, Error};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use serde::de::DeserializeOwned;
 
-use crate::http::error::{ApiError, ApiResult};
-use crate::http::json;
-use crate::http::middleware::observe::BodyLimits;
-use crate::service::{Code, Error};
+use crate::error::{ApiError, ApiResult};
+use crate::middleware::observe::BodyLimits;
 
 /// A JSON body of type `T`.
 ///
@@ -47,7 +47,7 @@ async fn read_of(request: Request) -> Result<Bytes, Error> {
 }
 
 /// The body, within the limits of the edge.
-pub(in crate::http) async fn read(extensions: &Extensions, body: Body) -> Result<Bytes, Error> {
+pub(crate) async fn read(extensions: &Extensions, body: Body) -> Result<Bytes, Error> {
     let limits = BodyLimits::of(extensions);
     let too_large = || {
         let detail = format!("the body may have at most {} bytes", limits.max_bytes);

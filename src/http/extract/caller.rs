@@ -2,9 +2,9 @@
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
+use hellojohn_service::{Error, Principal};
 
-use crate::http::error::{ApiError, ApiResult};
-use crate::service::{Error, Principal};
+use crate::error::{ApiError, ApiResult};
 
 /// The principal of a route that is not declared `Auth::Public`.
 #[derive(Debug, Clone)]

@@ -6,13 +6,13 @@ use std::str::FromStr;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderMap, HeaderName, header};
+use hellojohn_config::value::net::Network;
 
-use crate::config::value::net::Network;
-use crate::http::edge::Connection;
-use crate::http::error::{ApiError, ApiResult};
+use crate::edge::Connection;
+use crate::error::{ApiError, ApiResult};
 
 /// The header in which proxies name the client's address.
-pub(in crate::http) const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
+pub(crate) const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 /// Most hops of `X-Forwarded-For` that are read.
 const MAX_HOPS: usize = 32;
@@ -30,7 +30,7 @@ impl TrustedProxies {
     }
 
     /// Whether a peer with this address is trusted.
-    pub(in crate::http) fn contains(&self, ip: IpAddr) -> bool {
+    pub(crate) fn contains(&self, ip: IpAddr) -> bool {
         self.0.iter().any(|network| network.contains(ip))
     }
 }

@@ -3,9 +3,9 @@
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, header};
+use hellojohn_service::{Code, Error, WriteCondition};
 
-use crate::http::error::{ApiError, ApiResult};
-use crate::service::{Code, Error, WriteCondition};
+use crate::error::{ApiError, ApiResult};
 
 /// The header with the log index that this node must have applied before it answers a read.
 pub const MIN_INDEX: HeaderName = HeaderName::from_static("x-min-index");

@@ -3,11 +3,11 @@
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderName, HeaderValue};
+use hellojohn_service::{Code, Error, IdempotencyKey};
 use percent_encoding::percent_decode_str;
 use sha2::{Digest, Sha256};
 
 use super::body;
-use crate::service::{Code, Error, IdempotencyKey};
 
 /// The header of the request.
 pub const KEY: HeaderName = HeaderName::from_static("idempotency-key");

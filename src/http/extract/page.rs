@@ -7,11 +7,11 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hellojohn_service::{Code, Error};
 use serde::{Deserialize, Serialize};
 
 use super::Query;
-use crate::http::error::{ApiError, ApiResult};
-use crate::service::{Code, Error};
+use crate::error::{ApiError, ApiResult};
 
 /// Items of a page when the caller names no limit.
 pub const DEFAULT_LIMIT: usize = 50;

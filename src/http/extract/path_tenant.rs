@@ -5,7 +5,7 @@ use axum::http::request::Parts;
 use hellojohn_control::Slug;
 
 use super::Segment;
-use crate::http::error::{ApiError, ApiResult};
+use crate::error::{ApiError, ApiResult};
 
 /// The tenant of the path; none at the root.
 #[derive(Debug, Clone)]

@@ -2,10 +2,10 @@
 
 use axum::extract::{FromRequestParts, Query as AxumQuery};
 use axum::http::request::Parts;
+use hellojohn_service::{Code, Error};
 use serde::de::DeserializeOwned;
 
-use crate::http::error::{ApiError, ApiResult};
-use crate::service::{Code, Error};
+use crate::error::{ApiError, ApiResult};
 
 /// The query as `T`. Unknown parameters pass unless `T` denies them.
 #[derive(Debug, Clone)]

@@ -3,11 +3,11 @@
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use hellojohn_control::Slug;
+use hellojohn_service::{Code, Error};
 use serde::Deserialize;
 
 use super::{PathParam as _, Query};
-use crate::http::error::{ApiError, ApiResult};
-use crate::service::{Code, Error};
+use crate::error::{ApiError, ApiResult};
 
 /// The slug that `tenant_id` names. 400 without one, or with one outside the grammar.
 #[derive(Debug, Clone)]

@@ -4,13 +4,13 @@ use axum::extract::FromRequestParts;
 use axum::extract::RawPathParams;
 use axum::http::request::Parts;
 use hellojohn_control::{ClientId, Kid, Slug};
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::{Code, Error};
 use uuid::Uuid;
 
-use crate::domain::refresh_token::FamilyId;
-use crate::domain::role::Role;
-use crate::domain::user::UserId;
-use crate::http::error::{ApiError, ApiResult};
-use crate::service::{Code, Error};
+use crate::error::{ApiError, ApiResult};
 
 /// An identifier that may stand in a path.
 pub trait PathParam: Sized {

@@ -8,12 +8,12 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header, request};
 use axum::response::Response;
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
+use hellojohn_service::Error;
 use http_body_util::{BodyExt as _, Limited};
 use serde::{Deserialize, Serialize};
 
-use crate::http::extract::{ClientInfo, idempotency};
-use crate::http::request_id::{self, RequestId};
-use crate::service::Error;
+use crate::extract::{ClientInfo, idempotency};
+use crate::request_id::{self, RequestId};
 
 /// Request headers that are forwarded. The `X-Forwarded-*` headers are not: the first node has evaluated them.
 const ASKED: [HeaderName; 8] = [

@@ -1,11 +1,10 @@
 //! Sets the gauges of the control plane and the connection pools when `/metrics` is read. No label names a person;
 //! peers are named by their node id.
 
+use hellojohn_cluster::Role;
 use hellojohn_control::FORMAT;
-
-use crate::cluster::Role;
-use crate::service::health::{HealthService, RequiredRole};
-use crate::store::Outage;
+use hellojohn_service::health::{HealthService, RequiredRole};
+use hellojohn_store::Outage;
 
 /// Sets the gauges.
 pub async fn publish(health: &HealthService) {

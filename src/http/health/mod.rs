@@ -8,15 +8,14 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_service::Code;
+pub(crate) use ready::readiness;
 use serde::Serialize;
-
-use crate::http::route::READYZ;
-use crate::http::state::AppState;
-use crate::http::{ApiResult, Auth, Plane, Surface, Verb};
-use crate::service::Code;
-
-pub(in crate::http) use ready::readiness;
 pub use state::HealthState;
+
+use crate::route::READYZ;
+use crate::state::AppState;
+use crate::{ApiResult, Auth, Plane, Surface, Verb};
 
 /// The routes of the public listener.
 pub fn surface() -> Surface<AppState> {

@@ -6,15 +6,15 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_cluster::{NodeStatus, RaftStatus};
+use hellojohn_service::health::{HealthReport, RequiredRole};
+use hellojohn_service::{Code, Error};
 use serde::{Deserialize, Serialize};
 
 use super::HealthState;
-use crate::cluster::{NodeStatus, RaftStatus};
-use crate::http::ApiResult;
-use crate::http::extract::Query;
-use crate::http::read_view::set_applied;
-use crate::service::health::{HealthReport, RequiredRole};
-use crate::service::{Code, Error};
+use crate::ApiResult;
+use crate::extract::Query;
+use crate::read_view::set_applied;
 
 #[derive(Debug, Deserialize)]
 pub(super) struct ReadyQuery {
@@ -68,7 +68,7 @@ pub(super) async fn ready(
 }
 
 /// The answer to a plain `/readyz`.
-pub(in crate::http) async fn readiness(state: &HealthState) -> Response {
+pub(crate) async fn readiness(state: &HealthState) -> Response {
     answer(&state.health().report(RequiredRole::Any).await, &state.leader_redirects())
 }
 

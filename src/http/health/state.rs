@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use hellojohn_service::health::HealthService;
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::http::error::leader::LeaderRedirects;
-use crate::service::health::HealthService;
+use crate::error::leader::LeaderRedirects;
 
 /// The parts of a [`HealthState`].
 pub struct HealthParts {
@@ -62,7 +62,7 @@ impl HealthState {
         self.0.dev_shutdown.as_ref()
     }
 
-    pub(in crate::http) fn render_metrics(&self) -> String {
+    pub(crate) fn render_metrics(&self) -> String {
         self.0.metrics.render()
     }
 }

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::http::StatusCode;
+use hellojohn_cluster::{FsStatus, NodeStatus, PeerStatus, RaftStatus, Role};
+use hellojohn_service::health::{Check, HealthReport, ReadinessFailure};
 use http_body_util::BodyExt as _;
 use serde_json::Value;
 
 use super::ready::answer;
-use crate::cluster::{FsStatus, NodeStatus, PeerStatus, RaftStatus, Role};
-use crate::service::health::{Check, HealthReport, ReadinessFailure};
 
 fn status() -> NodeStatus {
     let peer = |id: &str, lag: u64| PeerStatus {

@@ -5,13 +5,13 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
+use hellojohn_service::audit::Requester;
+use hellojohn_service::own_account::{ConnectedApp, OwnAccountService};
 use serde::Serialize;
 use uuid::Uuid;
 
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, Page, Segment};
-use crate::service::audit::Requester;
-use crate::service::own_account::{ConnectedApp, OwnAccountService};
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, Page, Segment};
 
 #[derive(Serialize)]
 struct ConnectedAppBody {
@@ -49,7 +49,7 @@ pub(super) async fn list(
 pub(super) async fn revoke(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     Segment(client_id): Segment<ClientId>,
 ) -> ApiResult<StatusCode> {
     account.disconnect_app(&requester, &principal, &client_id).await?;

@@ -2,16 +2,16 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::own_account::OwnAccountService;
 use serde::Deserialize;
 
-use crate::crypto::recovery_code::RecoveryCode;
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::TotpCode;
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, JsonBody};
-use crate::http::mfa::proof_of;
-use crate::service::audit::Requester;
-use crate::service::own_account::OwnAccountService;
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, JsonBody};
+use crate::mfa::proof_of;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -26,7 +26,7 @@ pub(super) struct DeleteAccountBody {
 pub(super) async fn delete(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<DeleteAccountBody>,
 ) -> ApiResult<StatusCode> {
     let proof = proof_of(body.mfa_code, body.recovery_code)?;

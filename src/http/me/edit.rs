@@ -3,12 +3,12 @@
 use axum::extract::State;
 use axum::response::Response;
 use hellojohn_control::documents::Patch;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::own_account::{OwnAccountService, ProfilePatch};
 use serde::Deserialize;
 
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, JsonBody};
-use crate::service::audit::Requester;
-use crate::service::own_account::{OwnAccountService, ProfilePatch};
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, JsonBody};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -26,7 +26,7 @@ pub(super) struct EditProfileBody {
 pub(super) async fn edit(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<EditProfileBody>,
 ) -> ApiResult<Response> {
     let EditProfileBody { given_name, family_name, picture, locale } = body;

@@ -2,13 +2,13 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::own_account::OwnAccountService;
 use serde::Deserialize;
 
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, JsonBody};
-use crate::service::audit::Requester;
-use crate::service::own_account::OwnAccountService;
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, JsonBody};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -19,7 +19,7 @@ pub(super) struct AddressCodeBody {
 pub(super) async fn confirm(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<AddressCodeBody>,
 ) -> ApiResult<StatusCode> {
     account.confirm_address(&requester, &principal, &body.code).await?;

@@ -14,15 +14,15 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::Timestamp;
+use hellojohn_domain::user::User;
+use hellojohn_service::Principal;
+use hellojohn_service::own_account::OwnAccountService;
 use serde::Serialize;
 
 use super::auth::OwnAccountBody;
-use crate::domain::user::User;
-use crate::http::extract::Caller;
-use crate::http::state::AppState;
-use crate::http::{ApiResult, Auth, Plane, Surface, Verb};
-use crate::service::Principal;
-use crate::service::own_account::OwnAccountService;
+use crate::extract::Caller;
+use crate::state::AppState;
+use crate::{ApiResult, Auth, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {

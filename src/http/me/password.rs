@@ -3,17 +3,17 @@
 use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
+use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::own_account::{OwnAccountService, PasswordChange};
 use serde::Deserialize;
 
-use crate::crypto::recovery_code::RecoveryCode;
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::TotpCode;
-use crate::http::ApiResult;
-use crate::http::auth::TokensBody;
-use crate::http::extract::{Caller, JsonBody};
-use crate::http::mfa::proof_of;
-use crate::service::audit::Requester;
-use crate::service::own_account::{OwnAccountService, PasswordChange};
+use crate::ApiResult;
+use crate::auth::TokensBody;
+use crate::extract::{Caller, Extracted, JsonBody};
+use crate::mfa::proof_of;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -31,7 +31,7 @@ pub(super) struct ChangePasswordBody {
 pub(super) async fn change(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<ChangePasswordBody>,
 ) -> ApiResult<Response> {
     let proof = proof_of(body.mfa_code, body.recovery_code)?;

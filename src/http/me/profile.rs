@@ -4,12 +4,12 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use hellojohn_control::Timestamp;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::own_account::OwnAccountService;
 use serde::Serialize;
 
-use crate::domain::user::UserId;
-use crate::http::ApiResult;
-use crate::http::extract::Caller;
-use crate::service::own_account::OwnAccountService;
+use crate::ApiResult;
+use crate::extract::Caller;
 
 #[derive(Serialize)]
 struct ProfileBody<'a> {

@@ -4,15 +4,15 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::LoginService;
+use hellojohn_service::own_account::OwnAccountService;
 
-use crate::domain::refresh_token::FamilyId;
-use crate::http::ApiResult;
-use crate::http::cookies::CookieRules;
-use crate::http::extract::{Caller, Page, PathParam as _, Segment};
-use crate::http::sessions::SessionBody;
-use crate::service::audit::Requester;
-use crate::service::login::LoginService;
-use crate::service::own_account::OwnAccountService;
+use crate::ApiResult;
+use crate::cookies::CookieRules;
+use crate::extract::{Caller, Extracted, Page, PathParam as _, Segment};
+use crate::sessions::SessionBody;
 
 pub(super) async fn list(
     State(accounts): State<LoginService>,
@@ -37,7 +37,7 @@ pub(super) async fn list(
 pub(super) async fn end(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     Segment(session): Segment<FamilyId>,
 ) -> ApiResult<StatusCode> {
     account.end_own_session(&requester, &principal, session).await?;

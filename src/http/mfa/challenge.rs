@@ -3,18 +3,18 @@
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
 use axum::response::Response;
+use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LoginService, PendingLoginAnswer};
 use serde::Deserialize;
 
 use super::proof::required_proof;
-use crate::crypto::recovery_code::RecoveryCode;
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::TotpCode;
-use crate::http::ApiResult;
-use crate::http::auth::session_response;
-use crate::http::cookies::CookieRules;
-use crate::http::extract::JsonBody;
-use crate::service::audit::Requester;
-use crate::service::login::{LoginService, PendingLoginAnswer};
+use crate::ApiResult;
+use crate::auth::session_response;
+use crate::cookies::CookieRules;
+use crate::extract::{Extracted, JsonBody};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -32,7 +32,7 @@ pub(super) struct ChallengeBody {
 pub(super) async fn challenge(
     State(accounts): State<LoginService>,
     State(rules): State<CookieRules>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<ChallengeBody>,
 ) -> ApiResult<Response> {

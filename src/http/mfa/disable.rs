@@ -2,16 +2,16 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::own_account::OwnAccountService;
 use serde::Deserialize;
 
 use super::proof::required_proof;
-use crate::crypto::recovery_code::RecoveryCode;
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::TotpCode;
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, JsonBody};
-use crate::service::audit::Requester;
-use crate::service::own_account::OwnAccountService;
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, JsonBody};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -26,7 +26,7 @@ pub(super) struct BothFactorsBody {
 pub(super) async fn disable(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<BothFactorsBody>,
 ) -> ApiResult<StatusCode> {
     let proof = required_proof(body.code, body.recovery_code)?;

@@ -5,17 +5,17 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::own_account::{OwnAccountService, Reauthentication};
 use serde::{Deserialize, Serialize};
 
 use super::proof::proof_of;
 use super::qr::QrImage;
-use crate::crypto::recovery_code::RecoveryCode;
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::TotpCode;
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, OptionalJsonBody};
-use crate::service::audit::Requester;
-use crate::service::own_account::{OwnAccountService, Reauthentication};
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, OptionalJsonBody};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -39,7 +39,7 @@ struct TotpSecretBody<'a> {
 pub(super) async fn enroll(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     OptionalJsonBody(body): OptionalJsonBody<EnrollTotpBody>,
 ) -> ApiResult<Response> {
     let said = Reauthentication { password: body.password, proof: proof_of(body.code, body.recovery_code)? };

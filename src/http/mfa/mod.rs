@@ -13,8 +13,8 @@ mod verify;
 pub(super) use proof::proof_of;
 pub(super) use qr::QrImage;
 
-use crate::http::state::AppState;
-use crate::http::{Auth, Plane, Surface, Verb};
+use crate::state::AppState;
+use crate::{Auth, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {

@@ -1,15 +1,15 @@
 //! The second factor in a request body: a TOTP code or a recovery code.
 
-use crate::crypto::recovery_code::RecoveryCode;
-use crate::domain::mfa::TotpCode;
-use crate::service::login::SecondFactorProof;
-use crate::service::{Error, Result};
+use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_service::login::SecondFactorProof;
+use hellojohn_service::{Error, Result};
 
 /// The second factor of a body, if it has one.
 ///
 /// # Errors
 /// `validation_failed` if both are sent, because one would be used up for nothing.
-pub(in crate::http) fn proof_of(
+pub(crate) fn proof_of(
     code: Option<TotpCode>,
     recovery_code: Option<RecoveryCode>,
 ) -> Result<Option<SecondFactorProof>> {

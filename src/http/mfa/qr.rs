@@ -2,10 +2,9 @@
 
 use std::fmt::Write as _;
 
+use hellojohn_service::{Error, Result};
 use png::{BitDepth, ColorType, Encoder};
 use qrcodegen::{QrCode, QrCodeEcc};
-
-use crate::service::{Error, Result};
 
 /// White modules around the code (ISO/IEC 18004 §6.3.8).
 const QUIET: i32 = 4;
@@ -13,11 +12,11 @@ const QUIET: i32 = 4;
 const SCALE: i32 = 6;
 
 /// A QR code.
-pub(in crate::http) struct QrImage(QrCode);
+pub(crate) struct QrImage(QrCode);
 
 impl QrImage {
     /// Encodes a text, with as much error correction as fits into the smallest size.
-    pub(in crate::http) fn of(text: &str) -> Result<Self> {
+    pub(crate) fn of(text: &str) -> Result<Self> {
         QrCode::encode_text(text, QrCodeEcc::Low).map(Self).map_err(Error::internal)
     }
 
@@ -27,7 +26,7 @@ impl QrImage {
     }
 
     /// An SVG document without a size, so it fills its container.
-    pub(in crate::http) fn svg(&self) -> String {
+    pub(crate) fn svg(&self) -> String {
         let side = self.side();
         let mut path = String::new();
         for y in 0..self.0.size() {

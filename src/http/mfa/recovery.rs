@@ -3,16 +3,16 @@
 use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
+use hellojohn_crypto::recovery_code::RecoveryCodeForm;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::own_account::OwnAccountService;
 use serde::Serialize;
 
 use super::disable::BothFactorsBody;
 use super::proof::required_proof;
-use crate::crypto::recovery_code::RecoveryCodeForm;
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, JsonBody};
-use crate::service::audit::Requester;
-use crate::service::own_account::OwnAccountService;
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, JsonBody};
 
 #[derive(Serialize)]
 struct RecoveryCodesBody<'a> {
@@ -22,7 +22,7 @@ struct RecoveryCodesBody<'a> {
 pub(super) async fn rotate(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<BothFactorsBody>,
 ) -> ApiResult<Response> {
     let proof = required_proof(body.code, body.recovery_code)?;

@@ -2,13 +2,13 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::LoginService;
 use serde::Deserialize;
 
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::extract::JsonBody;
-use crate::service::audit::Requester;
-use crate::service::login::LoginService;
+use crate::ApiResult;
+use crate::extract::{Extracted, JsonBody};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -19,7 +19,7 @@ pub(super) struct SendSmsBody {
 
 pub(super) async fn send_sms(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<SendSmsBody>,
 ) -> ApiResult<StatusCode> {
     accounts.send_sms_code(&requester, &body.mfa_token).await?;

@@ -4,11 +4,11 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use hellojohn_control::Timestamp;
+use hellojohn_service::own_account::OwnAccountService;
 use serde::Serialize;
 
-use crate::http::ApiResult;
-use crate::http::extract::Caller;
-use crate::service::own_account::OwnAccountService;
+use crate::ApiResult;
+use crate::extract::Caller;
 
 #[derive(Serialize)]
 struct MfaStatusBody {

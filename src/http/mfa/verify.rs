@@ -3,15 +3,15 @@
 use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
+use hellojohn_crypto::recovery_code::RecoveryCodeForm;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::own_account::OwnAccountService;
 use serde::{Deserialize, Serialize};
 
-use crate::crypto::recovery_code::RecoveryCodeForm;
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::TotpCode;
-use crate::http::ApiResult;
-use crate::http::extract::{Caller, JsonBody};
-use crate::service::audit::Requester;
-use crate::service::own_account::OwnAccountService;
+use crate::ApiResult;
+use crate::extract::{Caller, Extracted, JsonBody};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -28,7 +28,7 @@ struct TotpEnabledBody<'a> {
 pub(super) async fn verify(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<VerifyTotpBody>,
 ) -> ApiResult<Response> {
     let codes = account.verify_totp(&requester, &principal, &body.code, RecoveryCodeForm::Letters).await?;

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
+use hellojohn_service::Error;
 
-use crate::http::edge::Edge;
-use crate::http::error::ApiError;
-use crate::service::Error;
+use crate::edge::Edge;
+use crate::error::ApiError;
 
 /// Probes are always answered, so that a load balancer does not remove a busy node.
 pub(super) fn is_probe(path: &str) -> bool {

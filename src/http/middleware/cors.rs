@@ -16,7 +16,7 @@ use tower_http::cors::{AllowCredentials, AllowOrigin, CorsLayer};
 
 use super::limit;
 use super::origins::Origins;
-use crate::http::{error::oauth, extract::conditions, request_id};
+use crate::{error::oauth, extract::conditions, request_id};
 
 /// What a page of an origin may do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,14 +40,14 @@ fn access(origins: &Origins, origin: &HeaderValue, path: &str) -> Access {
 
 /// Adds the CORS headers.
 #[derive(Debug)]
-pub(in crate::http) struct Cors {
+pub(crate) struct Cors {
     layer: CorsLayer,
     /// The headers for requests without an `Origin`, which are always the same.
     without_origin: HeaderMap,
 }
 
 impl Cors {
-    pub(in crate::http) fn new(origins: Arc<Origins>) -> Self {
+    pub(crate) fn new(origins: Arc<Origins>) -> Self {
         let layer = layer(origins);
         // The layer is ready at once, because looking up an origin does not block.
         let told = cors_headers(&layer, Request::new(())).now_or_never().unwrap_or_default();

@@ -6,20 +6,20 @@ use std::net::IpAddr;
 use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use axum::response::{IntoResponse, Response};
+use hellojohn_service::{Code, RateLimit};
 
 use super::concurrency::is_probe;
-use crate::http::edge::{Connection, Edge};
-use crate::http::error::ApiError;
-use crate::http::extract::{ClientInfo, client_info};
-use crate::http::forward;
-use crate::service::{Code, RateLimit};
+use crate::edge::{Connection, Edge};
+use crate::error::ApiError;
+use crate::extract::{ClientInfo, client_info};
+use crate::forward;
 
 const LIMIT: HeaderName = HeaderName::from_static("ratelimit-limit");
 const REMAINING: HeaderName = HeaderName::from_static("ratelimit-remaining");
 const RESET: HeaderName = HeaderName::from_static("ratelimit-reset");
 
 /// The headers with the state of the limit.
-pub(in crate::http) const HEADERS: [HeaderName; 3] = [LIMIT, REMAINING, RESET];
+pub(crate) const HEADERS: [HeaderName; 3] = [LIMIT, REMAINING, RESET];
 
 pub(super) async fn limit<F>(edge: &Edge, request: Request, next: impl FnOnce(Request) -> F) -> Response
 where
@@ -65,7 +65,7 @@ fn unnamed_proxy(edge: &Edge, request: &Request) -> Option<IpAddr> {
 }
 
 /// Adds the state of a limit to the headers.
-pub(in crate::http) fn add_limit_headers(headers: &mut HeaderMap, standing: &RateLimit) {
+pub(crate) fn add_limit_headers(headers: &mut HeaderMap, standing: &RateLimit) {
     headers.insert(LIMIT, HeaderValue::from(standing.limit));
     headers.insert(REMAINING, HeaderValue::from(standing.remaining));
     headers.insert(RESET, HeaderValue::from(super::render::seconds(standing.reset)));
@@ -75,9 +75,9 @@ pub(in crate::http) fn add_limit_headers(headers: &mut HeaderMap, standing: &Rat
 mod tests {
     use axum::Router;
 
-    use crate::http::forward;
-    use crate::http::testing::{edge_that_lets_ask, request, send};
-    use crate::http::{Auth, Plane, Surface, Verb};
+    use crate::forward;
+    use crate::testing::{edge_that_lets_ask, request, send};
+    use crate::{Auth, Plane, Surface, Verb};
 
     fn router(times: u32) -> Router {
         let get = |surface: Surface<()>, path| {

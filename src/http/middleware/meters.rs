@@ -9,7 +9,7 @@ use metrics::{Counter, Histogram};
 
 /// The series of each route. Only routes, known methods and statuses make series.
 #[derive(Debug, Default)]
-pub(in crate::http) struct Meters(ArcSwap<HashMap<Box<str>, Vec<Meter>>>);
+pub(crate) struct Meters(ArcSwap<HashMap<Box<str>, Vec<Meter>>>);
 
 #[derive(Debug, Clone)]
 struct Meter {

@@ -12,9 +12,9 @@ use axum::response::Response;
 use tracing::{Instrument as _, Span};
 
 use super::trace_context::TraceContext;
-use crate::http::edge::{Connection, Edge, EdgeSettings};
-use crate::http::extract::ClientInfo;
-use crate::http::request_id::{self, RequestId};
+use crate::edge::{Connection, Edge, EdgeSettings};
+use crate::extract::ClientInfo;
+use crate::request_id::{self, RequestId};
 
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 
@@ -41,7 +41,7 @@ impl From<&EdgeSettings> for BodyLimits {
 }
 
 /// A request in progress, for its id, log line and metrics.
-pub(in crate::http) struct Observed<'a> {
+pub(crate) struct Observed<'a> {
     edge: &'a Edge,
     /// The pattern of its path.
     route: &'a str,
@@ -55,7 +55,7 @@ pub(in crate::http) struct Observed<'a> {
 
 impl<'a> Observed<'a> {
     /// A request that begins now.
-    pub(in crate::http) fn begin(
+    pub(crate) fn begin(
         edge: &'a Edge,
         route: &'a str,
         method: &Method,
@@ -78,7 +78,7 @@ impl<'a> Observed<'a> {
     }
 
     /// Adds the request id to the answer, logs and counts it.
-    pub(in crate::http) fn end(self, response: &mut Response) {
+    pub(crate) fn end(self, response: &mut Response) {
         let Self { edge, route, method, ip, .. } = self;
         response.headers_mut().insert(request_id::HEADER, self.request_id.into_header_value());
         let status = response.status().as_u16();

@@ -5,9 +5,9 @@ use std::panic::AssertUnwindSafe;
 
 use axum::response::{IntoResponse, Response};
 use futures::FutureExt as _;
+use hellojohn_service::Error;
 
-use crate::http::error::ApiError;
-use crate::service::Error;
+use crate::error::ApiError;
 
 // Not an `async fn`, which would reserve space for the future twice.
 pub(super) fn catch(answer: impl Future<Output = Response>) -> impl Future<Output = Response> {

@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_service::oauth::NamedClient;
 
 use super::render::log;
-use crate::http::error::{ApiError, oauth, status_of};
-use crate::service::oauth::NamedClient;
+use crate::error::{ApiError, oauth, status_of};
 
 /// The log target, so that `LOG_LEVEL` can keep these lines alone.
 const TARGET: &str = "hellojohn::refusals";
@@ -21,7 +21,7 @@ const OTHER: &str = "other";
 
 /// The clients that have series of their own.
 #[derive(Debug, Default)]
-pub(in crate::http) struct Refusals(Mutex<BTreeSet<(Slug, ClientId)>>);
+pub(crate) struct Refusals(Mutex<BTreeSet<(Slug, ClientId)>>);
 
 impl Refusals {
     /// Logs and counts a refused request. Faults of this server have the same line as everywhere.

@@ -7,18 +7,19 @@ use axum::body::Body;
 use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, Version, header};
 use axum::response::Response;
+use hellojohn_service::oauth::PageTenant;
+use hellojohn_service::{Code, Error, Payload};
+use hellojohn_texts::Language;
 
 use super::observe::method_label;
 use super::{limit, security_headers};
-use crate::http::edge::Edge;
-use crate::http::error::leader::{FollowerAnswer, RedirectRequest, follower_answer};
-use crate::http::error::{ApiError, ToldError, oauth, problem, status_of};
-use crate::http::extract::ClientInfo;
-use crate::http::pages::{self, ErrorPlace};
-use crate::http::request_id::RequestId;
-use crate::service::oauth::PageTenant;
-use crate::service::{Code, Error, Payload};
-use crate::texts::Language;
+use crate::edge::Edge;
+use crate::error::leader::{FollowerAnswer, RedirectRequest, follower_answer};
+use crate::error::{ApiError, ToldError, oauth, problem, status_of};
+use crate::extract::ClientInfo;
+use crate::pages::language::RequestLanguage as _;
+use crate::pages::{self, ErrorPlace};
+use crate::request_id::RequestId;
 
 const LEADER: HeaderName = HeaderName::from_static("x-leader");
 const LEADER_URL: HeaderName = HeaderName::from_static("x-leader-url");
@@ -110,7 +111,7 @@ fn remember(error: &ApiError, asker: &Asker, edge: &Edge) {
 }
 
 /// Logs the context, which is sent to nobody. `?` escapes line breaks in the caller's values.
-pub(in crate::http) fn log(error: &Error) {
+pub(crate) fn log(error: &Error) {
     let (code, context) = (error.code().as_str(), error.private_context());
     match error.code() {
         // Expected states that every probe sees, and failures of other servers.

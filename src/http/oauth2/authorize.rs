@@ -5,31 +5,32 @@ use axum::http::{HeaderMap, Uri, header};
 use axum::response::Response;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::ResponseMode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::LOA_TWO;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::{
+    AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentPrompt, LoginPrompt, OAuthService, Params,
+};
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::Language;
 use url::form_urlencoded;
 
 use super::parameters;
 use super::token::tenant_hint;
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::LOA_TWO;
-use crate::http::bearer::bearer_of;
-use crate::http::cookies::CookieRules;
-use crate::http::error::oauth::{described, error_of};
-use crate::http::extract::PathTenant;
-use crate::http::pages::{ErrorPlace, FormCookie, error_page, post_back, tenant_of_error};
-use crate::http::redirect::redirect;
-use crate::http::relative_address::relative_address;
-use crate::http::{ApiError, ApiResult};
-use crate::service::audit::Requester;
-use crate::service::oauth::{
-    AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentPrompt, LoginPrompt, OAuthService, Params,
-};
-use crate::service::{Code, Error, Result};
-use crate::texts::Language;
+use crate::bearer::bearer_of;
+use crate::cookies::CookieRules;
+use crate::error::oauth::{described, error_of};
+use crate::extract::{Extracted, PathTenant};
+use crate::pages::language::RequestLanguage as _;
+use crate::pages::{ErrorPlace, FormCookie, error_page, post_back, tenant_of_error};
+use crate::redirect::redirect;
+use crate::relative_address::relative_address;
+use crate::{ApiError, ApiResult};
 
 pub(super) async fn get(
     State(oauth): State<OAuthService>,
     State(rules): State<CookieRules>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     PathTenant(path): PathTenant,
     request: Request,
 ) -> ApiResult<Response> {
@@ -40,7 +41,7 @@ pub(super) async fn get(
 pub(super) async fn post(
     State(oauth): State<OAuthService>,
     State(rules): State<CookieRules>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     PathTenant(path): PathTenant,
     request: Request,
 ) -> ApiResult<Response> {
@@ -106,7 +107,7 @@ async fn answer(
 }
 
 /// The answer to the client, with the error that it tells; otherwise the decision that needs a page.
-pub(in crate::http) fn client_response(
+pub(crate) fn client_response(
     decision: AuthorizeOutcome,
 ) -> std::result::Result<(AuthorizationResponse, Option<ApiError>), AuthorizeOutcome> {
     match decision {
@@ -124,7 +125,7 @@ pub(in crate::http) fn client_response(
 
 /// The HTTP answer to a decision on a request for the path `from`. `reader` is the language of a person; programs have
 /// none and get JSON.
-pub(in crate::http) fn outcome_response(
+pub(crate) fn outcome_response(
     decision: AuthorizeOutcome,
     from: &str,
     reader: Option<Language>,
@@ -158,7 +159,7 @@ pub(in crate::http) fn outcome_response(
 }
 
 /// The answer that tells an error, if there is one.
-pub(in crate::http) fn told(refused: Option<ApiError>, response: Response) -> Response {
+pub(crate) fn told(refused: Option<ApiError>, response: Response) -> Response {
     match refused {
         Some(error) => error.told_by(response),
         None => response,

@@ -3,12 +3,11 @@
 use axum::http::{HeaderMap, header};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::oauth::{ClientProof, Params, PresentedClient};
+use hellojohn_service::{Code, Error, Result};
 use percent_encoding::percent_decode;
 use zeroize::Zeroizing;
-
-use crate::crypto::secret::SecretString;
-use crate::service::oauth::{ClientProof, Params, PresentedClient};
-use crate::service::{Code, Error, Result};
 
 /// The only supported assertion type (RFC 7523 §2.2).
 const JWT_BEARER: &str = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer";

@@ -2,13 +2,13 @@
 
 use axum::Json;
 use axum::extract::{Request, State};
+use hellojohn_service::oauth::{Introspection, IntrospectionCaller, OAuthService};
+use hellojohn_service::{Code, Error};
 
 use super::token::{error_of_client, tenant_hint};
 use super::{client_credentials, parameters};
-use crate::http::ApiResult;
-use crate::http::extract::PathTenant;
-use crate::service::oauth::{Introspection, IntrospectionCaller, OAuthService};
-use crate::service::{Code, Error};
+use crate::ApiResult;
+use crate::extract::PathTenant;
 
 pub(super) fn missing_token() -> Error {
     let detail = "the parameter token is missing: send the token in the form";

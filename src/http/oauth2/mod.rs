@@ -9,13 +9,13 @@ mod revoke;
 mod token;
 mod userinfo;
 
-pub(in crate::http) use authorize::{client_response, outcome_response, told};
-pub(in crate::http) use parameters::parse_query;
-pub(in crate::http) use token::tenant_hint;
+pub(crate) use authorize::{client_response, outcome_response, told};
+pub(crate) use parameters::parse_query;
+pub(crate) use token::tenant_hint;
 
-use crate::http::router::tenant_paths;
-use crate::http::state::AppState;
-use crate::http::{Surface, Verb};
+use crate::router::tenant_paths;
+use crate::state::AppState;
+use crate::{Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {

@@ -2,14 +2,15 @@
 
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderMap, header};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::json;
+use hellojohn_service::oauth::{ParameterError, Params};
+use hellojohn_service::{Code, Error, Result};
 use serde_json::Value;
 use url::form_urlencoded;
 
-use crate::crypto::secret::SecretString;
-use crate::http::extract::body;
-use crate::http::{ApiError, ApiResult, json};
-use crate::service::oauth::{ParameterError, Params};
-use crate::service::{Code, Error, Result};
+use crate::extract::{Extracted, body};
+use crate::{ApiError, ApiResult};
 
 const FORM: &str = "application/x-www-form-urlencoded";
 const JSON: &str = "application/json";
@@ -18,7 +19,7 @@ const JSON: &str = "application/json";
 ///
 /// # Errors
 /// `invalid_parameter`.
-pub(in crate::http) fn parse_query(text: Option<&str>) -> Result<Params> {
+pub(crate) fn parse_query(text: Option<&str>) -> Result<Params> {
     parse_form(text.unwrap_or_default().as_bytes())
 }
 
@@ -39,11 +40,11 @@ pub(super) async fn read_form(request: Request) -> Result<(HeaderMap, Params)> {
 }
 
 /// The form alone, for handlers that need nothing else of the request.
-impl<S: Sync> FromRequest<S> for Params {
+impl<S: Sync> FromRequest<S> for Extracted<Params> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &S) -> ApiResult<Self> {
-        Ok(read_form(request).await?.1)
+        Ok(Self(read_form(request).await?.1))
     }
 }
 

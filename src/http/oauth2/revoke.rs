@@ -2,19 +2,19 @@
 
 use axum::extract::{Request, State};
 use axum::http::{StatusCode, header};
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::OAuthService;
 
 use super::introspect::missing_token;
 use super::token::{error_of_client, tenant_hint};
 use super::{client_credentials, parameters};
-use crate::http::ApiResult;
-use crate::http::bearer::bearer_of;
-use crate::http::extract::PathTenant;
-use crate::service::audit::Requester;
-use crate::service::oauth::OAuthService;
+use crate::ApiResult;
+use crate::bearer::bearer_of;
+use crate::extract::{Extracted, PathTenant};
 
 pub(super) async fn revoke(
     State(oauth): State<OAuthService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     PathTenant(path): PathTenant,
     request: Request,
 ) -> ApiResult<StatusCode> {

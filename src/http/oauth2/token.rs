@@ -4,15 +4,15 @@ use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::Error;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::{OAuthService, Params, TenantHint};
 use serde::Serialize;
 
 use super::{client_credentials, parameters};
-use crate::crypto::secret::SecretString;
-use crate::http::extract::PathTenant;
-use crate::http::{ApiError, ApiResult};
-use crate::service::Error;
-use crate::service::audit::Requester;
-use crate::service::oauth::{OAuthService, Params, TenantHint};
+use crate::extract::{Extracted, PathTenant};
+use crate::{ApiError, ApiResult};
 
 /// RFC 6749 §5.1; OpenID Connect Core §3.1.3.3.
 #[derive(Serialize)]
@@ -29,7 +29,7 @@ struct TokenResponse<'a> {
 
 pub(super) async fn token(
     State(oauth): State<OAuthService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     PathTenant(path): PathTenant,
     request: Request,
 ) -> ApiResult<Response> {
@@ -65,6 +65,6 @@ pub(super) fn error_of_client(
 }
 
 /// What the request says about its tenant.
-pub(in crate::http) fn tenant_hint(path: Option<hellojohn_control::Slug>, params: &Params) -> TenantHint {
+pub(crate) fn tenant_hint(path: Option<hellojohn_control::Slug>, params: &Params) -> TenantHint {
     TenantHint { path, named: params.get("tenant_id").map(str::to_owned), token: None }
 }

@@ -4,14 +4,14 @@
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, header};
+use hellojohn_service::oauth::OAuthService;
+use hellojohn_service::{Code, Error};
 use serde_json::{Map, Value};
 
 use super::parameters;
-use crate::http::ApiResult;
-use crate::http::bearer::bearer_of;
-use crate::http::extract::PathTenant;
-use crate::service::oauth::OAuthService;
-use crate::service::{Code, Error};
+use crate::ApiResult;
+use crate::bearer::bearer_of;
+use crate::extract::PathTenant;
 
 pub(super) async fn get(
     State(oauth): State<OAuthService>,

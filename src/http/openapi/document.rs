@@ -5,12 +5,12 @@ use std::fmt::Write as _;
 use axum::http::HeaderValue;
 use axum::http::header::InvalidHeaderValue;
 use bytes::Bytes;
+use hellojohn_config::yaml::{self, NotYaml};
+use hellojohn_service::Code;
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::{documents, reference};
-use crate::config::yaml::{self, NotYaml};
-use crate::service::Code;
 
 /// What all files share.
 const BASE: (&str, &str) = ("base.yaml", include_str!("base.yaml"));

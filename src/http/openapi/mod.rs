@@ -15,13 +15,12 @@ use std::sync::{Arc, OnceLock};
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-
 use document::Text;
 pub use document::{OpenApiDocument, OpenApiError};
+use hellojohn_service::Error;
 
-use crate::http::state::AppState;
-use crate::http::{ApiResult, Auth, Plane, Surface, Verb};
-use crate::service::Error;
+use crate::state::AppState;
+use crate::{ApiResult, Auth, Plane, Surface, Verb};
 
 /// Caches may keep the document, but must ask with its `ETag` whether an upgrade has changed it.
 const CACHE: HeaderValue = HeaderValue::from_static("public, no-cache");

@@ -2,13 +2,13 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hellojohn_service::Code;
 use minijinja::HtmlEscape;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::markdown::{inline, to_html};
-use crate::http::error::status_of;
-use crate::service::Code;
+use crate::error::status_of;
 
 const STYLE: &str = include_str!("reference.css");
 

@@ -5,22 +5,26 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_control::documents::ResponseMode;
 use hellojohn_control::{ScopeName, Slug};
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::{
+    AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentPrompt, Params, TenantHint,
+};
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::{Language, fill, text};
 use minijinja::context;
 
 use super::csrf::{allow_same_origin_referrer, check_answer_form};
 use super::form_post::post_back;
 use super::html_page::HtmlPage;
 use super::page_request::PageRequest;
-use crate::domain::return_to::ReturnTo;
-use crate::http::{ApiResult, oauth2};
-use crate::service::audit::Requester;
-use crate::service::oauth::{
-    AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentPrompt, Params, TenantHint,
-};
-use crate::service::{Code, Error, Result};
-use crate::texts::{Language, fill, text};
+use crate::extract::Extracted;
+use crate::{ApiResult, oauth2};
 
-pub(super) async fn show(requester: Requester, visit: PageRequest) -> ApiResult<Response> {
+pub(super) async fn show(
+    Extracted(requester): Extracted<Requester>,
+    visit: PageRequest,
+) -> ApiResult<Response> {
     let question = ConsentPage::of(visit)?;
     match question.authorize(&requester, None).await? {
         AuthorizeOutcome::Consent(ask) => Ok(question.for_reader(&ask).show(&ask, None)?),
@@ -28,7 +32,11 @@ pub(super) async fn show(requester: Requester, visit: PageRequest) -> ApiResult<
     }
 }
 
-pub(super) async fn submit(requester: Requester, visit: PageRequest, params: Params) -> ApiResult<Response> {
+pub(super) async fn submit(
+    Extracted(requester): Extracted<Requester>,
+    visit: PageRequest,
+    Extracted(params): Extracted<Params>,
+) -> ApiResult<Response> {
     let question = ConsentPage::of(visit)?;
     let allowed = match params.get("answer") {
         Some("allow") => true,

@@ -2,20 +2,21 @@
 
 use axum::extract::{RawQuery, State};
 use axum::response::Response;
+use hellojohn_crypto::pkce::CodeChallenge;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::{Code, Error};
 use url::form_urlencoded::Serializer;
 
 use super::page_request::PageRequest;
-use crate::crypto::pkce::CodeChallenge;
-use crate::domain::return_to::ReturnTo;
-use crate::http::redirect::redirect;
-use crate::http::state::AppState;
-use crate::http::{ApiResult, oauth2};
-use crate::service::audit::Requester;
-use crate::service::{Code, Error};
+use crate::extract::Extracted;
+use crate::redirect::redirect;
+use crate::state::AppState;
+use crate::{ApiResult, oauth2};
 
 pub(super) async fn hand_over(
     State(state): State<AppState>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     mut request: PageRequest,
     RawQuery(query): RawQuery,
 ) -> ApiResult<Response> {

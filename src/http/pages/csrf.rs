@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::Response;
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::oauth::{OAuthService, Params};
+use hellojohn_service::{Code, Result};
 
 use super::page_request::PageRequest;
-use crate::crypto::opaque_token::OpaqueToken;
-use crate::crypto::secret::SecretString;
-use crate::http::cookies::{self, CookieRules};
-use crate::service::oauth::{OAuthService, Params};
-use crate::service::{Code, Result};
+use crate::cookies::{self, CookieRules};
 
 /// The form cookie of a browser without a session.
 const COOKIE: &str = "hj_form";
@@ -22,20 +22,16 @@ const FIELD: &str = "csrf_token";
 
 /// The form cookie. Login forms and authorization requests are bound to it.
 #[derive(Debug)]
-pub(in crate::http) struct FormCookie(SecretString);
+pub(crate) struct FormCookie(SecretString);
 
 impl FormCookie {
     /// The browser's cookie, or a new one.
-    pub(in crate::http) fn of_browser(
-        oauth: &OAuthService,
-        rules: &CookieRules,
-        headers: &HeaderMap,
-    ) -> Self {
+    pub(crate) fn of_browser(oauth: &OAuthService, rules: &CookieRules, headers: &HeaderMap) -> Self {
         Self(sent(rules, headers).unwrap_or_else(|| oauth.new_form_cookie()))
     }
 
     /// What the browser holds.
-    pub(in crate::http) fn cookie(&self) -> &SecretString {
+    pub(crate) fn cookie(&self) -> &SecretString {
         &self.0
     }
 
@@ -59,7 +55,7 @@ impl FormCookie {
     }
 
     /// The `Set-Cookie` header.
-    pub(in crate::http) fn header(&self, rules: &CookieRules) -> Result<HeaderValue> {
+    pub(crate) fn header(&self, rules: &CookieRules) -> Result<HeaderValue> {
         rules.set(&form_cookie_name(rules), &self.0, LIFE)
     }
 }

@@ -7,32 +7,33 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::ClientId;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::oauth::{OAuthService, PageTenant, Params, TenantHint};
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::{Language, text};
 use minijinja::context;
 
 use super::html_page::{HtmlPage, MESSAGE, alert_text, set_retry_after};
+use super::language::RequestLanguage as _;
 use super::page_request::tenant_in_path;
-use crate::domain::return_to::ReturnTo;
-use crate::http::error::status_of;
-use crate::http::extract::PathTenant;
-use crate::http::relative_address::relative_address;
-use crate::http::{ApiResult, oauth2};
-use crate::service::oauth::{OAuthService, PageTenant, Params, TenantHint};
-use crate::service::{Code, Error, Result};
-use crate::texts::{Language, text};
+use crate::error::status_of;
+use crate::extract::PathTenant;
+use crate::relative_address::relative_address;
+use crate::{ApiResult, oauth2};
 
 /// The codes that `/error` explains.
 const NAMED: [&str; 3] = ["access_denied", "invalid_request", "temporarily_unavailable"];
 
 /// Where an error is shown.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::http) struct ErrorPlace<'a> {
-    pub(in crate::http) language: Language,
+pub(crate) struct ErrorPlace<'a> {
+    pub(crate) language: Language,
     /// The path of the request.
-    pub(in crate::http) path: &'a str,
+    pub(crate) path: &'a str,
     /// Its query, if a link can repeat the request.
-    pub(in crate::http) query: Option<&'a str>,
+    pub(crate) query: Option<&'a str>,
     /// The tenant and client, if known.
-    pub(in crate::http) hosted: Option<&'a PageTenant>,
+    pub(crate) hosted: Option<&'a PageTenant>,
 }
 
 impl<'a> ErrorPlace<'a> {
@@ -58,7 +59,7 @@ pub(super) async fn show(
 }
 
 /// The page for an error.
-pub(in crate::http) fn error_page(place: ErrorPlace<'_>, error: &Error) -> Response {
+pub(crate) fn error_page(place: ErrorPlace<'_>, error: &Error) -> Response {
     let status = status_of(error.code());
     let (title, words) = match status {
         _ if error.code() == Code::RouteNotFound => ("error_missing_title", "error_missing"),
@@ -83,11 +84,7 @@ pub(in crate::http) fn error_page(place: ErrorPlace<'_>, error: &Error) -> Respo
 }
 
 /// The tenant of a request that has failed, with its client if that exists.
-pub(in crate::http) fn tenant_of_error(
-    oauth: &OAuthService,
-    path: &str,
-    params: &Params,
-) -> Option<PageTenant> {
+pub(crate) fn tenant_of_error(oauth: &OAuthService, path: &str, params: &Params) -> Option<PageTenant> {
     let named = params.get("tenant_id").map(str::to_owned);
     let whereabouts = TenantHint { path: tenant_in_path(path), named, token: None };
     let return_to = params.get("return_to").and_then(|target| target.parse::<ReturnTo>().ok());

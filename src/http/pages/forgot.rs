@@ -3,14 +3,15 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use hellojohn_service::Code;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LinkRequest, LoginService};
+use hellojohn_service::oauth::Params;
 use minijinja::{Value, context};
 
 use super::form_page::{FormPage, form_error};
-use crate::http::ApiResult;
-use crate::service::Code;
-use crate::service::audit::Requester;
-use crate::service::login::{LinkRequest, LoginService};
-use crate::service::oauth::Params;
+use crate::ApiResult;
+use crate::extract::Extracted;
 
 pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -> ApiResult<Response> {
     if !accounts.sends_links(desk.tenant.slug()) {
@@ -21,9 +22,9 @@ pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -
 
 pub(super) async fn submit(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     desk: FormPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let asked = LinkRequest {
         tenant: desk.tenant.slug().clone(),

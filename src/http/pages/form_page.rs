@@ -5,6 +5,13 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::Response;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::webauthn::PasskeyAnswer;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_service::login::{BrowserEntry, BrowserLogin, Credentials, LoginMethod, PasskeyProof};
+use hellojohn_service::oauth::{PageTenant, Params};
+use hellojohn_service::{Code, Error, Payload, Result};
+use hellojohn_texts::{fill, text};
 use minijinja::{Value, context};
 
 use super::csrf::check_form;
@@ -12,17 +19,10 @@ use super::html_page::{HtmlPage, alert_text, set_retry_after};
 use super::last_way;
 use super::page_request::PageRequest;
 use super::return_cookie::keep_return;
-use crate::crypto::secret::SecretString;
-use crate::crypto::webauthn::PasskeyAnswer;
-use crate::domain::first_factor::FirstFactor;
-use crate::http::cookies;
-use crate::http::social::start_path;
-use crate::http::state::AppState;
-use crate::http::{ApiError, ApiResult};
-use crate::service::login::{BrowserEntry, BrowserLogin, Credentials, LoginMethod, PasskeyProof};
-use crate::service::oauth::{PageTenant, Params};
-use crate::service::{Code, Error, Payload, Result};
-use crate::texts::{fill, text};
+use crate::cookies;
+use crate::social::start_path;
+use crate::state::AppState;
+use crate::{ApiError, ApiResult};
 
 /// A request for a page, with the page's tenant.
 #[derive(Debug)]

@@ -2,18 +2,18 @@
 //! a button.
 
 use axum::response::Response;
+use hellojohn_service::Result;
+use hellojohn_service::oauth::AuthorizationResponse;
+use hellojohn_texts::{Language, text};
 use minijinja::context;
 
 use super::html_page::HtmlPage;
-use crate::service::Result;
-use crate::service::oauth::AuthorizationResponse;
-use crate::texts::{Language, text};
 
 /// The page that posts the answer.
 ///
 /// # Errors
 /// `internal` for an address that cannot be put into a header. Registered ones can.
-pub(in crate::http) fn post_back(back: &AuthorizationResponse, language: Language) -> Result<Response> {
+pub(crate) fn post_back(back: &AuthorizationResponse, language: Language) -> Result<Response> {
     post_form(&back.redirect_uri, &back.params, language)
 }
 

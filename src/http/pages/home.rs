@@ -1,13 +1,13 @@
 //! `/` and `/t/{slug}` lead people to their account.
 
 use axum::response::Response;
+use hellojohn_texts::text;
 
 use super::html_page::HtmlPage;
 use super::page_request::PageRequest;
 use super::redirect;
-use crate::http::ApiResult;
-use crate::http::extract::PathTenant;
-use crate::texts::text;
+use crate::ApiResult;
+use crate::extract::PathTenant;
 
 pub(super) async fn show(PathTenant(below): PathTenant, visit: PageRequest) -> ApiResult<Response> {
     if below.is_some() || visit.find_tenant().is_ok() || visit.last_tenant().is_some() {

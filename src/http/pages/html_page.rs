@@ -8,14 +8,15 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hellojohn_domain::color::Color;
+use hellojohn_service::oauth::PageTenant;
+use hellojohn_service::{Error, Payload, Result};
+use hellojohn_texts::{Language, duration, fill, text};
 use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value, context};
 use sha2::{Digest as _, Sha256};
 use url::{Host, Url};
 
-use crate::domain::color::Color;
-use crate::service::oauth::PageTenant;
-use crate::service::{Error, Payload, Result};
-use crate::texts::{Language, duration, fill, text};
+use super::language::RequestLanguage as _;
 
 const STYLE: &str = include_str!("templates/style.css");
 /// The script of pages with forms.
@@ -164,7 +165,7 @@ impl<'a> HtmlPage<'a> {
         let policy = policy(brand.as_deref(), &logos, script, self.posts_to.is_some());
         let headers = [
             (header::CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8")),
-            (header::CONTENT_SECURITY_POLICY, HeaderValue::try_from(policy)?),
+            (header::CONTENT_SECURITY_POLICY, HeaderValue::try_from(policy).map_err(Error::internal)?),
         ];
         Ok((self.status, headers, html).into_response())
     }
@@ -233,7 +234,7 @@ fn policy(brand: Option<&str>, logos: &BTreeSet<&str>, script: Option<&str>, pos
 }
 
 /// How a Content-Security-Policy names a style or a script.
-pub(in crate::http) fn hash(text: &str) -> String {
+pub(crate) fn hash(text: &str) -> String {
     format!("sha256-{}", STANDARD.encode(Sha256::digest(text)))
 }
 

@@ -2,10 +2,10 @@
 //! the person, `Accept-Language`, English.
 
 use axum::http::{HeaderMap, HeaderValue, Uri, header};
+use hellojohn_texts::Language;
 use url::form_urlencoded;
 
-use crate::http::cookies::value_of;
-use crate::texts::Language;
+use crate::cookies::value_of;
 
 /// Longest accepted `ui_locales`, in bytes.
 pub(super) const MAX_LOCALES: usize = 128;
@@ -14,36 +14,54 @@ const SWITCH: &str = "language";
 /// Keeps the switch's choice until the browser closes, because the way leads through the application's addresses.
 const COOKIE: &str = "hj_language";
 
-impl Language {
+/// How a request chooses its [`Language`].
+pub(crate) trait RequestLanguage: Sized {
     /// The language of a request with this `ui_locales`.
-    pub(in crate::http) fn of(ui_locales: Option<&str>, headers: &HeaderMap) -> Self {
+    fn of(ui_locales: Option<&str>, headers: &HeaderMap) -> Self;
+
+    /// The language of a request for this address.
+    fn at(uri: &Uri, headers: &HeaderMap) -> Self;
+
+    /// The language that comes before the profile's, if there is one.
+    fn asked_at(uri: &Uri, headers: &HeaderMap) -> Option<Self>;
+
+    /// The language that this address of the switch names.
+    fn switched_to(uri: &Uri) -> Option<Self>;
+
+    /// `ui_locales` is a list in order of preference, separated by spaces (OpenID Connect Core §3.1.2.1).
+    fn asked(ui_locales: Option<&str>, headers: &HeaderMap) -> Option<Self>;
+
+    /// The language with the greatest weight; the first of equal ones.
+    fn accepted(headers: &HeaderMap) -> Self;
+
+    /// The link to the page at the relative address `here` in this language.
+    fn link_from(self, here: &str) -> String;
+}
+
+impl RequestLanguage for Language {
+    fn of(ui_locales: Option<&str>, headers: &HeaderMap) -> Self {
         Self::asked(ui_locales, headers).unwrap_or_else(|| Self::accepted(headers))
     }
 
-    /// The language of a request for this address.
-    pub(in crate::http) fn at(uri: &Uri, headers: &HeaderMap) -> Self {
+    fn at(uri: &Uri, headers: &HeaderMap) -> Self {
         Self::asked_at(uri, headers).unwrap_or_else(|| Self::accepted(headers))
     }
 
-    /// The language that comes before the profile's, if there is one.
-    pub(in crate::http) fn asked_at(uri: &Uri, headers: &HeaderMap) -> Option<Self> {
+    fn asked_at(uri: &Uri, headers: &HeaderMap) -> Option<Self> {
         Self::switched_to(uri).or_else(|| Self::asked(parameter(uri, "ui_locales").as_deref(), headers))
     }
 
-    /// The language that this address of the switch names.
-    pub(in crate::http) fn switched_to(uri: &Uri) -> Option<Self> {
+    fn switched_to(uri: &Uri) -> Option<Self> {
         Self::parse(&parameter(uri, SWITCH)?)
     }
 
-    /// `ui_locales` is a list in order of preference, separated by spaces (OpenID Connect Core §3.1.2.1).
-    pub(super) fn asked(ui_locales: Option<&str>, headers: &HeaderMap) -> Option<Self> {
+    fn asked(ui_locales: Option<&str>, headers: &HeaderMap) -> Option<Self> {
         let kept = value_of(headers, COOKIE).and_then(|tag| Self::parse(tag.expose()));
         let asked = ui_locales.filter(|tags| tags.len() <= MAX_LOCALES);
         kept.or_else(|| asked?.split_ascii_whitespace().find_map(Self::parse))
     }
 
-    /// The language with the greatest weight; the first of equal ones.
-    pub(super) fn accepted(headers: &HeaderMap) -> Self {
+    fn accepted(headers: &HeaderMap) -> Self {
         let items = headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
         let mut best = (0.0, Self::ENGLISH);
         for item in items.into_iter().flat_map(|items| items.split(',')) {
@@ -56,8 +74,7 @@ impl Language {
         best.1
     }
 
-    /// The link to the page at the relative address `here` in this language.
-    pub(in crate::http) fn link_from(self, here: &str) -> String {
+    fn link_from(self, here: &str) -> String {
         let (path, query) = here.split_once('?').unwrap_or((here, ""));
         let others =
             query.split('&').filter(|pair| !pair.is_empty() && pair.split('=').next() != Some(SWITCH));
@@ -66,7 +83,7 @@ impl Language {
 }
 
 /// Adds the cookie that keeps the switch's choice, or forgets it.
-pub(in crate::http) fn keep_language(answer: &mut HeaderMap, language: Option<Language>, is_https: bool) {
+pub(crate) fn keep_language(answer: &mut HeaderMap, language: Option<Language>, is_https: bool) {
     let (tag, life) = language.map_or(("", "; Max-Age=0"), |language| (language.tag(), ""));
     let secure = if is_https { "; Secure" } else { "" };
     if let Ok(cookie) =

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use axum::http::HeaderValue;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_service::Result;
 
 use super::form_page::FormPage;
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::FirstFactor;
-use crate::http::cookies;
-use crate::service::Result;
+use crate::cookies;
 
 const COOKIE: &str = "hj_way";
 const LIFE: Duration = Duration::from_secs(180 * 24 * 60 * 60);

@@ -3,6 +3,13 @@
 use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::Response;
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LoginOutcome, LoginService, MfaRequired, NewBrowserSession, NewSession};
+use hellojohn_service::oauth::Params;
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::text;
 use minijinja::{Value, context};
 
 use super::form_page::{FormError, FormPage, form_error};
@@ -11,14 +18,8 @@ use super::page_request::PageRequest;
 use super::return_cookie::{keep_return, kept_return};
 use super::social_return::named_error;
 use super::{last_way, pending_login_cookie, redirect};
-use crate::crypto::opaque_token::OpaqueToken;
-use crate::domain::first_factor::FirstFactor;
-use crate::http::ApiResult;
-use crate::service::audit::Requester;
-use crate::service::login::{LoginOutcome, LoginService, MfaRequired, NewBrowserSession, NewSession};
-use crate::service::oauth::Params;
-use crate::service::{Code, Error, Result};
-use crate::texts::text;
+use crate::ApiResult;
+use crate::extract::Extracted;
 
 pub(super) async fn show(
     State(accounts): State<LoginService>,
@@ -34,9 +35,9 @@ pub(super) async fn show(
 
 pub(super) async fn submit(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     mut desk: FormPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     desk.request.stays = params.get("stay").is_some();
     let desk = FormPage { request: desk.request.begin_anew(&requester), ..desk };
@@ -190,7 +191,7 @@ pub(super) async fn stay(
 /// Continues after the right password: to the target, or to the second factor.
 ///
 /// # Errors
-/// `internal`, as [`crate::http::cookies::CookieRules::set`].
+/// `internal`, as [`crate::cookies::CookieRules::set`].
 pub(super) fn continue_login(desk: &FormPage, reached: LoginOutcome) -> Result<Response> {
     match reached {
         LoginOutcome::Session(NewSession::Browser(start)) => go_to_target(desk, &start),
@@ -210,7 +211,7 @@ fn go_to_second_factor(desk: &FormPage, first: &MfaRequired) -> Result<Response>
 /// Sets the session cookie and sends the browser to its target.
 ///
 /// # Errors
-/// `internal`, as [`crate::http::cookies::CookieRules::set`].
+/// `internal`, as [`crate::cookies::CookieRules::set`].
 pub(super) fn go_to_target(desk: &FormPage, start: &NewBrowserSession) -> Result<Response> {
     let mut response = lead_on(desk)?;
     let cookie = desk.request.rules.add_session(&desk.request.headers, &start.token)?;

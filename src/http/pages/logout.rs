@@ -3,26 +3,27 @@
 use axum::http::{StatusCode, Uri, header};
 use axum::response::Response;
 use hellojohn_control::Slug;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::{LogoutInput, LogoutOutcome, PageTenant, Params};
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::{Language, text};
 use minijinja::context;
 use url::form_urlencoded::Serializer;
 
 use super::csrf::{allow_same_origin_referrer, check_answer_form};
 use super::html_page::HtmlPage;
+use super::language::RequestLanguage as _;
 use super::page_request::PageRequest;
 use super::redirect;
-use crate::http::extract::PathTenant;
-use crate::http::same_origin::is_cross_site;
-use crate::http::{ApiError, ApiResult, oauth2};
-use crate::service::audit::Requester;
-use crate::service::oauth::{LogoutInput, LogoutOutcome, PageTenant, Params};
-use crate::service::{Code, Error, Result};
-use crate::texts::{Language, text};
+use crate::extract::{Extracted, PathTenant};
+use crate::same_origin::is_cross_site;
+use crate::{ApiError, ApiResult, oauth2};
 
 /// Request parameters that the form repeats.
 const KEPT: [&str; 3] = ["post_logout_redirect_uri", "state", "ui_locales"];
 
 pub(super) async fn get(
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     PathTenant(path): PathTenant,
     visit: PageRequest,
     uri: Uri,
@@ -41,10 +42,10 @@ pub(super) async fn get(
 }
 
 pub(super) async fn post(
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     PathTenant(path): PathTenant,
     visit: PageRequest,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let form = params.get("csrf_token").map(|_| check_answer_form(&visit, &params, "").is_ok());
     let foreign = visit.rules.pages().check_form(&visit.headers).is_err();

@@ -3,15 +3,16 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use hellojohn_service::Code;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::LoginService;
+use hellojohn_service::oauth::Params;
 use minijinja::{Value, context};
 
 use super::form_page::{FormPage, form_error};
 use super::{login, redirect};
-use crate::http::ApiResult;
-use crate::service::Code;
-use crate::service::audit::Requester;
-use crate::service::login::LoginService;
-use crate::service::oauth::Params;
+use crate::ApiResult;
+use crate::extract::Extracted;
 
 const PAGE: &str = "code";
 
@@ -24,9 +25,9 @@ pub(super) async fn show(page: FormPage) -> ApiResult<Response> {
 
 pub(super) async fn submit(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     page: FormPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let page = FormPage { request: page.request.begin_anew(&requester), ..page };
     let (entry, email) = (page.entry(), page.request.login_hint.as_deref().unwrap_or_default());

@@ -3,14 +3,14 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_control::Slug;
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::Result;
+use hellojohn_texts::text;
 use serde::Deserialize;
 
 use super::html_page::HtmlPage;
 use super::page_request::PageRequest;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::secret::SecretString;
-use crate::service::Result;
-use crate::texts::text;
 
 /// The query of a mailed link.
 #[derive(Debug, Deserialize)]

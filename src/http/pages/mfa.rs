@@ -3,22 +3,23 @@
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::Response;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::DEVICE_TTL;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{
+    BrowserUser, CompletedLogin, LoginService, NewSession, OfferedFactors, PendingLoginAnswer,
+    SecondFactorProof,
+};
+use hellojohn_service::oauth::Params;
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::{duration, text};
 use minijinja::{Value, context};
 
 use super::form_page::{FormPage, form_error};
 use super::html_page::HtmlPage;
 use super::{login, pending_login_cookie};
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::DEVICE_TTL;
-use crate::http::ApiResult;
-use crate::service::audit::Requester;
-use crate::service::login::{
-    BrowserUser, CompletedLogin, LoginService, NewSession, OfferedFactors, PendingLoginAnswer,
-    SecondFactorProof,
-};
-use crate::service::oauth::Params;
-use crate::service::{Code, Error, Result};
-use crate::texts::{duration, text};
+use crate::ApiResult;
+use crate::extract::Extracted;
 
 pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -> ApiResult<Response> {
     if pending_login_cookie::read(&desk).is_some() {
@@ -36,9 +37,9 @@ pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -
 
 pub(super) async fn submit(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     desk: FormPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let Some(token) = pending_login_cookie::read(&desk) else {
         return Ok(no_pending_login(&accounts, &desk).await?);

@@ -15,7 +15,7 @@ mod form_page;
 mod form_post;
 mod home;
 mod html_page;
-mod language;
+pub(crate) mod language;
 mod last_way;
 mod login;
 mod logout;
@@ -35,27 +35,26 @@ mod setup;
 mod social_return;
 mod verify_email;
 
-pub(in crate::http) use csrf::FormCookie;
-pub(in crate::http) use error::{ErrorPlace, error_page, tenant_of_error};
-pub(in crate::http) use form_post::post_back;
-pub(in crate::http) use html_page::hash as hash_for_policy;
-pub(in crate::http) use language::keep_language;
-pub(in crate::http) use page_request::tenant_in_path;
-pub(in crate::http) use social_return::{
+use axum::http::{HeaderMap, header};
+pub(crate) use csrf::FormCookie;
+pub(crate) use error::{ErrorPlace, error_page, tenant_of_error};
+pub(crate) use form_post::post_back;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::{Code, Error, Result};
+pub(crate) use html_page::hash as hash_for_policy;
+pub(crate) use language::keep_language;
+pub(crate) use page_request::tenant_in_path;
+pub(crate) use social_return::{
     LoginPageQuery, begin_social_login, social_login_failed, social_login_succeeded, unknown_social_login,
 };
 
-use axum::http::{HeaderMap, header};
-
 use self::page_route::PageHandler;
-use crate::crypto::secret::SecretString;
-use crate::http::error::area_of;
-use crate::http::redirect::redirect;
-use crate::http::router::{not_found, tenant_paths};
-use crate::http::state::AppState;
-use crate::http::{Auth, Plane, Surface, Verb};
-use crate::service::oauth::Params;
-use crate::service::{Code, Error, Result};
+use crate::error::area_of;
+use crate::redirect::redirect;
+use crate::router::{not_found, tenant_paths};
+use crate::state::AppState;
+use crate::{Auth, Plane, Surface, Verb};
 
 /// First path segments of the pages, at the root and below `/t/{slug}`.
 const AREAS: [&str; 12] = [
@@ -74,13 +73,13 @@ const AREAS: [&str; 12] = [
 ];
 
 /// Whether `path` belongs to a page. Then errors are pages, too.
-pub(in crate::http) fn is_page_path(path: &str) -> bool {
+pub(crate) fn is_page_path(path: &str) -> bool {
     let home = path == "/" || path.strip_prefix("/t/").is_some_and(|slug| !slug.contains('/'));
     home || area_of(path).is_some_and(|area| AREAS.contains(&area)) || path.ends_with("/oauth2/logout")
 }
 
 /// Whether a person has asked for `path`, which has no route. Some libraries accept HTML, too, but they call the API.
-pub(in crate::http) fn is_missing_page(path: &str, headers: &HeaderMap) -> bool {
+pub(crate) fn is_missing_page(path: &str, headers: &HeaderMap) -> bool {
     let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
     accepted.is_some_and(|accepted| accepted.contains("text/html"))
         && !matches!(area_of(path), Some("v1" | "api" | ".well-known"))

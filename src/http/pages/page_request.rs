@@ -6,26 +6,27 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Uri};
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_domain::mfa::LOA_TWO;
+use hellojohn_domain::pasted;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::{AuthorizeInput, OAuthService, PageTenant, Params, TenantHint};
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::{Language, text};
 use url::form_urlencoded::Serializer;
 
 use super::csrf::FormCookie;
 use super::html_page::HtmlPage;
 use super::language::MAX_LOCALES;
+use super::language::RequestLanguage as _;
 use super::return_cookie::kept_return;
-use crate::crypto::cookie_tokens::CookieTokens;
-use crate::crypto::opaque_token::OpaqueToken;
-use crate::domain::mfa::LOA_TWO;
-use crate::domain::pasted;
-use crate::domain::return_to::ReturnTo;
-use crate::http::cookies::CookieRules;
-use crate::http::extract::PathTenant;
-use crate::http::relative_address::relative_address;
-use crate::http::state::AppState;
-use crate::http::{ApiError, ApiResult, oauth2};
-use crate::service::audit::Requester;
-use crate::service::oauth::{AuthorizeInput, OAuthService, PageTenant, Params, TenantHint};
-use crate::service::{Code, Error, Result};
-use crate::texts::{Language, text};
+use crate::cookies::CookieRules;
+use crate::extract::PathTenant;
+use crate::relative_address::relative_address;
+use crate::state::AppState;
+use crate::{ApiError, ApiResult, oauth2};
 
 /// Longest accepted address in `login_hint`, in bytes.
 const MAX_HINT: usize = 320;
@@ -56,7 +57,7 @@ pub(super) struct PageRequest {
 }
 
 /// The tenant that a path begins with.
-pub(in crate::http) fn tenant_in_path(path: &str) -> Option<Slug> {
+pub(crate) fn tenant_in_path(path: &str) -> Option<Slug> {
     Slug::parse(path.strip_prefix("/t/")?.split('/').next()?).ok()
 }
 

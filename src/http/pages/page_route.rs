@@ -8,8 +8,8 @@ use axum::response::Response;
 
 use super::error::tenant_of_error;
 use super::repeated_form::answer_once;
-use crate::http::state::AppState;
-use crate::http::{ApiError, Surface, Verb, oauth2};
+use crate::state::AppState;
+use crate::{ApiError, Surface, Verb, oauth2};
 
 /// The handler of a page. Its errors name their tenant, for the design of the error page.
 #[derive(Debug, Clone)]

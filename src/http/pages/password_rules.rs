@@ -1,8 +1,8 @@
 //! The rules for new passwords in words: before one is typed, and when one is refused.
 
-use crate::domain::password_policy::PasswordPolicy;
-use crate::service::FieldError;
-use crate::texts::{Language, fill, list, text};
+use hellojohn_domain::password_policy::PasswordPolicy;
+use hellojohn_service::FieldError;
+use hellojohn_texts::{Language, fill, list, text};
 
 /// What stands below the field.
 pub(super) fn describe_password_rules(language: Language, policy: &PasswordPolicy) -> String {

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use axum::http::HeaderValue;
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::Result;
 
 use super::form_page::FormPage;
-use crate::crypto::cookie_tokens::CookieTokens;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::secret::SecretString;
-use crate::http::cookies::held_in;
-use crate::service::Result;
+use crate::cookies::held_in;
 
 const COOKIE: &str = "hj_half";
 /// As long as a login may wait for its second factor.
@@ -24,7 +24,7 @@ pub(super) fn read(desk: &FormPage) -> Option<SecretString> {
 /// The header that adds a waiting login.
 ///
 /// # Errors
-/// `internal`, as [`crate::http::cookies::CookieRules::set`].
+/// `internal`, as [`crate::cookies::CookieRules::set`].
 pub(super) fn add(desk: &FormPage, token: &OpaqueToken) -> Result<HeaderValue> {
     keep(desk, &held(desk).with(token))
 }

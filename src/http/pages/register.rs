@@ -3,18 +3,19 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{FirstSession, LoginService, NewSession, Registration, RegistrationOutcome};
+use hellojohn_service::oauth::Params;
+use hellojohn_service::{Code, Error, FieldError, Payload, Result};
+use hellojohn_texts::text;
 use minijinja::{Value, context};
 
 use super::form_page::{FormPage, form_error};
 use super::login;
 use super::password_rules::{describe_password_errors, describe_password_rules};
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::service::audit::Requester;
-use crate::service::login::{FirstSession, LoginService, NewSession, Registration, RegistrationOutcome};
-use crate::service::oauth::Params;
-use crate::service::{Code, Error, FieldError, Payload, Result};
-use crate::texts::text;
+use crate::ApiResult;
+use crate::extract::Extracted;
 
 pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -> ApiResult<Response> {
     client_of(&desk)?;
@@ -27,9 +28,9 @@ pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -
 
 pub(super) async fn submit(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     desk: FormPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let desk = FormPage { request: desk.request.begin_anew(&requester), ..desk };
     let registration = registration(&desk, &params)?;

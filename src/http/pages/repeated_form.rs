@@ -10,19 +10,19 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::Slug;
+use hellojohn_service::Error;
+use hellojohn_service::login::FormTurn;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::csrf::{check_answer_form, check_form, form_cookie_name};
 use super::mailed_link::parse_token;
 use super::page_request::{PageRequest, tenant_in_path};
-use crate::http::cookies::value_of;
-use crate::http::error::area_of;
-use crate::http::extract::body;
-use crate::http::state::AppState;
-use crate::http::{ApiError, oauth2};
-use crate::service::Error;
-use crate::service::login::FormTurn;
+use crate::cookies::value_of;
+use crate::error::area_of;
+use crate::extract::body;
+use crate::state::AppState;
+use crate::{ApiError, oauth2};
 
 /// The handler of a form.
 pub(super) type FormHandler =

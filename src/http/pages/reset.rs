@@ -3,6 +3,12 @@
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{CompletedReset, LoginOutcome, LoginService, NewSession, PasswordReset};
+use hellojohn_service::oauth::Params;
+use hellojohn_service::{Code, FieldError, Payload, Result};
+use hellojohn_texts::text;
 use minijinja::context;
 
 use super::form_page::FormPage;
@@ -11,21 +17,15 @@ use super::mailed_link::{self, MailedLinkQuery, invalid_link_page};
 use super::page_request::PageRequest;
 use super::password_rules::{describe_password_errors, describe_password_rules};
 use super::{login, required_field};
-use crate::crypto::opaque_token::OpaqueToken;
-use crate::http::ApiResult;
-use crate::http::extract::{PathTenant, Query};
-use crate::service::audit::Requester;
-use crate::service::login::{CompletedReset, LoginOutcome, LoginService, NewSession, PasswordReset};
-use crate::service::oauth::Params;
-use crate::service::{Code, FieldError, Payload, Result};
-use crate::texts::text;
+use crate::ApiResult;
+use crate::extract::{Extracted, PathTenant, Query};
 
 /// The page that mails a new link.
 const NEW: &str = "forgot";
 
 pub(super) async fn show(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     PathTenant(below): PathTenant,
     visit: PageRequest,
     Query(MailedLinkQuery { token }): Query<MailedLinkQuery>,
@@ -38,10 +38,10 @@ pub(super) async fn show(
 
 pub(super) async fn set(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     PathTenant(below): PathTenant,
     visit: PageRequest,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let (text_of_token, new_password) =
         (required_field(&params, "token")?, required_field(&params, "new_password")?);

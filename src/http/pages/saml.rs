@@ -3,7 +3,14 @@
 use axum::extract::{FromRequest, Path, RawQuery, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_connectors::saml::binding::{RELAY_STATE, SamlMessage};
 use hellojohn_control::Slug;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::LoginService;
+use hellojohn_service::saml::{SamlReturn, SsoOutcome, SsoTicket};
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::text;
 use minijinja::context;
 use serde::Deserialize;
 use url::form_urlencoded::Serializer;
@@ -13,16 +20,9 @@ use super::html_page::{HtmlPage, MESSAGE};
 use super::page_request::PageRequest;
 use super::page_route::PageHandler;
 use super::redirect;
-use crate::domain::return_to::ReturnTo;
-use crate::http::extract::body;
-use crate::http::state::AppState;
-use crate::http::{ApiError, ApiResult, Auth, Plane, Surface, Verb, oauth2};
-use crate::saml::binding::{RELAY_STATE, SamlMessage};
-use crate::service::audit::Requester;
-use crate::service::login::LoginService;
-use crate::service::saml::{SamlReturn, SsoOutcome, SsoTicket};
-use crate::service::{Code, Error, Result};
-use crate::texts::text;
+use crate::extract::{Extracted, body};
+use crate::state::AppState;
+use crate::{ApiError, ApiResult, Auth, Plane, Surface, Verb, oauth2};
 
 /// The routes.
 pub(super) fn surface() -> Surface<AppState> {
@@ -51,17 +51,17 @@ struct SamlPath {
 }
 
 /// The message in a query or in a form. A form can be much longer than those of our own pages.
-impl<S: Sync> FromRequest<S> for SamlMessage {
+impl<S: Sync> FromRequest<S> for Extracted<SamlMessage> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &S) -> ApiResult<Self> {
         let (parts, sent) = request.into_parts();
         let message = if parts.method == Method::POST {
-            Self::read(&String::from_utf8_lossy(&body::read(&parts.extensions, sent).await?))
+            SamlMessage::read(&String::from_utf8_lossy(&body::read(&parts.extensions, sent).await?))
         } else {
-            Self::read(parts.uri.query().unwrap_or_default())
+            SamlMessage::read(parts.uri.query().unwrap_or_default())
         };
-        Ok(message.map_err(Error::from)?)
+        Ok(Self(message.map_err(Error::from)?))
     }
 }
 
@@ -79,7 +79,7 @@ async fn sso(
     State(accounts): State<LoginService>,
     visit: PageRequest,
     Path(path): Path<SamlPath>,
-    message: SamlMessage,
+    Extracted(message): Extracted<SamlMessage>,
 ) -> ApiResult<Response> {
     Ok(come_back(&visit, &path.slug, &accounts.saml().begin_sso(&path.slug, &message).await?)?)
 }
@@ -106,7 +106,7 @@ fn come_back(visit: &PageRequest, tenant: &Slug, ticket: &SsoTicket) -> Result<R
 
 async fn go_on(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     mut visit: PageRequest,
     Path(path): Path<SamlPath>,
     RawQuery(query): RawQuery,
@@ -137,10 +137,10 @@ async fn go_on(
 
 async fn logout(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     visit: PageRequest,
     Path(path): Path<SamlPath>,
-    message: SamlMessage,
+    Extracted(message): Extracted<SamlMessage>,
 ) -> ApiResult<Response> {
     let (next, tenant) =
         (accounts.saml().receive_logout(&requester, &path.slug, &message).await?, visit.find_tenant()?);
@@ -160,7 +160,7 @@ async fn consume(
     State(accounts): State<LoginService>,
     visit: PageRequest,
     Path(path): Path<SamlPath>,
-    message: SamlMessage,
+    Extracted(message): Extracted<SamlMessage>,
 ) -> ApiResult<Response> {
     let (tenant, name) = (&path.slug, path.provider.unwrap_or_default());
     Ok(match accounts.saml().receive(tenant, &name, &message).await? {

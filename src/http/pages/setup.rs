@@ -6,6 +6,12 @@ use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::http::{Method, StatusCode, header};
 use axum::response::Response;
+use hellojohn_crypto::pkce::new_verifier;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::console::{SetupAccess, SetupPart};
+use hellojohn_service::saml::saml_url;
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::{fill, text};
 use minijinja::context;
 use serde_json::{Value, json};
 use tower::ServiceExt as _;
@@ -13,16 +19,10 @@ use url::form_urlencoded;
 
 use super::form_page::FormPage;
 use super::html_page::HtmlPage;
-use crate::crypto::pkce::new_verifier;
-use crate::http::edge::Connection;
-use crate::http::extract::body;
-use crate::http::state::AppState;
-use crate::http::{ApiResult, admin, request_id};
-use crate::service::audit::Requester;
-use crate::service::console::{SetupAccess, SetupPart};
-use crate::service::saml::saml_url;
-use crate::service::{Code, Error, Result};
-use crate::texts::{fill, text};
+use crate::edge::Connection;
+use crate::extract::{Extracted, body};
+use crate::state::AppState;
+use crate::{ApiResult, admin, request_id};
 
 /// Largest tenant that is read.
 const MAX_ANSWER: usize = 16 * 1024 * 1024;
@@ -43,7 +43,7 @@ type SetupResult<T> = std::result::Result<T, String>;
 
 pub(super) async fn answer(
     State(state): State<AppState>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     page: FormPage,
     request: Request,
 ) -> ApiResult<Response> {

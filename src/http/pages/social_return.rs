@@ -4,25 +4,26 @@
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::response::Response;
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_domain::mfa::LOA_TWO;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LoginOutcome, SocialTarget};
+use hellojohn_service::oauth::OAuthService;
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::{Language, text};
 use url::form_urlencoded::Serializer;
 
 use super::form_page::{FormError, FormPage};
 use super::html_page::HtmlPage;
+use super::language::RequestLanguage as _;
 use super::page_request::PageRequest;
 use super::return_cookie::{keep_return, kept_return};
 use super::{ErrorPlace, error_page, login, redirect};
-use crate::domain::mfa::LOA_TWO;
-use crate::domain::return_to::ReturnTo;
-use crate::http::cookies::CookieRules;
-use crate::http::error::status_of;
-use crate::http::middleware::render::log as log_refusal;
-use crate::http::oauth2;
-use crate::http::relative_address::relative_address;
-use crate::service::audit::Requester;
-use crate::service::login::{LoginOutcome, SocialTarget};
-use crate::service::oauth::OAuthService;
-use crate::service::{Code, Error, Result};
-use crate::texts::{Language, text};
+use crate::cookies::CookieRules;
+use crate::error::status_of;
+use crate::middleware::render::log as log_refusal;
+use crate::oauth2;
+use crate::relative_address::relative_address;
 
 /// The login page's parameter that names an error.
 const PROBLEM: &str = "problem";
@@ -45,7 +46,7 @@ const PROBLEMS: [(Code, &str); 13] = [
 ];
 
 /// The login page's parameters, kept during a login at a provider.
-pub(in crate::http) struct LoginPageQuery {
+pub(crate) struct LoginPageQuery {
     /// The path of the present request.
     path: String,
     query: String,
@@ -54,12 +55,7 @@ pub(in crate::http) struct LoginPageQuery {
 
 impl LoginPageQuery {
     /// A login in `tenant` through this client, for the answer to a request for `path`.
-    pub(in crate::http) fn new(
-        path: &str,
-        tenant: &Slug,
-        client_id: Option<&ClientId>,
-        aim: &SocialTarget,
-    ) -> Self {
+    pub(crate) fn new(path: &str, tenant: &Slug, client_id: Option<&ClientId>, aim: &SocialTarget) -> Self {
         let (return_to, ui_locales, two_factors) = match aim {
             SocialTarget::Browser { return_to, ui_locales, two_factors } => {
                 (return_to.as_deref(), ui_locales.as_deref(), *two_factors)
@@ -83,7 +79,7 @@ impl LoginPageQuery {
 ///
 /// # Errors
 /// `internal`, as [`CookieRules::set`].
-pub(in crate::http) fn social_login_succeeded(
+pub(crate) fn social_login_succeeded(
     oauth: OAuthService,
     rules: CookieRules,
     headers: &HeaderMap,
@@ -98,7 +94,7 @@ pub(in crate::http) fn social_login_succeeded(
 ///
 /// # Errors
 /// `internal` for an address that cannot be put into a header.
-pub(in crate::http) fn social_login_failed(
+pub(crate) fn social_login_failed(
     headers: &HeaderMap,
     came: &LoginPageQuery,
     error: &Error,
@@ -118,7 +114,7 @@ pub(in crate::http) fn social_login_failed(
 ///
 /// # Errors
 /// `invalid_parameter`, `invalid_client_id`; `internal`, as [`CookieRules::set`].
-pub(in crate::http) fn begin_social_login(
+pub(crate) fn begin_social_login(
     oauth: OAuthService,
     rules: CookieRules,
     requester: &Requester,
@@ -134,7 +130,7 @@ pub(in crate::http) fn begin_social_login(
 }
 
 /// The error page for a login whose state is unknown. It leads to where the person was going, if this browser knows.
-pub(in crate::http) fn unknown_social_login(
+pub(crate) fn unknown_social_login(
     rules: &CookieRules,
     uri: &Uri,
     headers: &HeaderMap,

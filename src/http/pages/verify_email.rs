@@ -2,19 +2,19 @@
 
 use axum::extract::State;
 use axum::response::Response;
+use hellojohn_service::Code;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::LoginService;
+use hellojohn_service::oauth::Params;
+use hellojohn_texts::text;
 use minijinja::context;
 
 use super::html_page::HtmlPage;
 use super::mailed_link::{self, MailedLinkQuery, invalid_link_page};
 use super::page_request::PageRequest;
 use super::required_field;
-use crate::http::ApiResult;
-use crate::http::extract::{PathTenant, Query};
-use crate::service::Code;
-use crate::service::audit::Requester;
-use crate::service::login::LoginService;
-use crate::service::oauth::Params;
-use crate::texts::text;
+use crate::ApiResult;
+use crate::extract::{Extracted, PathTenant, Query};
 
 /// The page that mails a new link.
 const NEW: &str = "account";
@@ -35,10 +35,10 @@ pub(super) async fn show(
 
 pub(super) async fn confirm(
     State(accounts): State<LoginService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     PathTenant(below): PathTenant,
     visit: PageRequest,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let sent = required_field(&params, "token")?;
     let Some(token) = mailed_link::parse_token(below.as_ref(), &sent) else {

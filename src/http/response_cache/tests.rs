@@ -4,8 +4,8 @@ use axum::response::IntoResponse as _;
 use metrics_exporter_prometheus::PrometheusBuilder;
 
 use super::*;
-use crate::http::testing::{RouterAnswer, edge_that_lets_ask, read, request};
-use crate::http::{Auth, Plane, Surface, Verb};
+use crate::testing::{RouterAnswer, edge_that_lets_ask, read, request};
+use crate::{Auth, Plane, Surface, Verb};
 
 const PATH: &str = "/.well-known/document";
 /// The index that the fake gate returns.

@@ -2,19 +2,23 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use hellojohn_config::cluster::WriteMode;
+use hellojohn_config::value::url::BaseUrl;
+use hellojohn_service::WriteCondition;
+
 use super::*;
-use crate::config::cluster::WriteMode;
-use crate::config::value::url::BaseUrl;
-use crate::http::error::leader::LeaderRedirects;
-use crate::http::extract::JsonBody;
-use crate::http::testing::{FakeGate, edge_with, request, send};
-use crate::http::{EdgeSettings, Surface};
-use crate::service::WriteCondition;
+use crate::error::leader::LeaderRedirects;
+use crate::extract::{Extracted, JsonBody};
+use crate::testing::{FakeGate, edge_with, request, send};
+use crate::{EdgeSettings, Surface};
 
 const PUT_TENANT: &str = "/v1/admin/tenants/{slug}";
 const AS_ADMIN: (&str, &str) = ("authorization", "Bearer admin");
 
-async fn put(write: WriteContext, JsonBody(body): JsonBody<serde_json::Value>) -> String {
+async fn put(
+    Extracted(write): Extracted<WriteContext>,
+    JsonBody(body): JsonBody<serde_json::Value>,
+) -> String {
     format!("{} {:?} {body}", write.principal.subject, write.precondition)
 }
 

@@ -5,10 +5,10 @@ use hellojohn_control::{ClientId, Slug};
 use tokio::sync::oneshot;
 
 use super::*;
-use crate::http::edge::Connection;
-use crate::http::extract::{Caller, ClientInfo, JsonBody, OptionalJsonBody, Page, Segment};
-use crate::http::testing::{edge, edge_with, request, send};
-use crate::http::{ApiResult, EdgeSettings};
+use crate::edge::Connection;
+use crate::extract::{Caller, ClientInfo, JsonBody, OptionalJsonBody, Page, Segment};
+use crate::testing::{edge, edge_with, request, send};
+use crate::{ApiResult, EdgeSettings};
 
 fn open() -> Surface<()> {
     Surface::new()

@@ -1,9 +1,9 @@
 //! What a SCIM client can learn about this server (RFC 7644 §4).
 
+use hellojohn_domain::scim::schema::{EMPLOYMENT, ENTERPRISE, ScimAttribute, ScimKind};
 use serde_json::{Value, json};
 
 use super::MAX_PAGE;
-use crate::domain::scim::schema::{EMPLOYMENT, ENTERPRISE, ScimAttribute, ScimKind};
 
 const CORE: &str = "urn:ietf:params:scim:schemas:core:2.0";
 

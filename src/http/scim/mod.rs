@@ -6,21 +6,22 @@ use axum::extract::{Path, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::Slug;
+use hellojohn_domain::scim::member;
+use hellojohn_domain::scim::patch::project;
+use hellojohn_domain::scim::path::ScimPath;
+use hellojohn_domain::scim::schema::{ENTERPRISE, ScimKind};
+use hellojohn_service::audit::Requester;
+use hellojohn_service::json;
+use hellojohn_service::people::{PeopleService, ScimCaller, ScimChange, ScimResource};
+use hellojohn_service::{Code, Error, Payload, Result};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use url::form_urlencoded;
 
-use crate::domain::scim::member;
-use crate::domain::scim::patch::project;
-use crate::domain::scim::path::ScimPath;
-use crate::domain::scim::schema::{ENTERPRISE, ScimKind};
-use crate::http::error::status_of;
-use crate::http::extract::body;
-use crate::http::state::AppState;
-use crate::http::{ApiError, Auth, Plane, Surface, Verb, json};
-use crate::service::audit::Requester;
-use crate::service::people::{PeopleService, ScimCaller, ScimChange, ScimResource};
-use crate::service::{Code, Error, Payload, Result};
+use crate::error::status_of;
+use crate::extract::{Extracted, body};
+use crate::state::AppState;
+use crate::{ApiError, Auth, Plane, Surface, Verb};
 
 const MESSAGES: &str = "urn:ietf:params:scim:api:messages:2.0";
 /// Most resources of a page.
@@ -56,7 +57,7 @@ struct ScimRequest<'a> {
 
 async fn answer(
     State(state): State<AppState>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     Path(address): Path<ScimAddress>,
     request: Request,
 ) -> Response {
@@ -99,7 +100,8 @@ async fn route(
         }
         (Some(kind), None) if method == Method::POST => {
             let created = request.people.create_scim(&request.caller, kind, &sent).await?;
-            let location = HeaderValue::try_from(request.location(kind, &created))?;
+            let location =
+                HeaderValue::try_from(request.location(kind, &created)).map_err(Error::internal)?;
             Ok(([(header::LOCATION, location)], respond(StatusCode::CREATED, &request.shown(kind, created)))
                 .into_response())
         }

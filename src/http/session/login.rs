@@ -4,20 +4,20 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{BrowserLogin, Credentials, LoginService};
 use serde::Deserialize;
 
-use crate::crypto::recovery_code::RecoveryCode;
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::TotpCode;
-use crate::domain::return_to::ReturnTo;
-use crate::http::ApiResult;
-use crate::http::auth::login_response;
-use crate::http::cookies::{self, CookieRules};
-use crate::http::extract::JsonBody;
-use crate::http::mfa::proof_of;
-use crate::http::same_origin::SameOrigin;
-use crate::service::audit::Requester;
-use crate::service::login::{BrowserLogin, Credentials, LoginService};
+use crate::ApiResult;
+use crate::auth::login_response;
+use crate::cookies::{self, CookieRules};
+use crate::extract::{Extracted, JsonBody};
+use crate::mfa::proof_of;
+use crate::same_origin::SameOrigin;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -39,7 +39,7 @@ pub(super) struct BrowserLoginBody {
 pub(super) async fn login(
     State(accounts): State<LoginService>,
     State(rules): State<CookieRules>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     _: SameOrigin,
     JsonBody(body): JsonBody<BrowserLoginBody>,

@@ -4,14 +4,14 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{AppendHeaders, IntoResponse, Response};
 use hellojohn_control::Slug;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::LoginService;
 use serde::Deserialize;
 
-use crate::http::ApiResult;
-use crate::http::cookies::CookieRules;
-use crate::http::extract::OptionalJsonBody;
-use crate::http::same_origin::SameOriginLogout;
-use crate::service::audit::Requester;
-use crate::service::login::LoginService;
+use crate::ApiResult;
+use crate::cookies::CookieRules;
+use crate::extract::{Extracted, OptionalJsonBody};
+use crate::same_origin::SameOriginLogout;
 
 /// The cookie identifies the sessions.
 #[derive(Debug, Default, Deserialize)]
@@ -25,7 +25,7 @@ pub(super) struct BrowserLogoutBody {
 pub(super) async fn logout(
     State(accounts): State<LoginService>,
     State(rules): State<CookieRules>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     _: SameOriginLogout,
     OptionalJsonBody(BrowserLogoutBody { tenant_id }): OptionalJsonBody<BrowserLogoutBody>,

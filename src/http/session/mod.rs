@@ -3,8 +3,8 @@
 mod login;
 mod logout;
 
-use crate::http::state::AppState;
-use crate::http::{Auth, Plane, Surface, Verb};
+use crate::state::AppState;
+use crate::{Auth, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {

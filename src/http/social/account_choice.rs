@@ -4,10 +4,10 @@
 
 use axum::http::{HeaderMap, HeaderValue};
 use hellojohn_control::Slug;
+use hellojohn_service::login::SocialOutcome;
+use hellojohn_service::{Code, Result};
 
-use crate::http::cookies::{self, CookieRules};
-use crate::service::login::SocialOutcome;
-use crate::service::{Code, Result};
+use crate::cookies::{self, CookieRules};
 
 /// Lives as long as the cookie of sessions: until the browser closes.
 const COOKIE: &str = "hj_provider";

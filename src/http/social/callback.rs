@@ -4,21 +4,21 @@
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Uri, header};
 use axum::response::Response;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LoginService, SocialLogin, SocialOutcome, SocialReturn, SocialTarget};
+use hellojohn_service::oauth::{OAuthService, Params};
+use hellojohn_service::{Code, Error};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use url::form_urlencoded::Serializer;
 
 use super::{COOKIE, account_choice, reads_pages, redirect, redirect_to_application};
-use crate::http::auth::login_response;
-use crate::http::cookies::{self, CookieRules};
-use crate::http::extract::PathTenant;
-use crate::http::pages;
-use crate::http::relative_address::relative_address;
-use crate::http::{ApiResult, oauth2};
-use crate::service::audit::Requester;
-use crate::service::login::{LoginService, SocialLogin, SocialOutcome, SocialReturn, SocialTarget};
-use crate::service::oauth::{OAuthService, Params};
-use crate::service::{Code, Error};
+use crate::auth::login_response;
+use crate::cookies::{self, CookieRules};
+use crate::extract::{Extracted, PathTenant};
+use crate::pages;
+use crate::relative_address::relative_address;
+use crate::{ApiResult, oauth2};
 
 /// The provider in the path.
 #[derive(Debug, Deserialize)]
@@ -30,7 +30,7 @@ pub(super) async fn callback(
     State(accounts): State<LoginService>,
     State(oauth): State<OAuthService>,
     State(rules): State<CookieRules>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     (PathTenant(below), Path(ProviderPath { provider })): (PathTenant, Path<ProviderPath>),
     uri: Uri,
     headers: HeaderMap,
@@ -65,7 +65,7 @@ pub(super) async fn callback(
 }
 
 /// POST: an answer by `form_post`. Browsers send cookies with `SameSite=Lax` only with the GET that follows.
-pub(super) async fn relay(params: Params) -> ApiResult<Response> {
+pub(super) async fn relay(Extracted(params): Extracted<Params>) -> ApiResult<Response> {
     // The rest of Apple's `user` is an address that nobody has signed, and has no business in a URL.
     let user = params.get("user").and_then(|user| serde_json::from_str::<Value>(user).ok());
     let user = user.map(|user| json!({"name": user.get("name")}).to_string());

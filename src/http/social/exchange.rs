@@ -4,16 +4,16 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LoginCodeRequest, LoginService};
 use serde::Deserialize;
 
 use super::COOKIE;
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::auth::login_response;
-use crate::http::cookies::{self, CookieRules};
-use crate::http::extract::JsonBody;
-use crate::service::audit::Requester;
-use crate::service::login::{LoginCodeRequest, LoginService};
+use crate::ApiResult;
+use crate::auth::login_response;
+use crate::cookies::{self, CookieRules};
+use crate::extract::{Extracted, JsonBody};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -30,7 +30,7 @@ pub(super) struct CollectLoginBody {
 pub(super) async fn exchange(
     State(accounts): State<LoginService>,
     State(rules): State<CookieRules>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<CollectLoginBody>,
 ) -> ApiResult<Response> {

@@ -8,24 +8,23 @@ mod exchange;
 mod providers;
 mod start;
 
-pub(in crate::http) use providers::start_path;
-
 use std::time::Duration;
 
 use axum::http::{HeaderMap, header};
 use axum::response::Response;
+use hellojohn_service::{Error, Result};
+pub(crate) use providers::start_path;
 use url::form_urlencoded::Serializer;
 
-use crate::http::error::oauth::described;
-use crate::http::redirect::redirect;
-use crate::http::state::AppState;
-use crate::http::{Auth, Plane, Surface, Verb};
-use crate::service::{Error, Result};
+use crate::error::oauth::described;
+use crate::redirect::redirect;
+use crate::state::AppState;
+use crate::{Auth, Plane, Surface, Verb};
 
 /// The cookie that binds a login to the browser in which it began.
-pub(in crate::http) const COOKIE: &str = "hj_social";
+pub(crate) const COOKIE: &str = "hj_social";
 /// Covers the time at the provider and the time until the application collects the login.
-pub(in crate::http) const COOKIE_LIFE: Duration = Duration::from_secs(30 * 60);
+pub(crate) const COOKIE_LIFE: Duration = Duration::from_secs(30 * 60);
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {

@@ -4,13 +4,13 @@ use axum::Json;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::ClientId;
+use hellojohn_service::login::LoginMethod;
+use hellojohn_service::oauth::{OAuthService, PageTenant, TenantHint};
+use hellojohn_service::{Code, Error, Result};
 use serde::Serialize;
 use url::form_urlencoded::Serializer;
 
-use crate::http::{ApiResult, oauth2};
-use crate::service::login::LoginMethod;
-use crate::service::oauth::{OAuthService, PageTenant, TenantHint};
-use crate::service::{Code, Error, Result};
+use crate::{ApiResult, oauth2};
 
 #[derive(Serialize)]
 struct LoginMethodsBody {
@@ -55,11 +55,7 @@ pub(super) fn find_page_tenant(
 }
 
 /// The path that starts a login with this provider.
-pub(in crate::http) fn start_path(
-    hosted: &PageTenant,
-    provider: &str,
-    more: &[(&str, Option<&str>)],
-) -> String {
+pub(crate) fn start_path(hosted: &PageTenant, provider: &str, more: &[(&str, Option<&str>)]) -> String {
     let mut query = Serializer::new(String::new());
     query.append_pair("tenant_id", hosted.slug().as_str());
     let client = [("client_id", hosted.client().map(|client| client.client_id.as_str()))];

@@ -3,19 +3,20 @@
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Uri, header};
 use axum::response::Response;
+use hellojohn_crypto::pkce::CodeChallenge;
+use hellojohn_domain::mfa::LOA_TWO;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LoginService, SocialStart, SocialTarget};
+use hellojohn_service::oauth::{OAuthService, PageTenant, Params};
+use hellojohn_service::{Code, Error, Result};
 
 use super::providers::find_page_tenant;
 use super::{COOKIE, COOKIE_LIFE, account_choice, reads_pages, redirect, redirect_to_application};
-use crate::crypto::pkce::CodeChallenge;
-use crate::domain::mfa::LOA_TWO;
-use crate::domain::return_to::ReturnTo;
-use crate::http::cookies::{self, CookieRules};
-use crate::http::pages;
-use crate::http::{ApiResult, oauth2};
-use crate::service::audit::Requester;
-use crate::service::login::{LoginService, SocialStart, SocialTarget};
-use crate::service::oauth::{OAuthService, PageTenant, Params};
-use crate::service::{Code, Error, Result};
+use crate::cookies::{self, CookieRules};
+use crate::extract::Extracted;
+use crate::pages;
+use crate::{ApiResult, oauth2};
 
 /// Longest accepted `login_hint` and `ui_locales`, in bytes.
 const MAX_HINT: usize = 320;
@@ -24,7 +25,7 @@ pub(super) async fn start(
     State(accounts): State<LoginService>,
     State(oauth): State<OAuthService>,
     State(rules): State<CookieRules>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     Path(provider): Path<String>,
     uri: Uri,
     headers: HeaderMap,

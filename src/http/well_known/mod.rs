@@ -5,13 +5,13 @@ use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use hellojohn_control::{Slug, TenantEntry, View};
+use hellojohn_service::{Code, Error};
 
-use crate::http::extract::{PathParam, Segment};
-use crate::http::read_view::{ReadView, set_applied};
-use crate::http::response_cache::Cacheable;
-use crate::http::state::AppState;
-use crate::http::{ApiResult, Auth, Plane, Surface, Verb};
-use crate::service::{Code, Error};
+use crate::extract::{PathParam, Segment};
+use crate::read_view::{ReadView, set_applied};
+use crate::response_cache::Cacheable;
+use crate::state::AppState;
+use crate::{ApiResult, Auth, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {

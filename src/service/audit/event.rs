@@ -3,15 +3,15 @@
 use std::net::IpAddr;
 
 use hellojohn_control::{Slug, Timestamp};
-use uuid::Uuid;
-
-use crate::domain::audit::{
+use hellojohn_domain::audit::{
     AccountAction, AdminAction, AuditOutcome, MAX_AGENT, MAX_NAME, MAX_REQUEST_ID, SYSTEM, truncate_visible,
 };
-use crate::domain::user::UserId;
-use crate::service::AdminRights;
-use crate::store::pg::audit::AuditRow;
-use crate::texts::Language;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::pg::audit::AuditRow;
+use hellojohn_texts::Language;
+use uuid::Uuid;
+
+use crate::AdminRights;
 
 /// The origin of a request, for audit records.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,12 +39,7 @@ pub struct Administrator {
 
 impl Administrator {
     /// A directory or a SCIM source of the tenant, for the audit. It has no rights. Without a request, a job acts for it.
-    pub(in crate::service) fn of_source(
-        tenant: &Slug,
-        kind: &str,
-        name: &str,
-        requester: Option<Requester>,
-    ) -> Self {
+    pub(crate) fn of_source(tenant: &Slug, kind: &str, name: &str, requester: Option<Requester>) -> Self {
         let job = || Requester {
             request_id: "job".to_owned(),
             ip: IpAddr::from([0; 4]),

@@ -1,11 +1,11 @@
 //! Searches security events.
 
 use hellojohn_control::Slug;
+use hellojohn_domain::audit::SYSTEM;
+use hellojohn_store::pg::audit::{AuditCursor, AuditQuery, AuditRow};
 
-use crate::domain::audit::SYSTEM;
-use crate::service::user_store::UserStores;
-use crate::service::{AdminRights, Error, Result};
-use crate::store::pg::audit::{AuditCursor, AuditQuery, AuditRow};
+use crate::user_store::UserStores;
+use crate::{AdminRights, Error, Result};
 
 /// The tenant whose events are wanted.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,9 +6,9 @@ use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::CatalogueService;
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::user_store::UserStores;
-use crate::service::{Error, Result};
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::user_store::UserStores;
+use crate::{Error, Result};
 
 /// When the caller may try again while another archive is being made.
 const RETRY: Duration = Duration::from_secs(2);

@@ -7,14 +7,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use hellojohn_cluster::ControlPlane;
 use hellojohn_control::audit::AuditRecord;
 use hellojohn_control::limits;
 use tokio::time::Instant;
 
 use super::errors;
-use crate::cluster::ControlPlane;
-use crate::service::Result;
-use crate::service::user_store::UserStores;
+use crate::Result;
+use crate::user_store::UserStores;
 
 /// Records that one statement copies.
 const PORTION: usize = 500;

@@ -1,12 +1,12 @@
 //! Finds writes to the control plane: those that wait in the replicated state, and those that were copied to the database.
 
 use hellojohn_control::audit::AuditRecord;
+use hellojohn_domain::change_id::ChangeId;
+use hellojohn_store::pg::control_audit::ChangeQuery;
 
 use super::CatalogueService;
-use crate::domain::change_id::ChangeId;
-use crate::service::user_store::UserStores;
-use crate::service::{AdminRights, Code, Result};
-use crate::store::pg::control_audit::ChangeQuery;
+use crate::user_store::UserStores;
+use crate::{AdminRights, Code, Result};
 
 /// Most writes with one number that are looked at. Each recovery can add one.
 const SAME_NUMBER: usize = 16;

@@ -2,24 +2,24 @@
 
 use std::sync::Arc;
 
+use hellojohn_cluster::{AppliedWrite, ProposeError};
 use hellojohn_control::documents::{
     AuthMethod, Client, ClientPatch, ClientType, NewClientSecret, SecretHash,
 };
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{ClientId, Command, Outcome, Reject, Sealed, Slug, is_application_origin};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::client_secret::check_client_secret;
+use hellojohn_store::pg::refresh_tokens::RevokedSessions;
 
 use super::new_documents::{complete_client, protect_public_client};
 use super::token_revocation::{
     DeletedDocument, TokenCleanup, revoke_all, revoke_client_tokens, wait_for_revocation,
 };
 use super::{CHECKED_ATTEMPTS, CatalogueService, errors, tenant_admin_rules, unexpected};
-use crate::cluster::{AppliedWrite, ProposeError};
-use crate::crypto::secret::SecretString;
-use crate::domain::client_secret::check_client_secret;
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::user_store::UserStores;
-use crate::service::{AdminRights, Code, Error, Result, WriteCondition, WriteContext};
-use crate::store::pg::refresh_tokens::RevokedSessions;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::user_store::UserStores;
+use crate::{AdminRights, Code, Error, Result, WriteCondition, WriteContext};
 
 /// A client that was created or changed.
 #[derive(Debug)]

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use hellojohn_cluster::{ProposeError, SealFailure};
 use hellojohn_control::Reject;
 
-use crate::cluster::{ProposeError, SealFailure};
-use crate::service::error::FieldError;
-use crate::service::{Code, Error};
+use crate::error::FieldError;
+use crate::{Code, Error};
 
 pub(super) fn from_propose_error(error: ProposeError, retry_after: Duration) -> Error {
     match error {

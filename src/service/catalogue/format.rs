@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use hellojohn_control::{Command, Outcome};
 
 use super::{CatalogueService, unexpected};
-use crate::service::{Code, Error, Result, WriteContext};
+use crate::{Code, Error, Result, WriteContext};
 
 /// What the cluster writes.
 #[derive(Debug, Clone, Copy)]

@@ -3,7 +3,7 @@
 use futures::future::BoxFuture;
 
 use super::CatalogueService;
-use crate::service::{Code, Error, LeaderGate, Result};
+use crate::{Code, Error, LeaderGate, Result};
 
 impl LeaderGate for CatalogueService {
     fn check(&self) -> Result<()> {

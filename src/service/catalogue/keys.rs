@@ -3,15 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_cluster::{AppliedWrite, ProposeError, WriteOrigin};
 use hellojohn_control::documents::{Activation, Alg, KeySet, NewKey, SigningKey};
 use hellojohn_control::format::OIDC_FORMAT;
 use hellojohn_control::{Command, KeyRef, Outcome, Reject, Slug, Timestamp, View};
 use serde::Deserialize;
 
 use super::{CatalogueService, errors, origin, unexpected};
-use crate::cluster::{AppliedWrite, ProposeError, WriteOrigin};
-use crate::service::user_store::UserStores;
-use crate::service::{Code, Error, Result, WriteContext};
+use crate::user_store::UserStores;
+use crate::{Code, Error, Result, WriteContext};
 
 /// When a new key starts to sign.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]

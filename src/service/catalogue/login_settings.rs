@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hellojohn_connectors::providers::directory::{filter, parse_server, trusted_roots};
 use hellojohn_control::documents::{Patch, SettingsPatch, Tenant};
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::role::Role;
 use url::{Host, Url};
 
 use super::TenantInput;
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::role::Role;
-use crate::providers::directory::{filter, parse_server, trusted_roots};
-use crate::service::user_store::UserStores;
-use crate::service::{Error, Result};
+use crate::user_store::UserStores;
+use crate::{Error, Result};
 
 const LINK_LIFE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 

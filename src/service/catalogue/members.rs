@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use hellojohn_cluster::{Handover, HandoverError, MemberRefusal, MemberStatus, WriteOrigin};
 use hellojohn_control::{Command, Outcome};
 
 use super::{CatalogueService, unexpected};
-use crate::cluster::{Handover, HandoverError, MemberRefusal, MemberStatus, WriteOrigin};
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::user_store::UserStores;
-use crate::service::{Code, Error, Result, WriteContext};
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::user_store::UserStores;
+use crate::{Code, Error, Result, WriteContext};
 
 /// How long the answer waits for a change to take effect.
 const SETTLE: Duration = Duration::from_secs(5);

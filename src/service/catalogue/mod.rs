@@ -26,30 +26,29 @@ mod tenant_rules;
 mod tenants;
 mod token_revocation;
 
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
 pub use archive::SavedArchive;
 pub use audit_copy::AuditCopy;
 pub use clients::StoredClient;
 pub use format::ClusterFormat;
+use hellojohn_cluster::{AppliedWrite, ControlPlane, ProposeError, Sealing, WriteOrigin};
+use hellojohn_config::value::url::BaseUrl;
+use hellojohn_control::documents::ClientDefaults;
+use hellojohn_control::{Command, Idempotency, Outcome, Sealed, Slug, TenantEntry};
 pub use keys::{ActivationTime, FinishedRotation, RotationOptions};
 pub use members::MemberChange;
 pub use revert::RevertObstacle;
 pub use tenants::TenantInput;
 pub use token_revocation::{DeletedDocument, TokenCleanup};
-
-use std::sync::{Arc, OnceLock};
-use std::time::Duration;
-
-use hellojohn_control::documents::ClientDefaults;
-use hellojohn_control::{Command, Idempotency, Outcome, Sealed, Slug, TenantEntry};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use self::spare_keys::SpareKeys;
-use crate::cluster::{AppliedWrite, ControlPlane, ProposeError, Sealing, WriteOrigin};
-use crate::config::value::url::BaseUrl;
-use crate::service::tokens::TokenLifetimes;
-use crate::service::write_context::WriteCondition;
-use crate::service::{Code, Error, Result, WriteContext};
+use crate::tokens::TokenLifetimes;
+use crate::write_context::WriteCondition;
+use crate::{Code, Error, Result, WriteContext};
 
 /// The configuration of the use cases.
 #[derive(Debug, Clone)]

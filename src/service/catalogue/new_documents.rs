@@ -11,11 +11,11 @@ use hellojohn_control::documents::{
 };
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{FIRST_PUBLISHED_FORMAT, ScopeName, TenantEntry, View};
+use hellojohn_crypto::secret::SecretString;
 use tokio::time::Instant;
 
 use super::CatalogueService;
 use super::tenants::TenantInput;
-use crate::crypto::secret::SecretString;
 
 /// Scopes of a new client that names none, as far as the catalogue has them.
 const USUAL_SCOPES: [&str; 4] = ["openid", "profile", "email", "offline_access"];
@@ -118,7 +118,7 @@ fn usual_scopes(entry: &TenantEntry) -> Vec<ScopeName> {
 }
 
 /// Whether the client has just the usual scopes, so that it does not insist on any of them.
-pub(in crate::service) fn has_usual_scopes(client: &Client, entry: &TenantEntry) -> bool {
+pub(crate) fn has_usual_scopes(client: &Client, entry: &TenantEntry) -> bool {
     entry.tenant.settings.client_defaults == ClientDefaults::Compatible
         && client.scopes == usual_scopes(entry)
 }

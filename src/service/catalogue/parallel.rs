@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 
-use crate::service::{Error, Result};
+use crate::{Error, Result};
 
 /// Number of databases at the same time.
 const AT_ONCE: usize = 16;

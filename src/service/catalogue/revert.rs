@@ -3,15 +3,15 @@
 use hellojohn_control::audit::{AuditRecord, ChangedMember, DocumentFate, DocumentMembers};
 use hellojohn_control::documents::{Scope, Tenant};
 use hellojohn_control::{ClientId, ScopesMode, Slug};
+use hellojohn_domain::change_id::ChangeId;
+use hellojohn_store::pg::control_audit::ChangeQuery;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::{CHECKED_ATTEMPTS, CatalogueService, TenantInput, tenant_admin_rules};
-use crate::domain::change_id::ChangeId;
-use crate::service::user_store::UserStores;
-use crate::service::{Code, Error, Result, WriteContext};
-use crate::store::pg::control_audit::ChangeQuery;
+use crate::user_store::UserStores;
+use crate::{Code, Error, Result, WriteContext};
 
 /// Most later changes of the document that are searched for the one in the way.
 const LATER: usize = 200;

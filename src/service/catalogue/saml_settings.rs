@@ -2,19 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use hellojohn_connectors::saml::metadata::SamlPeer;
 use hellojohn_control::documents::{
     ClientPatch, Patch, SamlApplicationPatch, SamlKeyPatch, SamlProviderPatch, SamlSettingsPatch, SocialKind,
     Tenant,
 };
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::x509::{CertifiedKey, PinnedCertificate};
 
 use super::TenantInput;
 use super::login_settings::changed;
-use crate::crypto::secret::SecretString;
-use crate::crypto::x509::{CertifiedKey, PinnedCertificate};
-use crate::saml::metadata::SamlPeer;
-use crate::service::saml::saml_url;
-use crate::service::{Error, Result};
+use crate::saml::saml_url;
+use crate::{Error, Result};
 
 /// The name of a tenant's first key.
 const FIRST_KEY: &str = "first";

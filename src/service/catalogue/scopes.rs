@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _};
+use hellojohn_cluster::{ProposeError, WriteOrigin};
 use hellojohn_control::documents::{ClientPatch, Patch, Scope, ScopeCatalogue, Tenant};
 use hellojohn_control::{Command, Outcome, Precondition, Reject, ScopeName, ScopesMode, Slug};
 
 use super::new_documents::has_usual_scopes;
 use super::{CatalogueService, errors, origin, unexpected};
-use crate::cluster::{ProposeError, WriteOrigin};
-use crate::service::user_store::UserStores;
-use crate::service::{Code, Error, Result, WriteContext};
+use crate::user_store::UserStores;
+use crate::{Code, Error, Result, WriteContext};
 
 /// Most attempts to remove scopes, while clients with the usual scopes are being made.
 const ATTEMPTS: usize = 5;

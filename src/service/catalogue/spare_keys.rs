@@ -3,9 +3,9 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hellojohn_control::documents::{Alg, ClientDefaults};
+use hellojohn_crypto::keys::UnsealedKey;
 
 use super::CatalogueService;
-use crate::crypto::keys::UnsealedKey;
 
 /// Most spare keys. They are only in memory.
 const SPARE: usize = 4;

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_control::TenantEntry;
+use hellojohn_store::Database;
+use hellojohn_store::pg::expired_rows::Sweep;
+use hellojohn_store::pg::jobs::JobTurn;
 
 use super::CatalogueService;
 use super::parallel::run_on_each;
-use crate::service::Result;
-use crate::service::user_store::UserStores;
-use crate::store::Database;
-use crate::store::pg::expired_rows::Sweep;
-use crate::store::pg::jobs::JobTurn;
+use crate::Result;
+use crate::user_store::UserStores;
 
 /// Most batches of one kind in one run. The next run continues.
 const PORTIONS: usize = 50;

@@ -6,10 +6,10 @@ use hellojohn_control::documents::{
     Client, ClientPatch, DiscoveryEndpoints, IssuerMode, Patch, SocialProvider, Tenant, TenantSmtp,
 };
 use hellojohn_control::{ClientId, TenantEntry, View};
+use hellojohn_domain::consent::ADMIN_SCOPE;
 
 use super::TenantInput;
-use crate::domain::consent::ADMIN_SCOPE;
-use crate::service::{Code, Error, Result};
+use crate::{Code, Error, Result};
 
 /// Checks a change of the tenant, and adds to the patch what must follow from it.
 ///

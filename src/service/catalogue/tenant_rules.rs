@@ -3,18 +3,18 @@
 //!
 //! The functions here only check, and name the field that they refuse.
 
+use hellojohn_config::value::net::Host;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{IssuerMode, SettingsPatch, Tenant, TenantStatus};
 use hellojohn_control::format::APPLICATIONS_FORMAT;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::{FirstFactor, PASSWORD};
+use hellojohn_store::dsn::Dsn;
 use percent_encoding::percent_decode_str;
 
 use super::login_settings::{changed, check_directories, check_group_roles, check_tokens};
 use super::tenants::TenantInput;
-use crate::config::value::net::Host;
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::{FirstFactor, PASSWORD};
-use crate::service::{Code, Error, Result};
-use crate::store::dsn::Dsn;
+use crate::{Code, Error, Result};
 
 /// Settings of this installation that the rules need.
 #[derive(Debug, Clone, Copy)]
@@ -185,7 +185,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::service::Payload;
+    use crate::Payload;
 
     /// The field and the code of the refusal of `patch`, if it is refused.
     fn refusal(slug: &str, patch: Value) -> Option<(String, String)> {

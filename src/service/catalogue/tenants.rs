@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use hellojohn_cluster::ProposeError;
 use hellojohn_control::documents::{Alg, IssuerMode, NewKey, Patch, Tenant, TenantPatch, TenantStatus};
 use hellojohn_control::{Command, Outcome, Reject, Slug, TenantEntry, View};
+use hellojohn_crypto::secret::SecretString;
 
 use super::keys::check_known_to_all;
 use super::login_settings::check_passkey_domain;
@@ -12,10 +14,8 @@ use super::saml_settings::generate_keys;
 use super::tenant_rules::{TenantRules, check_dsn_is_known_to_all};
 use super::token_revocation::{DeletedDocument, TokenCleanup, revoke_tenant_tokens, wait_for_revocation};
 use super::{CHECKED_ATTEMPTS, CatalogueService, errors, tenant_admin_rules, unexpected};
-use crate::cluster::ProposeError;
-use crate::crypto::secret::SecretString;
-use crate::service::user_store::UserStores;
-use crate::service::{AdminRights, Code, Error, Result, WriteContext};
+use crate::user_store::UserStores;
+use crate::{AdminRights, Code, Error, Result, WriteContext};
 
 /// A merge patch of a tenant from a caller, with secrets in plaintext.
 pub type TenantInput = TenantPatch<SecretString>;

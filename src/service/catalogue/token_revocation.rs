@@ -8,16 +8,16 @@ use std::time::Duration;
 
 use hellojohn_control::documents::{Tenant, TenantStatus};
 use hellojohn_control::{Slug, Timestamp, View};
+use hellojohn_store::Database;
+use hellojohn_store::pg::live_clients::{LiveClient, LiveSessions};
+use hellojohn_store::pg::refresh_tokens::RevokedSessions;
 use uuid::Uuid;
 
 use super::CatalogueService;
 use super::parallel::run_on_each;
 use super::sweep::own_databases;
-use crate::service::user_store::UserStores;
-use crate::service::{Error, Result};
-use crate::store::Database;
-use crate::store::pg::live_clients::{LiveClient, LiveSessions};
-use crate::store::pg::refresh_tokens::RevokedSessions;
+use crate::user_store::UserStores;
+use crate::{Error, Result};
 
 /// Whether the refresh tokens of a deleted document are revoked in the user database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -8,16 +8,19 @@ mod history;
 mod setup;
 mod tickets;
 
-pub use history::{LeaderChange, Minute, NodeHistory};
-pub use setup::{SetupAccess, SetupPart};
-pub use tickets::{ConsoleTickets, LINK_LIFE};
-
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, FutureExt as _};
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_crypto::pkce::CodeChallenge;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::user::UserStatus;
+pub use history::{LeaderChange, Minute, NodeHistory};
+pub use setup::{SetupAccess, SetupPart};
+pub use tickets::{ConsoleTickets, LINK_LIFE};
 use uuid::Uuid;
 
 use self::tickets::{Holder, Purpose, Ticket};
@@ -26,10 +29,6 @@ use super::authenticator::{Authenticator, invalid_token};
 use super::login::{BrowserUser, LoginService};
 use super::user_store::UserStores;
 use super::{AdminRights, Authorizer, Code, Error, Principal, Result, break_glass};
-use crate::crypto::pkce::CodeChallenge;
-use crate::crypto::secret::SecretString;
-use crate::domain::refresh_token::FamilyId;
-use crate::domain::user::UserStatus;
 
 /// The console as a client in security events. No tenant can take this name.
 const CLIENT: &str = "_console";

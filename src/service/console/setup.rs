@@ -5,13 +5,13 @@
 
 use hellojohn_control::documents::{SecretField, SocialKind, TenantRole};
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_crypto::secret::SecretString;
 use serde_json::{Value, json};
 use subtle::ConstantTimeEq as _;
 
 use super::tickets::{Holder, Purpose};
 use super::{BRIEF, ConsoleService, TOKEN_PREFIX};
-use crate::crypto::secret::SecretString;
-use crate::service::{AdminRights, Code, Error, Result};
+use crate::{AdminRights, Code, Error, Result};
 
 /// What a link sets up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,16 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_crypto::CipherFailure;
+use hellojohn_crypto::sealed_state::StateSealer;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::user::UserId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::crypto::CipherFailure;
-use crate::crypto::sealed_state::StateSealer;
-use crate::crypto::secret::SecretString;
-use crate::domain::rng::{self, Rng};
-use crate::domain::user::UserId;
-use crate::service::{Error, Result};
+use crate::{Error, Result};
 
 /// How long a console link can be used.
 pub const LINK_LIFE: Duration = Duration::from_secs(5 * 60);

@@ -6,17 +6,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp, View};
+use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_store::pg::outbox::{LogoutNotice, NotifiedClient, Taken};
+use hellojohn_store::{Database, UnitOfWork};
 
 use super::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};
-use crate::domain::browser_session::BrowserSession;
-use crate::outbound::OutboundClient;
-use crate::service::tokens::TokenIssuer;
-use crate::service::user_store::UserStores;
-use crate::service::{Error, Result};
-use crate::store::pg::outbox::{LogoutNotice, NotifiedClient, Taken};
-use crate::store::{Database, UnitOfWork};
+use crate::tokens::TokenIssuer;
+use crate::user_store::UserStores;
+use crate::{Error, Result};
 
 /// How long a notice is sent again.
 const LIFE: Duration = Duration::from_secs(24 * 60 * 60);
@@ -204,7 +204,7 @@ async fn drop_strangers(
 
 impl UserStores {
     /// Commits, and has clients told of the sessions that have ended.
-    pub(in crate::service) async fn commit(&self, work: UnitOfWork) -> Result<()> {
+    pub(crate) async fn commit(&self, work: UnitOfWork) -> Result<()> {
         let tenant = work.tenant_with_logout_notices();
         work.commit().await?;
         if let Some(entry) = tenant.and_then(|slug| self.view().tenant(&slug).cloned()) {
@@ -215,7 +215,7 @@ impl UserStores {
 
     /// Waits until clients were told that a session has ended, for 2 s at most: the browser should return to a client that
     /// knows (RP-Initiated Logout §3).
-    pub(in crate::service) async fn until_clients_know(&self, session: &BrowserSession) {
+    pub(crate) async fn until_clients_know(&self, session: &BrowserSession) {
         let view = self.view();
         let database = view.tenant(&session.tenant).map(|entry| self.database(&entry.tenant));
         let Some(Ok(database)) = database else { return };

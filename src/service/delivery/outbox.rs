@@ -14,14 +14,14 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, Timestamp, View};
+use hellojohn_domain::rng::{OsRng, bytes};
+use hellojohn_store::Database;
+use hellojohn_store::pg::outbox::{OutboxMessage, Taken};
 use tokio::sync::Notify;
 use tokio_util::task::TaskTracker;
 
-use crate::domain::rng::{OsRng, bytes};
-use crate::service::Result;
-use crate::service::user_store::UserStores;
-use crate::store::Database;
-use crate::store::pg::outbox::{OutboxMessage, Taken};
+use crate::Result;
+use crate::user_store::UserStores;
 
 /// Lanes that send at the same time.
 const LANES: usize = 32;
@@ -167,7 +167,7 @@ impl OutboxSignal {
     }
 
     /// To be called after a commit that has written messages to the tenant's people.
-    pub(in crate::service) fn ring(&self, tenant: &Tenant) {
+    pub(crate) fn ring(&self, tenant: &Tenant) {
         if tenant.settings.user_store.is_some() {
             self.own_databases().insert(tenant.slug.clone());
         }

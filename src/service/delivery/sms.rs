@@ -6,24 +6,24 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_cluster::Sealing;
+use hellojohn_connectors::outbound::sms_gateway::{SmsError, SmsGateway};
+use hellojohn_connectors::outbound::{OutboundClient, OutboundError};
 use hellojohn_control::documents::{SecretField, Tenant};
 use hellojohn_control::{Slug, Timestamp, View};
+use hellojohn_crypto::subject_key::SubjectHasher;
+use hellojohn_domain::phone_number::PhoneNumber;
+use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::sent_code::CodePurpose;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::pg::outbox::Taken;
+use hellojohn_store::pg::sms_outbox::QueuedSms;
+use hellojohn_store::{Database, UnitOfWork};
 
 use super::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};
-use crate::cluster::Sealing;
-use crate::crypto::subject_key::SubjectHasher;
-use crate::domain::phone_number::PhoneNumber;
-use crate::domain::rng::{self, Rng};
-use crate::domain::sent_code::CodePurpose;
-use crate::domain::user::UserId;
-use crate::outbound::sms_gateway::{SmsError, SmsGateway};
-use crate::outbound::{OutboundClient, OutboundError};
-use crate::service::error::RateLimit;
-use crate::service::user_store::UserStores;
-use crate::service::{Code, Error, Result};
-use crate::store::pg::outbox::Taken;
-use crate::store::pg::sms_outbox::QueuedSms;
-use crate::store::{Database, UnitOfWork};
+use crate::error::RateLimit;
+use crate::user_store::UserStores;
+use crate::{Code, Error, Result};
 
 /// A login waits no longer for its code.
 const LIFE: Duration = Duration::from_secs(5 * 60);
@@ -46,7 +46,7 @@ impl SmsSender {
     ///
     /// # Errors
     /// `provider_not_allowed` without a gateway, or for a country that gets no messages; `too_many_requests`.
-    pub(in crate::service) async fn write(
+    pub(crate) async fn write(
         &self,
         work: &mut UnitOfWork,
         (tenant, user): (&Tenant, UserId),
@@ -86,7 +86,7 @@ impl SmsSender {
     }
 
     /// Wakes the delivery.
-    pub(in crate::service) fn written(&self, tenant: &Tenant) {
+    pub(crate) fn written(&self, tenant: &Tenant) {
         count("queued");
         self.signal.ring(tenant);
     }

@@ -3,10 +3,9 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::Timestamp;
+use hellojohn_texts::{Language, text};
 use serde::Serialize;
 use serde_json::{Map, Value};
-
-use crate::texts::{Language, text};
 
 /// Claims that are seconds since 1970 (RFC 7519 §2).
 const TIMES: [&str; 5] = ["exp", "iat", "nbf", "auth_time", "updated_at"];

@@ -7,12 +7,13 @@ mod pasted;
 mod recent_refusals;
 mod tokens;
 
-pub use claims::{DecodedJwt, ExplainedValue};
-pub use recent_refusals::{RecentRefusals, RefusedRequest};
-
 use std::sync::Arc;
 
+pub use claims::{DecodedJwt, ExplainedValue};
 use hellojohn_control::Slug;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_texts::{Language, text};
+pub use recent_refusals::{RecentRefusals, RefusedRequest};
 use serde::Serialize;
 
 use self::pasted::{MAX_PASTED, Pasted};
@@ -20,8 +21,6 @@ use super::authenticator::Authenticator;
 use super::oauth::{OAuthService, Params};
 use super::user_store::UserStores;
 use super::{AdminRights, Code, Error, Result};
-use crate::crypto::secret::SecretString;
-use crate::texts::{Language, text};
 
 /// Parameters whose values are credentials.
 const NOT_REPEATED: [&str; 4] = ["code", "id_token_hint", "client_secret", "token"];

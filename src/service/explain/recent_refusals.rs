@@ -4,11 +4,11 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hellojohn_control::{ClientId, Slug, Timestamp};
+use hellojohn_domain::audit::truncate_visible;
+use hellojohn_domain::clock::Clock;
 use serde::{Deserialize, Serialize};
 
-use crate::domain::audit::truncate_visible;
-use crate::domain::clock::Clock;
-use crate::service::{Error, Payload};
+use crate::{Error, Payload};
 
 /// Refusals that are kept.
 const KEPT: usize = 10_000;
@@ -98,8 +98,9 @@ fn detail_of(error: &Error) -> String {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::clock::SystemClock;
+
     use super::*;
-    use crate::domain::clock::SystemClock;
 
     #[test]
     fn the_oldest_refusal_gives_way_and_texts_are_cut() {

@@ -1,17 +1,17 @@
 //! Explains JWTs and opaque tokens.
 
 use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_crypto::jwt::{TokenType, UnverifiedToken};
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_domain::authorization_code::CodeUse;
+use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_texts::{Language, text};
 use serde_json::Value;
 
 use super::{DecodedJwt, ExplainService, ExplainedState, ExplainedValue, Explanation, not_recognised};
-use crate::crypto::jwt::{TokenType, UnverifiedToken};
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::domain::authorization_code::CodeUse;
-use crate::domain::refresh_token::TokenHash;
-use crate::service::authenticator::token_refused;
-use crate::service::tokens::join_scopes;
-use crate::service::{AdminRights, Code, Result, break_glass};
-use crate::texts::{Language, text};
+use crate::authenticator::token_refused;
+use crate::tokens::join_scopes;
+use crate::{AdminRights, Code, Result, break_glass};
 
 /// Words in the reason for a refusal, with the name of the remedy. The first that fits counts.
 const REMEDIES: [(&str, &str); 12] = [
@@ -187,8 +187,9 @@ type Finding = (Option<String>, Vec<(&'static str, String)>);
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_crypto::jwt::TokenError;
+
     use super::*;
-    use crate::crypto::jwt::TokenError;
 
     #[test]
     fn the_reasons_of_the_verifier_find_their_remedies() {

@@ -1,10 +1,10 @@
 use std::collections::BTreeMap;
 
+use hellojohn_config::{Inputs, load};
+use hellojohn_domain::clock::ManualClock;
 use uuid::Uuid;
 
 use super::*;
-use crate::config::{Inputs, load};
-use crate::domain::clock::ManualClock;
 
 /// Each pool has its own limit: 2 for the first two, then 3, 4, …
 fn limits() -> RateLimiter {

@@ -1,35 +1,35 @@
 //! Errors with a reason for the audit that the answer does not show.
 
 use futures::future::BoxFuture;
+use hellojohn_store::StoreError;
 
 use super::LoginService;
-use crate::service::audit::{AccountEvent, Requester};
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::{Code, Error};
-use crate::store::StoreError;
+use crate::audit::{AccountEvent, Requester};
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::{Code, Error};
 
 /// Why something was refused. For the audit, never for the answer.
 pub(super) type AuditReason = &'static str;
 
 /// An error with its reason for the audit.
 #[derive(Debug)]
-pub(in crate::service) struct AuditedError {
-    pub(in crate::service) error: Error,
-    pub(in crate::service) why: AuditReason,
+pub(crate) struct AuditedError {
+    pub(crate) error: Error,
+    pub(crate) why: AuditReason,
     /// Whether the audit event was already written, together with the counted failure.
-    pub(in crate::service) already_audited: bool,
+    pub(crate) already_audited: bool,
 }
 
 /// A result whose error has a reason for the audit.
-pub(in crate::service) type AuditedResult<T> = std::result::Result<T, AuditedError>;
+pub(crate) type AuditedResult<T> = std::result::Result<T, AuditedError>;
 
 impl AuditedError {
-    pub(in crate::service) fn new(code: Code, why: AuditReason) -> Self {
+    pub(crate) fn new(code: Code, why: AuditReason) -> Self {
         Self { error: Error::new(code).context(why), why, already_audited: false }
     }
 
     /// An error whose audit event was already written.
-    pub(in crate::service) fn after_audit(error: Error, why: AuditReason) -> Self {
+    pub(crate) fn after_audit(error: Error, why: AuditReason) -> Self {
         Self { error, why, already_audited: true }
     }
 }
@@ -64,22 +64,22 @@ impl LoginService {
     }
 
     /// Returns the result. Writes the audit event of an error.
-    pub(in crate::service) async fn audit_result<T>(
+    pub(crate) async fn audit_result<T>(
         &self,
         event: &AccountEvent<'_>,
         result: AuditedResult<T>,
-    ) -> crate::service::Result<T> {
+    ) -> crate::Result<T> {
         match result {
             Ok(value) => Ok(value),
             Err(refusal) => Err(self.audit_error(event, refusal).await),
         }
     }
 
-    /// As [`crate::service::limits::RateLimiter::count_guess`], for results that have a reason for the audit.
+    /// As [`crate::limits::RateLimiter::count_guess`], for results that have a reason for the audit.
     ///
     /// # Errors
     /// `too_many_requests`, before `work` starts; those of `work`.
-    pub(in crate::service) async fn guess_within_limits<T>(
+    pub(crate) async fn guess_within_limits<T>(
         &self,
         pool: LimitedAction,
         requester: &Requester,

@@ -7,6 +7,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::refresh_token::{Authentication, FamilyId, RevocationReason, TokenHash};
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::rng;
+use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
 use super::audited::AuditedResult;
@@ -16,18 +26,8 @@ use super::password::Credentials;
 use super::second_factor::both_factors::has_both_factors;
 use super::sequence::LoginOutcome;
 use super::session::NewSession;
-use crate::crypto::cookie_tokens::CookieTokens;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::secret::SecretString;
-use crate::domain::browser_session::BrowserSession;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::refresh_token::{Authentication, FamilyId, RevocationReason, TokenHash};
-use crate::domain::return_to::ReturnTo;
-use crate::domain::rng;
-use crate::domain::user::{User, UserId, UserStatus};
-use crate::service::audit::{AccountEvent, Requester};
-use crate::service::{Code, Principal, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AccountEvent, Requester};
+use crate::{Code, Principal, Result};
 
 /// The last use of a session is updated at most once in this time (milliseconds), so that most reads need no write.
 const NOTED_EVERY_MILLIS: i64 = 60_000;
@@ -94,7 +94,7 @@ impl BrowserUser {
             scopes: Vec::new(),
             expires_at: self.session.expires_at,
             delegated: false,
-            rights: crate::service::AdminRights::None,
+            rights: crate::AdminRights::None,
         }
     }
 
@@ -317,7 +317,7 @@ impl LoginService {
     ///
     /// # Errors
     /// `client_not_found`, and as [`Self::check_session_policy`].
-    pub(in crate::service) fn target_of_session(
+    pub(crate) fn target_of_session(
         &self,
         entry: &Arc<TenantEntry>,
         session: &BrowserSession,

@@ -1,18 +1,18 @@
 //! Tells the owner of an account by mail that its password or its second factor was changed, or a recovery code used.
 
 use hellojohn_control::documents::Tenant;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
-use crate::domain::mail::MailKind;
-use crate::domain::user::User;
-use crate::service::Result;
-use crate::service::audit::Requester;
-use crate::store::UnitOfWork;
+use crate::Result;
+use crate::audit::Requester;
 
 impl LoginService {
     /// Queues the notice in the transaction of the change, and returns whether it did. `by` is `None` for
     /// administrators. An unverified address gets none, because it may be somebody else's.
-    pub(in crate::service) async fn queue_change_notice(
+    pub(crate) async fn queue_change_notice(
         &self,
         work: &mut UnitOfWork,
         tenant: &Tenant,
@@ -31,7 +31,7 @@ impl LoginService {
     }
 
     /// Wakes the mail delivery if a notice was queued. Call it after the commit.
-    pub(in crate::service) fn wake_mail_delivery(&self, tenant: &Tenant, queued: bool) {
+    pub(crate) fn wake_mail_delivery(&self, tenant: &Tenant, queued: bool) {
         if queued {
             self.0.mails.written(tenant, MailKind::NewDevice, true);
         }

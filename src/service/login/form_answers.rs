@@ -7,15 +7,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_crypto::sealed_answer::FormKey;
+use hellojohn_crypto::secret::SecretBytes;
+use hellojohn_domain::rng;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 use tracing::Instrument as _;
 
 use super::LoginService;
-use crate::crypto::sealed_answer::FormKey;
-use crate::crypto::secret::SecretBytes;
-use crate::domain::rng;
-use crate::service::{Code, Error, Result};
+use crate::{Code, Error, Result};
 
 /// How long an answer is given again.
 const KEPT_FOR: Duration = Duration::from_secs(30);

@@ -4,39 +4,39 @@ use std::sync::Arc;
 
 use hellojohn_control::documents::{Client, GrantType, Tenant};
 use hellojohn_control::{ClientId, Slug, TenantEntry, View};
+use hellojohn_domain::audit::truncate_visible;
+use hellojohn_domain::browser_session::ClientRef;
+use hellojohn_domain::first_factor::{FirstFactor, PASSWORD};
+use hellojohn_domain::mfa::PendingTarget;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
 use super::request_mail_link::check_tenant;
-use crate::domain::audit::truncate_visible;
-use crate::domain::browser_session::ClientRef;
-use crate::domain::first_factor::{FirstFactor, PASSWORD};
-use crate::domain::mfa::PendingTarget;
-use crate::domain::return_to::ReturnTo;
-use crate::domain::role::Role;
-use crate::domain::user::{User, UserId};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
+use crate::{Code, Error, Result};
 
 /// A client and its tenant, from one view.
 #[derive(Debug, Clone)]
-pub(in crate::service) struct TenantClient {
-    pub(in crate::service) view: Arc<View>,
-    pub(in crate::service) entry: Arc<TenantEntry>,
-    pub(in crate::service) client: Arc<Client>,
+pub(crate) struct TenantClient {
+    pub(crate) view: Arc<View>,
+    pub(crate) entry: Arc<TenantEntry>,
+    pub(crate) client: Arc<Client>,
 }
 
 /// The target of a browser session: a tenant, and maybe a client.
 #[derive(Debug)]
-pub(in crate::service) struct BrowserTarget {
-    pub(in crate::service) entry: Arc<TenantEntry>,
-    pub(in crate::service) client: Option<Arc<Client>>,
+pub(crate) struct BrowserTarget {
+    pub(crate) entry: Arc<TenantEntry>,
+    pub(crate) client: Option<Arc<Client>>,
     /// The page to show afterwards.
-    pub(in crate::service) return_to: Option<ReturnTo>,
+    pub(crate) return_to: Option<ReturnTo>,
 }
 
 /// What a login leads to. Both kinds go through the same checks.
 #[derive(Debug)]
-pub(in crate::service) enum LoginTarget {
+pub(crate) enum LoginTarget {
     /// Tokens for a client.
     Tokens(TenantClient),
     /// The session of a browser.
@@ -44,14 +44,14 @@ pub(in crate::service) enum LoginTarget {
 }
 
 impl LoginTarget {
-    pub(in crate::service) fn entry(&self) -> &Arc<TenantEntry> {
+    pub(crate) fn entry(&self) -> &Arc<TenantEntry> {
         match self {
             Self::Tokens(tenant_client) => &tenant_client.entry,
             Self::Browser(browser) => &browser.entry,
         }
     }
 
-    pub(in crate::service) fn client(&self) -> Option<&Client> {
+    pub(crate) fn client(&self) -> Option<&Client> {
         match self {
             Self::Tokens(tenant_client) => Some(&tenant_client.client),
             Self::Browser(browser) => browser.client.as_deref(),
@@ -59,12 +59,12 @@ impl LoginTarget {
     }
 
     /// The client's id for audit events.
-    pub(in crate::service) fn client_id(&self) -> Option<&str> {
+    pub(crate) fn client_id(&self) -> Option<&str> {
         self.client().map(|client| client.client_id.as_str())
     }
 
     /// The form that is stored with a pending login.
-    pub(in crate::service) fn pending(&self) -> PendingTarget {
+    pub(crate) fn pending(&self) -> PendingTarget {
         match self {
             Self::Tokens(tenant_client) => PendingTarget::Tokens(client_ref(&tenant_client.client)),
             Self::Browser(BrowserTarget { client, return_to, .. }) => PendingTarget::Browser {
@@ -76,7 +76,7 @@ impl LoginTarget {
 }
 
 /// The reference that sessions store.
-pub(in crate::service) fn client_ref(client: &Client) -> ClientRef {
+pub(crate) fn client_ref(client: &Client) -> ClientRef {
     ClientRef { uuid: client.id, client_id: client.client_id.clone() }
 }
 
@@ -109,11 +109,7 @@ impl LoginService {
     ///
     /// # Errors
     /// `tenant_not_found`, `client_not_found`, `unauthorized_client`.
-    pub(in crate::service) fn client_for_people(
-        &self,
-        tenant: &Slug,
-        client_id: &ClientId,
-    ) -> Result<TenantClient> {
+    pub(crate) fn client_for_people(&self, tenant: &Slug, client_id: &ClientId) -> Result<TenantClient> {
         let view = self.0.plane.view();
         let entry = view.tenant(tenant).cloned().ok_or(Code::TenantNotFound)?;
         let client = entry.clients.get(client_id).cloned().ok_or(Code::ClientNotFound)?;
@@ -154,7 +150,7 @@ impl LoginService {
     }
 
     /// Whether tenant and client have this way to log in. The tenant's own ways come with `password`, or by name.
-    pub(in crate::service) fn allows_way(
+    pub(crate) fn allows_way(
         &self,
         entry: &TenantEntry,
         client: Option<&Client>,
@@ -182,7 +178,7 @@ impl LoginService {
     }
 
     /// Whether the account has a role for which the tenant or the client demands two factors.
-    pub(in crate::service) async fn must_show_two_factors(
+    pub(crate) async fn must_show_two_factors(
         &self,
         work: &mut UnitOfWork,
         (tenant, client): (&Tenant, Option<&Client>),
@@ -216,7 +212,7 @@ impl LoginService {
     }
 
     /// Checks the policy again for a session with this `amr`.
-    pub(in crate::service) fn check_session_policy(
+    pub(crate) fn check_session_policy(
         &self,
         entry: &TenantEntry,
         client: Option<&Client>,
@@ -255,7 +251,7 @@ fn two_factor_roles<'a>(tenant: &'a Tenant, client: Option<&'a Client>) -> Vec<&
 ///
 /// # Errors
 /// `invalid_parameter`.
-pub(in crate::service) fn check_redirect_uri(client: &Client, sent: &str) -> Result<()> {
+pub(crate) fn check_redirect_uri(client: &Client, sent: &str) -> Result<()> {
     if client.allows_redirect_uri(sent) {
         return Ok(());
     }
@@ -271,7 +267,7 @@ pub(in crate::service) fn check_redirect_uri(client: &Client, sent: &str) -> Res
 ///
 /// # Errors
 /// `tenant_suspended`, `client_disabled`.
-pub(in crate::service) fn check_client(entry: &TenantEntry, client: &Client) -> Result<()> {
+pub(crate) fn check_client(entry: &TenantEntry, client: &Client) -> Result<()> {
     check_tenant(&entry.tenant)?;
     if !client.enabled {
         return Err(Code::ClientDisabled.into());

@@ -2,15 +2,15 @@
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
+use hellojohn_domain::user::UserId;
 
 use super::LoginService;
-use crate::crypto::opaque_token::OpaqueToken;
-use crate::crypto::secret::SecretString;
-use crate::domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
-use crate::domain::user::UserId;
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::service::authenticator::person_of;
-use crate::service::{Code, Principal, Result};
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::authenticator::person_of;
+use crate::{Code, Principal, Result};
 
 /// The tokens of a logout. Both are optional and may have expired.
 #[derive(Debug, Clone, Default)]

@@ -4,6 +4,12 @@
 //! not show whether the address has an account.
 
 use hellojohn_control::documents::Tenant;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::sent_code::CodePurpose;
+use hellojohn_domain::user::{User, UserStatus};
 
 use super::LoginService;
 use super::audited::{AuditedError, AuditedResult};
@@ -13,16 +19,10 @@ use super::login_target::LoginTarget;
 use super::password_check::check_status;
 use super::sent_codes::CodeUse;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::crypto::secret::SecretString;
-use crate::domain::email::Email;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::mail::MailKind;
-use crate::domain::sent_code::CodePurpose;
-use crate::domain::user::{User, UserStatus};
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::service::delivery::mail::Recipient;
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::{Code, Error, Result};
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::delivery::mail::Recipient;
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::{Code, Error, Result};
 
 impl LoginService {
     /// Mails a code, if the address has an account.

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use hellojohn_control::TenantEntry;
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::user::UserId;
 
 use super::LoginService;
 use super::request_mail_link::check_tenant;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::secret::SecretString;
-use crate::domain::user::UserId;
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::service::{Code, Result};
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::{Code, Result};
 
 /// A token and its tenant.
 pub(super) struct MailedToken {

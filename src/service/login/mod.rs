@@ -4,31 +4,34 @@
 //! depend on Raft, hold a database connection while a password is hashed, or answer wrong credentials with more than
 //! `invalid_credentials`.
 
-pub(in crate::service) mod audited;
+pub(crate) mod audited;
 mod browser_session;
 mod change_notice;
 mod constant_time;
 mod directory;
 mod federation;
 mod form_answers;
-pub(in crate::service) mod login_target;
+pub(crate) mod login_target;
 mod logout;
 mod mail_code;
 mod mailed_token;
 mod new_device_mail;
-pub(in crate::service) mod passkey;
+pub(crate) mod passkey;
 mod password;
-pub(in crate::service) mod password_check;
+pub(crate) mod password_check;
 mod refresh;
 mod register;
 mod request_mail_link;
 mod reset_password;
 mod role_claims;
-pub(in crate::service) mod second_factor;
-pub(in crate::service) mod sent_codes;
-pub(in crate::service) mod sequence;
-pub(in crate::service) mod session;
+pub(crate) mod second_factor;
+pub(crate) mod sent_codes;
+pub(crate) mod sequence;
+pub(crate) mod session;
 mod verify_email;
+
+use std::sync::Arc;
+use std::time::Duration;
 
 pub use browser_session::{BrowserEntry, BrowserLogin, BrowserUser, NewBrowserSession};
 pub use federation::finish::{SocialLogin, SocialOutcome, SocialReturn};
@@ -36,9 +39,22 @@ pub use federation::login_code::LoginCodeRequest;
 pub use federation::providers::{LoginMethod, SocialLogins};
 pub use federation::start::{ProviderRedirect, SocialStart, SocialTarget};
 pub use form_answers::FormTurn;
-pub(in crate::service) use login_target::{TenantClient, check_client, check_redirect_uri, client_ref};
+use hellojohn_cluster::{ControlPlane, Sealing};
+use hellojohn_config::Config;
+use hellojohn_connectors::outbound::OutboundClient;
+use hellojohn_connectors::providers::directory::DirectoryClient;
+use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::hash_pool::{HashPool, HashPoolError};
+use hellojohn_crypto::password::Password;
+use hellojohn_crypto::sealed::Sealer;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::subject_key::SubjectHasher;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::consent::ConsentPolicy;
+use hellojohn_domain::password_policy::{Blacklist, PasswordPolicy};
+use hellojohn_domain::rng::Rng;
+pub(crate) use login_target::{TenantClient, check_client, check_redirect_uri, client_ref};
 pub use logout::LogoutTokens;
-
 pub use passkey::PasskeyProof;
 pub use password::Credentials;
 pub use refresh::{AuthenticatedRefresh, RefreshRequest};
@@ -46,44 +62,26 @@ pub use register::{FirstSession, NewAccount, Registration, RegistrationOutcome};
 pub use request_mail_link::LinkRequest;
 pub use reset_password::{CompletedReset, PasswordReset};
 pub use second_factor::SecondFactorProof;
-pub(in crate::service) use second_factor::both_factors::has_both_factors;
+pub(crate) use second_factor::both_factors::has_both_factors;
 pub use second_factor::offered::OfferedFactors;
 pub use second_factor::pending_login::{CompletedLogin, MfaRequired, PendingLoginAnswer};
 pub use sequence::LoginOutcome;
 pub use session::NewSession;
-pub(in crate::service) use session::{NewTokenFamily, may_refresh};
+pub(crate) use session::{NewTokenFamily, may_refresh};
 
-use std::sync::Arc;
-use std::time::Duration;
-
-use hellojohn_control::{ClientId, Slug};
-
-use crate::cluster::{ControlPlane, Sealing};
-use crate::config::Config;
-use crate::crypto::hash_pool::{HashPool, HashPoolError};
-use crate::crypto::password::Password;
-use crate::crypto::sealed::Sealer;
-use crate::crypto::secret::SecretString;
-use crate::crypto::subject_key::SubjectHasher;
-use crate::domain::clock::Clock;
-use crate::domain::consent::ConsentPolicy;
-use crate::domain::password_policy::{Blacklist, PasswordPolicy};
-use crate::domain::rng::Rng;
-use crate::outbound::OutboundClient;
-use crate::providers::directory::DirectoryClient;
-use crate::service::account_fields::password_policy_of;
-use crate::service::authenticator::Authenticator;
-use crate::service::delivery::{MailWriter, SmsSender};
-use crate::service::implied_tenant::implied_tenant;
-use crate::service::limits::RateLimiter;
-use crate::service::tokens::TokenIssuer;
-use crate::service::user_store::UserStores;
-use crate::service::{Code, Error, Result};
+use crate::account_fields::password_policy_of;
+use crate::authenticator::Authenticator;
+use crate::delivery::{MailWriter, SmsSender};
+use crate::implied_tenant::implied_tenant;
+use crate::limits::RateLimiter;
+use crate::tokens::TokenIssuer;
+use crate::user_store::UserStores;
+use crate::{Code, Error, Result};
 
 /// How long a used refresh token still yields its successor.
 pub const REFRESH_OVERLAP: Duration = Duration::from_secs(10);
 /// `Retry-After` for a busy node.
-pub(in crate::service) const BUSY_RETRY: Duration = Duration::from_secs(1);
+pub(crate) const BUSY_RETRY: Duration = Duration::from_secs(1);
 
 /// The part of the configuration that accounts use.
 #[derive(Debug, Clone)]
@@ -190,7 +188,7 @@ pub struct LoginParts {
 
 /// The use cases of logins. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct LoginService(pub(in crate::service) Arc<LoginParts>);
+pub struct LoginService(pub(crate) Arc<LoginParts>);
 
 impl LoginService {
     /// The use cases over `parts`.
@@ -235,7 +233,7 @@ impl LoginService {
     }
 
     /// Which scopes are granted without asking.
-    pub(in crate::service) fn consent_policy(&self) -> &ConsentPolicy {
+    pub(crate) fn consent_policy(&self) -> &ConsentPolicy {
         &self.0.settings.consent
     }
 
@@ -246,7 +244,7 @@ impl LoginService {
 }
 
 /// The answer to an error of the hash pool.
-pub(in crate::service) fn hash_pool_error(error: &HashPoolError) -> Error {
+pub(crate) fn hash_pool_error(error: &HashPoolError) -> Error {
     match error {
         HashPoolError::Busy | HashPoolError::ShuttingDown => Error::busy(BUSY_RETRY).context(error),
         HashPoolError::Hash(_) => Error::internal(error),
@@ -260,6 +258,6 @@ impl From<HashPoolError> for Error {
 }
 
 /// Parses a typed password. Its length is limited, because hashing a very long one would cost too much.
-pub(in crate::service) fn parse_password(typed: &SecretString) -> Result<Password> {
+pub(crate) fn parse_password(typed: &SecretString) -> Result<Password> {
     Password::parse(typed).map_err(|error| Error::bad_input(Code::InvalidParameter, error.to_string()))
 }

@@ -11,14 +11,14 @@ use std::time::Duration;
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
 use sha2::{Digest as _, Sha256};
 
 use super::LoginService;
-use crate::domain::mail::MailKind;
-use crate::domain::user::User;
-use crate::service::Result;
-use crate::service::audit::Requester;
-use crate::store::UnitOfWork;
+use crate::Result;
+use crate::audit::Requester;
 
 /// How long a device is remembered after its last login.
 const KNOWN_FOR: Duration = Duration::from_secs(180 * 24 * 60 * 60);
@@ -28,7 +28,7 @@ const PAUSE: Duration = Duration::from_secs(60 * 60);
 impl LoginService {
     /// Remembers the device of a login. If it is new and the account has others, queues a mail and returns true. The account's row
     /// must be locked. Does nothing without a mail server or for an unverified address, which may be somebody else's.
-    pub(in crate::service) async fn remember_device(
+    pub(crate) async fn remember_device(
         &self,
         work: &mut UnitOfWork,
         tenant: &Tenant,

@@ -6,6 +6,12 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::webauthn::{PasskeyAnswer, PasskeyUse, RelyingParty, challenge};
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::passkeys::Passkey;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
@@ -14,20 +20,14 @@ use super::browser_session::BrowserEntry;
 use super::login_target::LoginTarget;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginParts, LoginService};
-use crate::crypto::secret::SecretString;
-use crate::crypto::webauthn::{PasskeyAnswer, PasskeyUse, RelyingParty, challenge};
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::user::UserId;
-use crate::service::audit::{AccountEvent, Requester};
-use crate::service::limits::LimitedAction;
-use crate::service::{Code, Result};
-use crate::store::UnitOfWork;
-use crate::store::pg::passkeys::Passkey;
+use crate::audit::{AccountEvent, Requester};
+use crate::limits::LimitedAction;
+use crate::{Code, Result};
 
 /// As long as a form works: the browser offers passkeys for as long as the login page is open.
 const CHALLENGE_TTL: Duration = Duration::from_secs(60 * 60);
 /// How long the browser waits for the person, in milliseconds (Web Authentication Level 3 §15.1).
-pub(in crate::service) const CEREMONY_MILLIS: u32 = 300_000;
+pub(crate) const CEREMONY_MILLIS: u32 = 300_000;
 
 /// The answer of a passkey, in the browser that got its challenge.
 #[derive(Debug, Clone)]
@@ -40,19 +40,19 @@ pub struct PasskeyProof {
 impl LoginParts {
     /// # Errors
     /// `provider_not_allowed` if the tenant has no passkeys.
-    pub(in crate::service) fn relying_party<'a>(&'a self, tenant: &'a Tenant) -> Result<RelyingParty<'a>> {
+    pub(crate) fn relying_party<'a>(&'a self, tenant: &'a Tenant) -> Result<RelyingParty<'a>> {
         let id = tenant.settings.passkey_domain().ok_or(Code::ProviderNotAllowed)?;
         Ok(RelyingParty { id, origin: &self.settings.origin })
     }
 
     /// A new challenge for the purpose: the ceremony, the tenant, and who may answer.
-    pub(in crate::service) fn passkey_challenge(&self, purpose: [&str; 3]) -> String {
+    pub(crate) fn passkey_challenge(&self, purpose: [&str; 3]) -> String {
         let end = self.clock.now().plus(CHALLENGE_TTL);
         URL_SAFE_NO_PAD.encode(challenge::issue(&self.keyed, self.rng.as_ref(), purpose, end))
     }
 
     /// Marks the answer's challenge as used. False if it is not good for the purpose, or no more.
-    pub(in crate::service) async fn use_challenge(
+    pub(crate) async fn use_challenge(
         &self,
         work: &mut UnitOfWork,
         purpose: [&str; 3],
@@ -105,7 +105,7 @@ impl LoginParts {
 }
 
 /// §5.8.3.
-pub(in crate::service) fn descriptors(passkeys: &[Passkey]) -> Value {
+pub(crate) fn descriptors(passkeys: &[Passkey]) -> Value {
     let describe = |Passkey { credential, .. }: &Passkey| json!({"type": "public-key", "id": URL_SAFE_NO_PAD.encode(&credential.id), "transports": credential.transports});
     passkeys.iter().map(describe).collect()
 }

@@ -5,6 +5,11 @@
 
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::password::{Password, PasswordCheck};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::user::{PasswordHash, User};
 
 use super::audited::AuditedResult;
 use super::login_target::LoginTarget;
@@ -12,14 +17,9 @@ use super::password_check::check_status;
 use super::second_factor::SecondFactorProof;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
-use crate::crypto::password::{Password, PasswordCheck};
-use crate::crypto::secret::SecretString;
-use crate::domain::email::Email;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::user::{PasswordHash, User};
-use crate::service::audit::{AccountEvent, Requester};
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::{Code, Result};
+use crate::audit::{AccountEvent, Requester};
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::{Code, Result};
 
 /// The request to log in with a password.
 #[derive(Debug, Clone)]

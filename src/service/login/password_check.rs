@@ -2,18 +2,18 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
+use hellojohn_crypto::hash_pool::HashPoolError;
+use hellojohn_crypto::password::{Password, PasswordCheck};
+use hellojohn_domain::email::Email;
+use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_store::UnitOfWork;
 use uuid::Uuid;
 
 use super::audited::{AuditedError, AuditedResult};
 use super::{LoginService, hash_pool_error};
-use crate::crypto::hash_pool::HashPoolError;
-use crate::crypto::password::{Password, PasswordCheck};
-use crate::domain::email::Email;
-use crate::domain::user::{User, UserId, UserStatus};
-use crate::service::audit::{AccountEvent, AuditOutcome};
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AccountEvent, AuditOutcome};
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::{Code, Error, Result};
 
 impl LoginService {
     /// Compares a password with that of the account. Without an account, with an unusable hash, and after too many guesses during
@@ -69,7 +69,7 @@ impl LoginService {
     /// # Errors
     /// `invalid_credentials`, counted as a failed login if the account has a password; after the right password `account_locked`
     /// and `account_disabled`; `too_many_requests`; `invalid_token` if the account was deleted; `busy`; `storage_unavailable`.
-    pub(in crate::service) async fn confirm_password(
+    pub(crate) async fn confirm_password(
         &self,
         event: &AccountEvent<'_>,
         tenant: &Tenant,
@@ -119,11 +119,7 @@ impl LoginService {
     /// # Errors
     /// `account_disabled`, `account_locked`; `invalid_credentials` if the password changed, the account was deleted, or guessing
     /// went on during a lockout; `storage_unavailable`.
-    pub(in crate::service) async fn lock_verified_account(
-        &self,
-        work: &mut UnitOfWork,
-        verified: &User,
-    ) -> Result<User> {
+    pub(crate) async fn lock_verified_account(&self, work: &mut UnitOfWork, verified: &User) -> Result<User> {
         let user = work.users().find_for_update(verified.id).await?.ok_or(Code::InvalidCredentials)?;
         let now = self.0.clock.now();
         // Parallel wrong guesses may have locked the account since the password was compared.

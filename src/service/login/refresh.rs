@@ -7,23 +7,25 @@
 
 use hellojohn_control::documents::{Client, ClientType};
 use hellojohn_control::{ClientId, ScopeName, Slug, TenantEntry, Timestamp, View};
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_crypto::sealed_successor::{open_successor, seal_successor};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::consent::OFFLINE_SCOPE;
+use hellojohn_domain::refresh_token::{
+    FamilyGrant, RevocationReason, SealedSuccessor, TokenFamily, TokenHash,
+};
+use hellojohn_domain::user::{User, UserStatus};
+use hellojohn_store::Database;
+use hellojohn_store::pg::refresh_rotation::TokenRotation;
+use hellojohn_store::pg::refresh_tokens::PresentedToken;
 use uuid::Uuid;
 
 use super::session::may_refresh;
 use super::{LoginService, REFRESH_OVERLAP};
-use crate::crypto::opaque_token::OpaqueToken;
-use crate::crypto::sealed_successor::{open_successor, seal_successor};
-use crate::crypto::secret::SecretString;
-use crate::domain::consent::OFFLINE_SCOPE;
-use crate::domain::refresh_token::{FamilyGrant, RevocationReason, SealedSuccessor, TokenFamily, TokenHash};
-use crate::domain::user::{User, UserStatus};
-use crate::service::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
-use crate::service::tokens::rights_claims::RightsClaims;
-use crate::service::tokens::{AuthorizedGrant, TokenSet, allowed_scopes, resources};
-use crate::service::{Code, Error, Result};
-use crate::store::Database;
-use crate::store::pg::refresh_rotation::TokenRotation;
-use crate::store::pg::refresh_tokens::PresentedToken;
+use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
+use crate::tokens::rights_claims::RightsClaims;
+use crate::tokens::{AuthorizedGrant, TokenSet, allowed_scopes, resources};
+use crate::{Code, Error, Result};
 
 /// The request to exchange a refresh token.
 #[derive(Debug, Clone)]

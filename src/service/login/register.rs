@@ -1,23 +1,23 @@
 //! Register: a new account in a tenant.
 
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::rng;
+use hellojohn_domain::user::{PasswordHash, User, UserId};
 
 use super::login_target::{BrowserTarget, LoginTarget, TenantClient};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::session::{NewSession, needs_no_consent_page};
 use super::{LoginService, parse_password};
-use crate::crypto::cookie_tokens::CookieTokens;
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::mail::MailKind;
-use crate::domain::return_to::ReturnTo;
-use crate::domain::rng;
-use crate::domain::user::{PasswordHash, User, UserId};
-use crate::service::account_fields::{FieldErrors, password_policy_of};
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::service::delivery::mail::Recipient;
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::{Code, Error, Result};
+use crate::account_fields::{FieldErrors, password_policy_of};
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::delivery::mail::Recipient;
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::{Code, Error, Result};
 
 /// The request to register. It has no fields that only an administrator may set.
 #[derive(Debug, Clone)]

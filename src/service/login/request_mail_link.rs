@@ -5,20 +5,20 @@
 
 use hellojohn_control::documents::{Tenant, TenantStatus};
 use hellojohn_control::{ClientId, Slug, Timestamp};
+use hellojohn_domain::email::Email;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
 use super::constant_time::with_constant_time;
-use crate::domain::email::Email;
-use crate::domain::mail::MailKind;
-use crate::domain::user::{User, UserId};
-use crate::service::account_fields::FieldErrors;
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::service::authenticator::person_of;
-use crate::service::delivery::mail::Recipient;
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::principal::Authorizer as _;
-use crate::service::{Code, Error, Principal, Result};
-use crate::store::UnitOfWork;
+use crate::account_fields::FieldErrors;
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::authenticator::person_of;
+use crate::delivery::mail::Recipient;
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::principal::Authorizer as _;
+use crate::{Code, Error, Principal, Result};
 
 /// The request for a mail with a link.
 #[derive(Debug, Clone)]
@@ -72,7 +72,7 @@ impl LoginService {
     ///
     /// # Errors
     /// `storage_unavailable`.
-    pub(in crate::service) async fn send_first_verification(
+    pub(crate) async fn send_first_verification(
         &self,
         requester: &Requester,
         tenant: &Tenant,
@@ -178,7 +178,7 @@ fn limited_action_of(kind: MailKind) -> LimitedAction {
 
 /// # Errors
 /// `tenant_suspended`.
-pub(in crate::service) fn check_tenant(tenant: &Tenant) -> Result<()> {
+pub(crate) fn check_tenant(tenant: &Tenant) -> Result<()> {
     match tenant.status {
         TenantStatus::Active => Ok(()),
         TenantStatus::Suspended => Err(Code::TenantSuspended.into()),

@@ -1,23 +1,23 @@
 //! Set a new password with the token of a mailed link.
 
 use hellojohn_control::ClientId;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::{PasswordHash, UserId};
+use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::mail_tokens::ResetToken;
 
 use super::login_target::{LoginTarget, TenantClient};
 use super::mailed_token::{MailedToken, event};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::session::needs_no_consent_page;
 use super::{LoginService, parse_password};
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::mail::MailKind;
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::user::{PasswordHash, UserId};
-use crate::service::account_fields::{FieldErrors, password_policy_of};
-use crate::service::audit::{AccountAction, AccountEvent, Requester};
-use crate::service::limits::LimitedAction;
-use crate::service::{Code, Result};
-use crate::store::UnitOfWork;
-use crate::store::pg::mail_tokens::ResetToken;
+use crate::account_fields::{FieldErrors, password_policy_of};
+use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::limits::LimitedAction;
+use crate::{Code, Result};
 
 /// The request field with the new password.
 const NEW: &str = "new_password";
@@ -192,11 +192,7 @@ impl LoginService {
     }
 
     /// Removes passkeys and the number that were added before the address was verified. Whether there were any.
-    pub(in crate::service) async fn remove_unproven_keys(
-        &self,
-        work: &mut UnitOfWork,
-        user: UserId,
-    ) -> Result<bool> {
+    pub(crate) async fn remove_unproven_keys(&self, work: &mut UnitOfWork, user: UserId) -> Result<bool> {
         let added =
             work.passkeys().delete_unproven(user).await? | work.phone_numbers().delete_unproven(user).await?;
         if added && work.totp().find(user).await?.is_none() {

@@ -2,14 +2,14 @@
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::ClaimSource;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
-use crate::domain::role::Role;
-use crate::domain::user::UserId;
-use crate::service::Result;
-use crate::service::tokens::RoleClaims;
-use crate::service::tokens::rights_claims::RightsClaims;
-use crate::store::UnitOfWork;
+use crate::Result;
+use crate::tokens::RoleClaims;
+use crate::tokens::rights_claims::RightsClaims;
 
 /// Most permissions in a token, because it is sent with every request.
 const MAX_PERMISSIONS: usize = 256;

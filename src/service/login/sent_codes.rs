@@ -1,35 +1,35 @@
 //! Makes, sends and checks the codes that go by mail or SMS.
 
 use hellojohn_control::documents::Tenant;
+use hellojohn_crypto::address_code;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::phone_number::PhoneNumber;
+use hellojohn_domain::rng;
+use hellojohn_domain::sent_code::CodePurpose;
+use hellojohn_domain::typed_code::code_characters;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
+use hellojohn_texts::{Language, fill};
 
 use super::LoginParts;
-use crate::crypto::address_code;
-use crate::crypto::secret::SecretString;
-use crate::domain::mail::MailKind;
-use crate::domain::phone_number::PhoneNumber;
-use crate::domain::rng;
-use crate::domain::sent_code::CodePurpose;
-use crate::domain::typed_code::code_characters;
-use crate::domain::user::UserId;
-use crate::service::delivery::mail::Recipient;
-use crate::service::error::RateLimit;
-use crate::service::{Error, Result};
-use crate::store::UnitOfWork;
-use crate::texts::{Language, fill};
+use crate::delivery::mail::Recipient;
+use crate::error::RateLimit;
+use crate::{Error, Result};
 
 /// Whose code it is, and what it is good for.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::service) struct CodeUse<'a> {
-    pub(in crate::service) tenant: &'a Tenant,
-    pub(in crate::service) user: UserId,
-    pub(in crate::service) purpose: CodePurpose,
+pub(crate) struct CodeUse<'a> {
+    pub(crate) tenant: &'a Tenant,
+    pub(crate) user: UserId,
+    pub(crate) purpose: CodePurpose,
     /// The pending login or session in which alone it works; empty if it works anywhere.
-    pub(in crate::service) within: &'a [u8],
+    pub(crate) within: &'a [u8],
 }
 
 impl LoginParts {
     /// Queues a new code by mail. False if the last one is too recent.
-    pub(in crate::service) async fn mail_code(
+    pub(crate) async fn mail_code(
         &self,
         work: &mut UnitOfWork,
         of: CodeUse<'_>,
@@ -51,7 +51,7 @@ impl LoginParts {
     ///
     /// # Errors
     /// `too_many_requests`, also if the last one is too recent; `provider_not_allowed` for the number's country.
-    pub(in crate::service) async fn text_code(
+    pub(crate) async fn text_code(
         &self,
         work: &mut UnitOfWork,
         of: CodeUse<'_>,
@@ -73,7 +73,7 @@ impl LoginParts {
     }
 
     /// Uses a code up and returns where it went. A wrong one is counted when `work` is committed.
-    pub(in crate::service) async fn use_code(
+    pub(crate) async fn use_code(
         &self,
         work: &mut UnitOfWork,
         of: CodeUse<'_>,
@@ -92,6 +92,6 @@ impl LoginParts {
 }
 
 /// The answer to a request for a code while the last one is new.
-pub(in crate::service) fn too_recent(purpose: CodePurpose) -> Error {
+pub(crate) fn too_recent(purpose: CodePurpose) -> Error {
     Error::rate_limited(RateLimit { limit: 1, remaining: 0, reset: purpose.cool_down() })
 }

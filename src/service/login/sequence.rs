@@ -6,6 +6,13 @@
 //! `second_factor::pending_login` calls the same function when the second factor arrives.
 
 use hellojohn_control::Timestamp;
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::refresh_token::{Authentication, TokenHash};
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
 use super::audited::{AuditedError, AuditedResult};
@@ -14,15 +21,8 @@ use super::password_check::check_status;
 use super::second_factor::pending_login::MfaRequired;
 use super::second_factor::{FactorAccount, SecondFactorProof, trusted_device};
 use super::session::NewSession;
-use crate::crypto::opaque_token::OpaqueToken;
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::mail::MailKind;
-use crate::domain::refresh_token::{Authentication, TokenHash};
-use crate::domain::user::User;
-use crate::service::audit::{AccountAction, AccountEvent};
-use crate::service::{Code, Error};
-use crate::store::UnitOfWork;
+use crate::audit::{AccountAction, AccountEvent};
+use crate::{Code, Error};
 
 /// The result of a login whose first factor was right.
 #[derive(Debug)]

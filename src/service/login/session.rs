@@ -2,24 +2,24 @@
 
 use hellojohn_control::documents::{Client, GrantType};
 use hellojohn_control::{ScopeName, TenantEntry, Timestamp};
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::refresh_token::{
+    Authentication, FamilyGrant, FamilyId, RefreshToken, RefreshTokenId, TokenFamily, TokenHash,
+};
+use hellojohn_domain::rng;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
 use super::browser_session::NewBrowserSession;
 use super::login_target::{LoginTarget, TenantClient};
-use crate::crypto::opaque_token::OpaqueToken;
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::refresh_token::{
-    Authentication, FamilyGrant, FamilyId, RefreshToken, RefreshTokenId, TokenFamily, TokenHash,
-};
-use crate::domain::rng;
-use crate::domain::user::User;
-use crate::service::audit::Requester;
-use crate::service::tokens::rights_claims::RightsClaims;
-use crate::service::tokens::{AuthorizedGrant, TokenSet, allowed_scopes};
-use crate::service::usernames::{AddressSource, give_usernames};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
+use crate::audit::Requester;
+use crate::tokens::rights_claims::RightsClaims;
+use crate::tokens::{AuthorizedGrant, TokenSet, allowed_scopes};
+use crate::usernames::{AddressSource, give_usernames};
+use crate::{Code, Error, Result};
 
 /// A new session.
 #[derive(Debug)]
@@ -32,29 +32,29 @@ pub enum NewSession {
 
 /// The parameters of a new token family.
 #[derive(Debug)]
-pub(in crate::service) struct NewTokenFamily {
+pub(crate) struct NewTokenFamily {
     /// How the person was authenticated.
-    pub(in crate::service) authentication: Authentication,
+    pub(crate) authentication: Authentication,
     /// Its end; by default after the configured lifetime.
-    pub(in crate::service) ends: Option<Timestamp>,
+    pub(crate) ends: Option<Timestamp>,
     /// The person's `User-Agent`; `None` if the request comes from the client's server.
-    pub(in crate::service) user_agent: Option<String>,
+    pub(crate) user_agent: Option<String>,
     /// The granted scope.
-    pub(in crate::service) scope: Vec<ScopeName>,
+    pub(crate) scope: Vec<ScopeName>,
     /// The grant.
-    pub(in crate::service) grant: FamilyGrant,
+    pub(crate) grant: FamilyGrant,
     /// The browser session that it belongs to.
-    pub(in crate::service) browser_session: Option<FamilyId>,
+    pub(crate) browser_session: Option<FamilyId>,
     /// The audience that its access tokens may have (RFC 8707).
-    pub(in crate::service) resources: Vec<String>,
+    pub(crate) resources: Vec<String>,
     /// The audience of the first access token.
-    pub(in crate::service) target: Vec<String>,
+    pub(crate) target: Vec<String>,
     /// The nonce of the first ID token.
-    pub(in crate::service) nonce: Option<String>,
+    pub(crate) nonce: Option<String>,
 }
 
 /// Whether the client may use refresh tokens. Checked when one is issued and whenever one is used.
-pub(in crate::service) fn may_refresh(client: &Client) -> bool {
+pub(crate) fn may_refresh(client: &Client) -> bool {
     client.grant_types.contains(&GrantType::RefreshToken)
 }
 
@@ -67,7 +67,7 @@ impl LoginService {
     /// Starts a session. Takes effect when `work` is committed.
     ///
     /// Does not ask for the second factor. Logins must call `complete_login`, which does.
-    pub(in crate::service) async fn start_session(
+    pub(crate) async fn start_session(
         &self,
         work: &mut UnitOfWork,
         target: &LoginTarget,
@@ -133,7 +133,7 @@ impl LoginService {
     }
 
     /// Starts a token family with its first tokens. Takes effect when `work` is committed. Does not ask for the second factor.
-    pub(in crate::service) async fn start_token_family(
+    pub(crate) async fn start_token_family(
         &self,
         work: &mut UnitOfWork,
         tenant_client: &TenantClient,
@@ -192,7 +192,7 @@ impl LoginService {
     }
 
     /// Gives a username to an account that has none: a new one, or one that a node of an older release made.
-    pub(in crate::service) async fn with_username(
+    pub(crate) async fn with_username(
         &self,
         work: &mut UnitOfWork,
         entry: &TenantEntry,

@@ -1,11 +1,12 @@
 //! Verify an address with the token of a mailed link.
 
+use hellojohn_crypto::secret::SecretString;
+
 use super::LoginService;
 use super::mailed_token::event;
-use crate::crypto::secret::SecretString;
-use crate::service::audit::{AccountAction, Requester};
-use crate::service::limits::LimitedAction;
-use crate::service::{Code, Result};
+use crate::audit::{AccountAction, Requester};
+use crate::limits::LimitedAction;
+use crate::{Code, Result};
 
 impl LoginService {
     /// Marks the address as verified. The token stays valid until it expires, so that opening the link twice, or after a mail

@@ -3,12 +3,13 @@
 //! An assertion can be used once, at any node. Used ones are kept in the tenant's user database. If that is down,
 //! these clients are refused and can try again; clients with a secret still get in.
 
+use hellojohn_crypto::jwt::{AssertionError, ClientAssertion};
+use hellojohn_crypto::secret::SecretString;
+
 use super::client_authentication::invalid_client;
 use super::{ClientProof, OAuthService, PresentedClient};
-use crate::crypto::jwt::{AssertionError, ClientAssertion};
-use crate::crypto::secret::SecretString;
-use crate::service::login::TenantClient;
-use crate::service::{Code, Error, Result};
+use crate::login::TenantClient;
+use crate::{Code, Error, Result};
 
 impl PresentedClient {
     /// Reads the client's name from its assertion. The request may repeat the name.

@@ -3,15 +3,15 @@
 
 use hellojohn_control::ScopeName;
 use hellojohn_control::documents::{Client, ClientType, GrantType};
+use hellojohn_crypto::pkce::CodeChallenge;
+use hellojohn_domain::mfa::{LOA_ONE, LOA_TWO};
+use hellojohn_domain::user::UserId;
 
 use super::claims_parameter::{LoginConditions, parse_login_conditions};
 use super::id_token_hint::hinted_person;
 use super::{Params, scope};
-use crate::crypto::pkce::CodeChallenge;
-use crate::domain::mfa::{LOA_ONE, LOA_TWO};
-use crate::domain::user::UserId;
-use crate::service::login::TenantClient;
-use crate::service::{Code, Error, Result};
+use crate::login::TenantClient;
+use crate::{Code, Error, Result};
 
 /// Longest nonce, in bytes.
 const MAX_NONCE: usize = 1024;

@@ -9,6 +9,13 @@
 
 use hellojohn_control::documents::{Client, ResponseMode};
 use hellojohn_control::{ClientId, Slug, Timestamp};
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::authorization_code::{AuthorizationCode, CODE_TTL};
+use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::user::{User, UserStatus};
 use url::form_urlencoded;
 
 use super::authorization_request::{
@@ -17,16 +24,9 @@ use super::authorization_request::{
 use super::authorize_outcome::ConsentPrompt;
 use super::current_login::CurrentLogin;
 use super::{AuthorizationResponse, AuthorizeOutcome, LoginPrompt, OAuthService, Params, TenantHint};
-use crate::crypto::cookie_tokens::CookieTokens;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::secret::SecretString;
-use crate::domain::authorization_code::{AuthorizationCode, CODE_TTL};
-use crate::domain::refresh_token::TokenHash;
-use crate::domain::return_to::ReturnTo;
-use crate::domain::user::{User, UserStatus};
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::service::login::{TenantClient, check_client, check_redirect_uri, client_ref};
-use crate::service::{AdminRights, Code, Error, Result};
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::login::{TenantClient, check_client, check_redirect_uri, client_ref};
+use crate::{AdminRights, Code, Error, Result};
 
 /// The parameter with the time at which the request began, signed.
 pub(super) const BEGAN_PARAM: &str = "hj_begun";
@@ -89,7 +89,7 @@ impl OAuthService {
     ///
     /// # Errors
     /// `forbidden` for a request to a foreign tenant.
-    pub(in crate::service) fn check_authorization_request(
+    pub(crate) fn check_authorization_request(
         &self,
         rights: &AdminRights,
         path: Option<Slug>,

@@ -2,11 +2,11 @@
 
 use hellojohn_control::documents::ResponseMode;
 use hellojohn_control::{ClientId, ScopeName, Slug};
+use hellojohn_domain::return_to::ReturnTo;
 use url::form_urlencoded;
 
 use super::NamedClient;
-use crate::domain::return_to::ReturnTo;
-use crate::service::Error;
+use crate::Error;
 
 /// An answer to the client at its checked redirect URI.
 #[derive(Clone, PartialEq, Eq)]

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::authorization_request::invalid_parameter;
-use crate::service::Result;
+use crate::Result;
 
 /// Conditions on the login.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -2,13 +2,13 @@
 
 use hellojohn_control::ClientId;
 use hellojohn_control::documents::{AuthMethod, Client, TenantStatus};
+use hellojohn_crypto::secret::SecretString;
 use sha2::{Digest as _, Sha256};
 use subtle::{Choice, ConstantTimeEq as _};
 
 use super::{OAuthService, TenantHint};
-use crate::crypto::secret::SecretString;
-use crate::service::login::TenantClient;
-use crate::service::{Code, Error, Result};
+use crate::login::TenantClient;
+use crate::{Code, Error, Result};
 
 /// The credentials of a client.
 #[derive(Debug, Clone)]

@@ -4,9 +4,9 @@ use hellojohn_control::documents::GrantType;
 
 use super::authorization_request::may_not_use;
 use super::{OAuthService, Params, scope};
-use crate::service::login::TenantClient;
-use crate::service::tokens::TokenSet;
-use crate::service::{Code, Error, Result};
+use crate::login::TenantClient;
+use crate::tokens::TokenSet;
+use crate::{Code, Error, Result};
 
 /// Scopes about a person. This grant has none (OpenID Connect Core §3.1.2.1, §11).
 const OF_PEOPLE: [&str; 2] = ["openid", "offline_access"];

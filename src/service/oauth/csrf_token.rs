@@ -3,10 +3,10 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::rng;
 
 use super::OAuthService;
-use crate::crypto::secret::SecretString;
-use crate::domain::rng;
 
 /// How long a form is valid.
 const LIFE_MILLIS: i64 = 60 * 60 * 1000;

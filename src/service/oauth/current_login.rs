@@ -4,16 +4,16 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::authorization_code::AuthorizingSession;
+use hellojohn_domain::user::UserId;
 
 use super::OAuthService;
 use super::authorization_request::{AuthorizationRequest, TwoFactors};
 use super::authorize::AuthorizeInput;
-use crate::domain::authorization_code::AuthorizingSession;
-use crate::domain::user::UserId;
-use crate::service::authenticator::person_of;
-use crate::service::login::{TenantClient, has_both_factors};
-use crate::service::principal::Authorizer as _;
-use crate::service::{Code, Result};
+use crate::authenticator::person_of;
+use crate::login::{TenantClient, has_both_factors};
+use crate::principal::Authorizer as _;
+use crate::{Code, Result};
 
 /// How far a provider's clock may be behind. The provider tells when the person was authenticated.
 const SKEW: Duration = Duration::from_secs(60);

@@ -6,22 +6,22 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{Client, GrantType};
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::pkce::CodeChallenge;
+use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, CodeUse};
+use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_domain::refresh_token::{
+    Authentication, FamilyGrant, FamilyId, RevocationReason, TokenFamily, TokenHash,
+};
+use hellojohn_domain::user::{User, UserStatus};
+use hellojohn_store::UnitOfWork;
 
 use super::authorization_request::{may_not_use, missing_parameter};
 use super::{OAuthService, Params};
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::pkce::CodeChallenge;
-use crate::domain::authorization_code::{AuthorizationCode, AuthorizingSession, CodeUse};
-use crate::domain::browser_session::BrowserSession;
-use crate::domain::refresh_token::{
-    Authentication, FamilyGrant, FamilyId, RevocationReason, TokenFamily, TokenHash,
-};
-use crate::domain::user::{User, UserStatus};
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::service::login::{NewTokenFamily, TenantClient};
-use crate::service::tokens::{TokenSet, allowed_scopes, resources};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::login::{NewTokenFamily, TenantClient};
+use crate::tokens::{TokenSet, allowed_scopes, resources};
+use crate::{Code, Error, Result};
 
 /// What a valid code grants at its redemption.
 struct CodeGrant {

@@ -1,15 +1,15 @@
 //! Reads `id_token_hint` (OpenID Connect Core §3.1.2.1, RP-Initiated Logout §2).
 
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp, View};
+use hellojohn_crypto::jwt::{IdTokenHint, TokenError, keys_of, parse_id_token_hint, verify_id_token_hint};
+use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::user::UserId;
 
 use super::OAuthService;
 use super::authorization_request::invalid_parameter;
-use crate::crypto::jwt::{IdTokenHint, TokenError, keys_of, parse_id_token_hint, verify_id_token_hint};
-use crate::domain::browser_session::BrowserSession;
-use crate::domain::refresh_token::FamilyId;
-use crate::domain::user::UserId;
-use crate::service::login::TenantClient;
-use crate::service::{Error, Result};
+use crate::login::TenantClient;
+use crate::{Error, Result};
 
 /// The person in an ID token that this client got from this tenant.
 ///
@@ -26,7 +26,7 @@ pub(super) fn hinted_person(place: &TenantClient, token: &str) -> Result<UserId>
 
 impl OAuthService {
     /// Checks an ID token of the tenant as an application would.
-    pub(in crate::service) fn check_id_token(
+    pub(crate) fn check_id_token(
         &self,
         entry: &TenantEntry,
         token: &str,

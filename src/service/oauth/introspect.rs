@@ -2,18 +2,18 @@
 
 use hellojohn_control::documents::TenantStatus;
 use hellojohn_control::{Slug, TenantEntry, Timestamp};
+use hellojohn_crypto::jwt::AccessClaims;
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::user::UserStatus;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use subtle::ConstantTimeEq as _;
 
 use super::{ClientProof, OAuthService, PresentedClient, TenantHint};
-use crate::crypto::jwt::AccessClaims;
-use crate::crypto::opaque_token::OpaqueToken;
-use crate::domain::refresh_token::TokenHash;
-use crate::domain::user::UserStatus;
-use crate::service::login::{TenantClient, may_refresh};
-use crate::service::tokens::{join_scopes, person_claims};
-use crate::service::{Code, Error, Result};
+use crate::login::{TenantClient, may_refresh};
+use crate::tokens::{join_scopes, person_claims};
+use crate::{Code, Error, Result};
 
 /// The caller.
 #[derive(Debug)]
@@ -122,7 +122,7 @@ impl OAuthService {
     }
 
     /// Whether its client could use this refresh token now.
-    pub(in crate::service) async fn is_refreshable(&self, token: &OpaqueToken) -> Result<bool> {
+    pub(crate) async fn is_refreshable(&self, token: &OpaqueToken) -> Result<bool> {
         Ok(self.introspect_refresh(None, token).await?.is_some())
     }
 

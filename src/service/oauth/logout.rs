@@ -9,14 +9,14 @@
 
 use hellojohn_control::documents::ResponseMode;
 use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_domain::browser_session::BrowserSession;
 
 use super::authorization_request::invalid_parameter;
 use super::id_token_hint::{LogoutHint, read_logout_hint};
 use super::{AuthorizationResponse, OAuthService, PageTenant, Params, TenantHint};
-use crate::crypto::cookie_tokens::CookieTokens;
-use crate::domain::browser_session::BrowserSession;
-use crate::service::audit::Requester;
-use crate::service::{Code, Error, Result};
+use crate::audit::Requester;
+use crate::{Code, Error, Result};
 
 /// A logout request with what the browser sent along.
 #[derive(Debug)]

@@ -25,9 +25,18 @@ mod token_request;
 mod trial;
 mod userinfo;
 
+use std::sync::Arc;
+
 pub use authorize::AuthorizeInput;
 pub use authorize_outcome::{AuthorizationResponse, AuthorizeOutcome, ConsentPrompt, LoginPrompt};
 pub use client_authentication::{ClientProof, PresentedClient};
+use hellojohn_cluster::ControlPlane;
+use hellojohn_config::Config;
+use hellojohn_crypto::CipherFailure;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::signed_timestamp::TimestampSigner;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::rng::Rng;
 pub use introspect::{Introspection, IntrospectionCaller};
 pub use logout::{LogoutInput, LogoutOutcome};
 pub use page_tenant::PageTenant;
@@ -36,19 +45,10 @@ pub use tenant_lookup::{NamedClient, TenantHint};
 pub use token_request::RequestedGrant;
 pub use trial::{ClientTrial, TrialStart};
 
-use std::sync::Arc;
-
 use super::authenticator::Authenticator;
 use super::login::LoginService;
 use super::tokens::TokenIssuer;
 use super::user_store::UserStores;
-use crate::cluster::ControlPlane;
-use crate::config::Config;
-use crate::crypto::CipherFailure;
-use crate::crypto::secret::SecretString;
-use crate::crypto::signed_timestamp::TimestampSigner;
-use crate::domain::clock::Clock;
-use crate::domain::rng::Rng;
 
 /// Settings of the OAuth endpoints.
 #[derive(Debug, Clone)]

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use hellojohn_control::documents::{Branding, Client, Tenant, TenantStatus};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_domain::first_factor::FirstFactor;
 
 use super::tenant_lookup::only_tenant_of;
 use super::{NamedClient, OAuthService, TenantHint};
-use crate::domain::first_factor::FirstFactor;
-use crate::service::login::LoginMethod;
-use crate::service::{Code, Error, Result};
+use crate::login::LoginMethod;
+use crate::{Code, Error, Result};
 
 /// The tenant of a hosted page, with the client if one is named.
 #[derive(Debug, Clone)]

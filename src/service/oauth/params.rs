@@ -1,7 +1,7 @@
 //! Request parameters from a query or a form. Each may come once, and an empty one counts as missing (RFC 6749
 //! §3.1).
 
-use crate::crypto::secret::SecretString;
+use hellojohn_crypto::secret::SecretString;
 
 /// Most parameters of a request.
 const MAX_PARAMS: usize = 64;

@@ -2,13 +2,13 @@
 //! is.
 
 use hellojohn_control::documents::ClientType;
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_domain::refresh_token::{RevocationReason, TokenHash};
 
 use super::{OAuthService, PresentedClient, TenantHint};
-use crate::crypto::opaque_token::OpaqueToken;
-use crate::domain::refresh_token::{RevocationReason, TokenHash};
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::service::login::TenantClient;
-use crate::service::{Code, Result};
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::login::TenantClient;
+use crate::{Code, Result};
 
 impl OAuthService {
     /// Revokes a refresh token with its session, or a single access token.

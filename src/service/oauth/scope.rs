@@ -2,12 +2,12 @@
 
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ScopeName, TenantEntry};
+use hellojohn_domain::consent::OFFLINE_SCOPE;
 
 use super::Params;
-use crate::domain::consent::OFFLINE_SCOPE;
-use crate::service::catalogue::new_documents::has_usual_scopes;
-use crate::service::tokens::allowed_scopes;
-use crate::service::{Code, Error, Result};
+use crate::catalogue::new_documents::has_usual_scopes;
+use crate::tokens::allowed_scopes;
+use crate::{Code, Error, Result};
 
 /// Most scopes of a request.
 const MAX_SCOPES: usize = 256;

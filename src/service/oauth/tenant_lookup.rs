@@ -6,8 +6,8 @@ use hellojohn_control::{ClientId, Slug, TenantEntry, View};
 
 use super::token_request::tenant_of_grant;
 use super::{OAuthService, Params};
-use crate::service::login::TenantClient;
-use crate::service::{Code, Error, Result};
+use crate::login::TenantClient;
+use crate::{Code, Error, Result};
 
 /// What a request says about its tenant. All of it must agree.
 #[derive(Debug, Clone, Default)]

@@ -1,15 +1,15 @@
 //! The token endpoint (RFC 6749 §3.2).
 
 use hellojohn_control::Slug;
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 
 use super::authorization_request::missing_parameter;
 use super::exchange_code::CodeRedemption;
 use super::{OAuthService, Params, PresentedClient, TenantHint, scope};
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::service::audit::Requester;
-use crate::service::login::{AuthenticatedRefresh, RefreshRequest};
-use crate::service::tokens::TokenSet;
-use crate::service::{Code, Error, Result};
+use crate::audit::Requester;
+use crate::login::{AuthenticatedRefresh, RefreshRequest};
+use crate::tokens::TokenSet;
+use crate::{Code, Error, Result};
 
 /// The grant type of a token request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,6 +5,8 @@
 
 use hellojohn_control::documents::GrantType;
 use hellojohn_control::{ClientId, ScopeName, Slug};
+use hellojohn_crypto::pkce::CodeChallenge;
+use hellojohn_domain::consent::ADMIN_SCOPE;
 use url::form_urlencoded::Serializer;
 
 use super::authorization_request::invalid_parameter;
@@ -12,12 +14,10 @@ use super::authorize::MAX_LOGIN_MILLIS;
 use super::client_authentication::check_enabled;
 use super::exchange_code::CodeRedemption;
 use super::{OAuthService, Params, TenantHint};
-use crate::crypto::pkce::CodeChallenge;
-use crate::domain::consent::ADMIN_SCOPE;
-use crate::service::audit::Requester;
-use crate::service::login::TenantClient;
-use crate::service::tokens::TokenSet;
-use crate::service::{AdminRights, AdminTask, Error, Result};
+use crate::audit::Requester;
+use crate::login::TenantClient;
+use crate::tokens::TokenSet;
+use crate::{AdminRights, AdminTask, Error, Result};
 
 /// A trial of a client by an administrator.
 #[derive(Clone, Copy)]

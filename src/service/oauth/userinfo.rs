@@ -4,10 +4,10 @@ use hellojohn_control::{ScopeName, Slug};
 use serde_json::{Map, Value};
 
 use super::OAuthService;
-use crate::service::authenticator::TokenOwner;
-use crate::service::tokens::person_claims;
-use crate::service::tokens::rights_claims::RightsClaims;
-use crate::service::{Code, Error, Result};
+use crate::authenticator::TokenOwner;
+use crate::tokens::person_claims;
+use crate::tokens::rights_claims::RightsClaims;
+use crate::{Code, Error, Result};
 
 /// The scope that a token must have.
 const OPENID: &str = "openid";

@@ -1,13 +1,13 @@
 //! The clients that are connected to a person's account.
 
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
+use hellojohn_domain::refresh_token::RevocationReason;
 use uuid::Uuid;
 
 use super::OwnAccountService;
-use crate::domain::refresh_token::RevocationReason;
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::service::authenticator::person_of;
-use crate::service::{Code, Principal, Result};
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::authenticator::person_of;
+use crate::{Code, Principal, Result};
 
 /// A client that may act for a person.
 #[derive(Debug, Clone, PartialEq, Eq)]

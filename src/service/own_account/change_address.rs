@@ -3,17 +3,18 @@
 //! An old address that was never confirmed gets none: it may be mistyped. Whether the new one has an account is told only to
 //! somebody who has read its code.
 
+use hellojohn_domain::email::Email;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::sent_code::CodePurpose;
+
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
-use crate::domain::email::Email;
-use crate::domain::mail::MailKind;
-use crate::domain::sent_code::CodePurpose;
-use crate::service::audit::{AccountAction, Requester};
-use crate::service::authenticator::person_of;
-use crate::service::delivery::mail::Recipient;
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::login::sent_codes::{CodeUse, too_recent};
-use crate::service::{Code, Error, Principal, Result};
+use crate::audit::{AccountAction, Requester};
+use crate::authenticator::person_of;
+use crate::delivery::mail::Recipient;
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::login::sent_codes::{CodeUse, too_recent};
+use crate::{Code, Error, Principal, Result};
 
 impl OwnAccountService {
     /// Whether the address is its owner's to change: no directory or SCIM source has set it.

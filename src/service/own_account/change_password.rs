@@ -1,26 +1,26 @@
 //! Change one's own password.
 
 use hellojohn_control::{ClientId, ScopeName};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::refresh_token::{FamilyGrant, RevocationReason};
+use hellojohn_domain::user::{PasswordHash, User};
 
 use super::OwnAccountService;
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::mail::MailKind;
-use crate::domain::refresh_token::{FamilyGrant, RevocationReason};
-use crate::domain::user::{PasswordHash, User};
-use crate::service::account_fields::{FieldErrors, password_policy_of};
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::service::authenticator::{TokenPerson, person_of};
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::login::NewTokenFamily;
-use crate::service::login::SecondFactorProof;
-use crate::service::login::audited::AuditedResult;
-use crate::service::login::login_target::LoginTarget;
-use crate::service::login::second_factor::both_factors::ShownBothFactors;
-use crate::service::login::second_factor::events_with_factor;
-use crate::service::login::{BrowserUser, NewBrowserSession, NewSession, hash_pool_error, parse_password};
-use crate::service::tokens::{TokenSet, allowed_scopes};
-use crate::service::{Code, Error, Principal, Result};
+use crate::account_fields::{FieldErrors, password_policy_of};
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::authenticator::{TokenPerson, person_of};
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::login::NewTokenFamily;
+use crate::login::SecondFactorProof;
+use crate::login::audited::AuditedResult;
+use crate::login::login_target::LoginTarget;
+use crate::login::second_factor::both_factors::ShownBothFactors;
+use crate::login::second_factor::events_with_factor;
+use crate::login::{BrowserUser, NewBrowserSession, NewSession, hash_pool_error, parse_password};
+use crate::tokens::{TokenSet, allowed_scopes};
+use crate::{Code, Error, Principal, Result};
 
 /// The request field with the new password.
 const NEW: &str = "new_password";

@@ -1,20 +1,20 @@
 //! Delete one's own account.
 
 use hellojohn_control::documents::Tenant;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::User;
 
 use super::{OwnAccountService, event};
-use crate::crypto::secret::SecretString;
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::user::User;
-use crate::service::audit::{AccountAction, AccountEvent, Requester};
-use crate::service::authenticator::{TokenPerson, person_of};
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::login::SecondFactorProof;
-use crate::service::login::audited::AuditedResult;
-use crate::service::login::parse_password;
-use crate::service::login::second_factor::both_factors::ShownBothFactors;
-use crate::service::login::second_factor::events_with_factor;
-use crate::service::{Code, Error, Principal, Result};
+use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::authenticator::{TokenPerson, person_of};
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::login::SecondFactorProof;
+use crate::login::audited::AuditedResult;
+use crate::login::parse_password;
+use crate::login::second_factor::both_factors::ShownBothFactors;
+use crate::login::second_factor::events_with_factor;
+use crate::{Code, Error, Principal, Result};
 
 impl OwnAccountService {
     /// Deletes the account and its sessions. Needs the password, and the second factor if the account has one.

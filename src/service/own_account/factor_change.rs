@@ -4,21 +4,21 @@ use std::sync::Arc;
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::Tenant;
+use hellojohn_crypto::recovery_code::RecoveryCodeForm;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::mfa::RECENT_LOGIN;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
 
 use super::{OwnAccountService, event};
-use crate::crypto::recovery_code::RecoveryCodeForm;
-use crate::crypto::secret::SecretString;
-use crate::domain::mail::MailKind;
-use crate::domain::mfa::RECENT_LOGIN;
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::user::User;
-use crate::service::audit::{AccountAction, AccountEvent, Requester};
-use crate::service::authenticator::TokenPerson;
-use crate::service::login::has_both_factors;
-use crate::service::login::second_factor::FactorAccount;
-use crate::service::login::second_factor::recovery_code::RecoveryCodeKind;
-use crate::service::{Code, Error, Principal, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::authenticator::TokenPerson;
+use crate::login::has_both_factors;
+use crate::login::second_factor::FactorAccount;
+use crate::login::second_factor::recovery_code::RecoveryCodeKind;
+use crate::{Code, Error, Principal, Result};
 
 /// The codes that come with an account's first second factor; empty with a later one.
 pub type NewRecoveryCodes = Vec<SecretString>;
@@ -172,7 +172,7 @@ impl OwnAccountService {
         entry: &TenantEntry,
         user: &User,
     ) -> Result<()> {
-        use crate::domain::first_factor::FirstFactor::{MailCode, Passkey, Password};
+        use hellojohn_domain::first_factor::FirstFactor::{MailCode, Passkey, Password};
         let allows = |first| self.0.login.allows_way(entry, None, &first);
         let is_left = user.directory.is_some()
             || user.password_hash.is_some() && allows(Password)

@@ -12,28 +12,28 @@ mod provider_links;
 mod second_factor;
 mod sessions;
 
-pub use crate::service::login::second_factor::totp::NewTotpSecret;
-pub use crate::store::pg::passkeys::Passkey;
+use std::sync::Arc;
+
 pub use applications::ConnectedApp;
 pub use change_password::PasswordChange;
 pub use factor_change::NewRecoveryCodes;
+use hellojohn_cluster::ControlPlane;
+use hellojohn_crypto::hash_pool::HashPool;
+use hellojohn_domain::clock::Clock;
+use hellojohn_store::UnitOfWork;
+pub use hellojohn_store::pg::passkeys::Passkey;
 pub use profile::ProfilePatch;
-pub(in crate::service) use profile::update_account;
+pub(crate) use profile::update_account;
 pub use provider_links::ProviderLink;
 pub use second_factor::{MfaStatus, Reauthentication};
 
-use std::sync::Arc;
-
-use crate::cluster::ControlPlane;
-use crate::crypto::hash_pool::HashPool;
-use crate::domain::clock::Clock;
-use crate::service::audit::{AccountAction, AccountEvent, Requester};
-use crate::service::authenticator::{TokenPerson, person_of};
-use crate::service::limits::RateLimiter;
-use crate::service::login::{AccountSettings, LoginService};
-use crate::service::user_store::UserStores;
-use crate::service::{Code, Principal, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::authenticator::{TokenPerson, person_of};
+use crate::limits::RateLimiter;
+pub use crate::login::second_factor::totp::NewTotpSecret;
+use crate::login::{AccountSettings, LoginService};
+use crate::user_store::UserStores;
+use crate::{Code, Principal, Result};
 
 /// The parts of an [`OwnAccountService`].
 #[derive(Debug)]

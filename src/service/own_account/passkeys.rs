@@ -2,16 +2,16 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hellojohn_crypto::webauthn::{ALGORITHMS, PasskeyAnswer};
+use hellojohn_domain::audit::truncate_visible;
+use hellojohn_texts::device;
 use serde_json::{Value, json};
 
 use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, Passkey, event};
-use crate::crypto::webauthn::{ALGORITHMS, PasskeyAnswer};
-use crate::domain::audit::truncate_visible;
-use crate::service::audit::{AccountAction, Requester};
-use crate::service::login::passkey::{CEREMONY_MILLIS, descriptors};
-use crate::service::{Code, Error, Principal, Result};
-use crate::texts::device;
+use crate::audit::{AccountAction, Requester};
+use crate::login::passkey::{CEREMONY_MILLIS, descriptors};
+use crate::{Code, Error, Principal, Result};
 
 /// Most passkeys of an account.
 const MAX_PASSKEYS: usize = 20;

@@ -1,14 +1,15 @@
 //! Add and remove the number that gets one's codes by SMS.
 
+use hellojohn_domain::phone_number::PhoneNumber;
+use hellojohn_domain::sent_code::CodePurpose;
+
 use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, event};
-use crate::domain::phone_number::PhoneNumber;
-use crate::domain::sent_code::CodePurpose;
-use crate::service::audit::{AccountAction, Requester};
-use crate::service::authenticator::person_of;
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::login::sent_codes::CodeUse;
-use crate::service::{Code, Error, Principal, Result};
+use crate::audit::{AccountAction, Requester};
+use crate::authenticator::person_of;
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::login::sent_codes::CodeUse;
+use crate::{Code, Error, Principal, Result};
 
 impl OwnAccountService {
     /// The account's number.

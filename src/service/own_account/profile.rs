@@ -1,17 +1,17 @@
 //! Read and edit one's own account.
 
 use hellojohn_control::documents::{Patch, Tenant};
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::{self as store, UnitOfWork};
 
 use super::{OwnAccountService, event};
-use crate::domain::clock::Clock;
-use crate::domain::user::{User, UserId};
-use crate::service::account_fields::FieldErrors;
-use crate::service::audit::{AccountAction, Requester};
-use crate::service::authenticator::person_of;
-use crate::service::login::BUSY_RETRY;
-use crate::service::user_store::UserStores;
-use crate::service::{Code, Error, Principal, Result};
-use crate::store::{self, UnitOfWork};
+use crate::account_fields::FieldErrors;
+use crate::audit::{AccountAction, Requester};
+use crate::authenticator::person_of;
+use crate::login::BUSY_RETRY;
+use crate::user_store::UserStores;
+use crate::{Code, Error, Principal, Result};
 
 /// The scope that lets an application read the profile.
 const PROFILE_SCOPE: &str = "profile:read";
@@ -96,7 +96,7 @@ impl OwnAccountService {
 
 /// Reads the account, applies a change and writes it. Starts again if somebody else changed it meanwhile. `apply` may refuse.
 /// Returns `None` if there is no such account. Takes effect when the unit of work is committed.
-pub(in crate::service) async fn update_account(
+pub(crate) async fn update_account(
     stores: &UserStores,
     clock: &dyn Clock,
     tenant: &Tenant,
@@ -120,7 +120,7 @@ pub(in crate::service) async fn update_account(
 
 impl ProfilePatch {
     /// Checks the values and normalises them.
-    pub(in crate::service) fn checked(self, findings: &mut FieldErrors) -> Self {
+    pub(crate) fn checked(self, findings: &mut FieldErrors) -> Self {
         Self {
             given_name: check_patch(self.given_name, |text| findings.name("given_name", Some(text))),
             family_name: check_patch(self.family_name, |text| findings.name("family_name", Some(text))),
@@ -130,7 +130,7 @@ impl ProfilePatch {
     }
 
     /// Applies the patch.
-    pub(in crate::service) fn apply(&self, user: &mut User) {
+    pub(crate) fn apply(&self, user: &mut User) {
         let fields = [
             (&mut user.given_name, &self.given_name),
             (&mut user.family_name, &self.family_name),

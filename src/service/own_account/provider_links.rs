@@ -1,16 +1,17 @@
 //! The links between a person's account and identity providers, and the code that confirms an address from one.
 
+use hellojohn_crypto::address_code;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::refresh_token::RevocationReason;
+pub use hellojohn_store::pg::identities::ProviderLink;
+
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
-use crate::crypto::address_code;
-use crate::crypto::secret::SecretString;
-use crate::domain::refresh_token::RevocationReason;
-use crate::service::audit::{AccountAction, Requester};
-use crate::service::authenticator::person_of;
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::login::{ProviderRedirect, SocialStart, SocialTarget};
-use crate::service::{Code, Principal, Result};
-pub use crate::store::pg::identities::ProviderLink;
+use crate::audit::{AccountAction, Requester};
+use crate::authenticator::person_of;
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::login::{ProviderRedirect, SocialStart, SocialTarget};
+use crate::{Code, Principal, Result};
 
 impl OwnAccountService {
     /// The account's links, then those that were ended, each with what people read of its provider.

@@ -1,27 +1,25 @@
 //! Manage one's own second factors: enrol, activate, disable, replace recovery codes.
 
 use hellojohn_control::Timestamp;
+use hellojohn_crypto::recovery_code::RecoveryCodeForm;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::mfa::{RECENT_LOGIN, TotpCode};
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
-use crate::crypto::recovery_code::RecoveryCodeForm;
-use crate::crypto::secret::SecretString;
-use crate::domain::mail::MailKind;
-use crate::domain::mfa::{RECENT_LOGIN, TotpCode};
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::user::User;
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::service::authenticator::{TokenPerson, person_of};
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::login::audited::{AuditedError, AuditedResult};
-use crate::service::login::second_factor::recovery_code::RecoveryCodeKind;
-use crate::service::login::second_factor::totp::{NewTotpSecret, TotpKind};
-use crate::service::login::second_factor::{
-    FactorAccount, SecondFactor as _, VerifiedFactor, events_with_factor,
-};
-use crate::service::login::{SecondFactorProof, parse_password};
-use crate::service::{Code, Error, Principal, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::authenticator::{TokenPerson, person_of};
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::login::audited::{AuditedError, AuditedResult};
+use crate::login::second_factor::recovery_code::RecoveryCodeKind;
+use crate::login::second_factor::totp::{NewTotpSecret, TotpKind};
+use crate::login::second_factor::{FactorAccount, SecondFactor as _, VerifiedFactor, events_with_factor};
+use crate::login::{SecondFactorProof, parse_password};
+use crate::{Code, Error, Principal, Result};
 
 /// The factors that a person shows again.
 #[derive(Debug, Clone, Default)]

@@ -1,9 +1,10 @@
 //! List one's own sessions, and end one of them or all others.
 
+use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, Session};
+
 use super::{OwnAccountService, event};
-use crate::domain::refresh_token::{FamilyId, RevocationReason, Session};
-use crate::service::audit::{AccountAction, AccountEvent, Requester};
-use crate::service::{Code, Principal, Result};
+use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::{Code, Principal, Result};
 
 impl OwnAccountService {
     /// Lists at most `limit` live sessions of the account, ordered by id, after `after`.

@@ -1,17 +1,17 @@
 //! Administer consents.
 
 use hellojohn_control::{ClientId, ScopeName, Slug};
+use hellojohn_domain::consent::Consent;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::consents::ConsentsOf;
 use uuid::Uuid;
 
 use super::{PeopleService, find_user, lock_user};
-use crate::domain::consent::Consent;
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::user::UserId;
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::tokens::allowed_scopes;
-use crate::service::{Code, Error, FieldError, Result};
-use crate::store::UnitOfWork;
-use crate::store::pg::consents::ConsentsOf;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::tokens::allowed_scopes;
+use crate::{Code, Error, FieldError, Result};
 
 /// Most scopes of a consent.
 const MAX_SCOPES: usize = 256;

@@ -2,17 +2,17 @@
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::rng;
+use hellojohn_domain::user::{PasswordHash, User, UserId, UserStatus};
 use serde_json::{Map, Value};
 
 use super::PeopleService;
-use crate::crypto::secret::SecretString;
-use crate::domain::rng;
-use crate::domain::user::{PasswordHash, User, UserId, UserStatus};
-use crate::service::account_fields::{FieldErrors, password_policy_of};
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::login::{hash_pool_error, parse_password};
-use crate::service::usernames::{AddressSource, give_usernames};
-use crate::service::{Error, Result};
+use crate::account_fields::{FieldErrors, password_policy_of};
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::login::{hash_pool_error, parse_password};
+use crate::usernames::{AddressSource, give_usernames};
+use crate::{Error, Result};
 
 /// A new account. No field makes an administrator.
 #[derive(Debug, Clone, Default)]

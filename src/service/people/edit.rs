@@ -2,18 +2,18 @@
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Patch;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::{User, UserId};
 use serde_json::{Map, Value};
 
 use super::{PeopleService, find_user, lock_user};
-use crate::crypto::secret::SecretString;
-use crate::domain::email::Email;
-use crate::domain::mail::MailKind;
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::user::{User, UserId};
-use crate::service::account_fields::FieldErrors;
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::own_account::{ProfilePatch, update_account};
-use crate::service::{Code, Result};
+use crate::account_fields::FieldErrors;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::own_account::{ProfilePatch, update_account};
+use crate::{Code, Result};
 
 /// A merge patch for an account.
 #[derive(Debug, Clone, Default)]

@@ -8,21 +8,21 @@ use std::collections::HashMap;
 
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_crypto::password::{check_stored, is_known_to_first_release};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::rng;
+use hellojohn_domain::user::{PasswordHash, User, UserId, UserStatus};
+use hellojohn_store::pg::import::{ExistingAccount, ImportDigest, ImportedAccount};
 use serde::Serialize;
 use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
 use super::PeopleService;
-use crate::crypto::password::{check_stored, is_known_to_first_release};
-use crate::crypto::secret::SecretString;
-use crate::domain::rng;
-use crate::domain::user::{PasswordHash, User, UserId, UserStatus};
-use crate::service::account_fields::FieldErrors;
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::usernames::{AddressSource, give_usernames};
-use crate::service::{Error, FieldError, Result};
-use crate::store::pg::import::{ExistingAccount, ImportDigest, ImportedAccount};
+use crate::account_fields::FieldErrors;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::usernames::{AddressSource, give_usernames};
+use crate::{Error, FieldError, Result};
 
 /// Most accounts of one batch.
 pub const MAX_IMPORT: usize = 500;
@@ -334,10 +334,10 @@ impl std::fmt::Display for ImportCounts {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::email::Email;
     use serde_json::json;
 
     use super::*;
-    use crate::domain::email::Email;
 
     /// Databases store this digest, so its form must not change.
     #[test]

@@ -1,13 +1,13 @@
 //! Mail a person the link with which they choose a password.
 
 use hellojohn_control::Slug;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::user::{UserId, UserStatus};
 
 use super::{PeopleService, lock_user};
-use crate::domain::mail::MailKind;
-use crate::domain::user::{UserId, UserStatus};
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::delivery::mail::{COOL_DOWN, Recipient};
-use crate::service::{Code, Error, Result};
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::delivery::mail::{COOL_DOWN, Recipient};
+use crate::{Code, Error, Result};
 
 impl PeopleService {
     /// Mails an invitation; to somebody who has a password, the link for a new one.

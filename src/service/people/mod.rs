@@ -8,6 +8,7 @@ mod consents;
 mod create;
 mod edit;
 mod import;
+pub mod import_file;
 mod invite;
 mod roles;
 mod scim;
@@ -16,32 +17,31 @@ mod second_factor;
 mod sessions;
 mod status;
 
+use std::sync::Arc;
+
 pub use consents::{ConsentKey, ConsentSearch};
 pub use create::NewUser;
 pub use edit::UserPatch;
+use hellojohn_cluster::ControlPlane;
+use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_crypto::hash_pool::HashPool;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::rng::Rng;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::UnitOfWork;
 pub use import::{ImportLine, ImportedLine, MAX_IMPORT, SubmittedLine, UserImport};
 pub use roles::NameChanges;
 pub use scim::{ScimCaller, ScimChange, ScimResource};
 
-use std::sync::Arc;
-
-use hellojohn_control::{ClientId, Slug, TenantEntry};
-
-use crate::cluster::ControlPlane;
-use crate::crypto::hash_pool::HashPool;
-use crate::domain::clock::Clock;
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::rng::Rng;
-use crate::domain::role::Role;
-use crate::domain::user::{User, UserId};
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::delivery::MailWriter;
-use crate::service::implied_tenant::{client_with_uuid, implied_tenant};
-use crate::service::login::{AccountSettings, LoginService};
-use crate::service::tokens::TokenIssuer;
-use crate::service::user_store::UserStores;
-use crate::service::{AdminRights, Code, Error, Principal, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::delivery::MailWriter;
+use crate::implied_tenant::{client_with_uuid, implied_tenant};
+use crate::login::{AccountSettings, LoginService};
+use crate::tokens::TokenIssuer;
+use crate::user_store::UserStores;
+use crate::{AdminRights, Code, Error, Principal, Result};
 
 /// The parts of a [`PeopleService`].
 #[derive(Debug)]

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{Reject, Slug, TenantEntry};
+use hellojohn_domain::role::{Permission, Role};
+use hellojohn_domain::user::UserId;
 
 use super::{PeopleService, find_user, lock_user};
-use crate::domain::role::{Permission, Role};
-use crate::domain::user::UserId;
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::{Code, Error, FieldError, Result};
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::{Code, Error, FieldError, Result};
 
 /// Most roles of a person.
 const MAX_ROLES: usize = 64;

@@ -1,12 +1,12 @@
 //! Search accounts.
 
 use hellojohn_control::Slug;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::pg::user_search::{FoundUser, UserCursor, UserQuery};
 
 use super::PeopleService;
-use crate::domain::user::UserId;
-use crate::service::audit::Administrator;
-use crate::service::{AdminRights, Result};
-use crate::store::pg::user_search::{FoundUser, UserCursor, UserQuery};
+use crate::audit::Administrator;
+use crate::{AdminRights, Result};
 
 impl PeopleService {
     /// The addresses of those of these accounts that exist.

@@ -1,13 +1,13 @@
 //! Tell a person's second factors, and remove them from a person who lost them.
 
 use hellojohn_control::Slug;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::UserId;
 
 use super::{PeopleService, find_user, lock_user};
-use crate::domain::mail::MailKind;
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::user::UserId;
-use crate::service::Result;
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
+use crate::Result;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
 
 impl PeopleService {
     /// The kinds of second factors that an account has.

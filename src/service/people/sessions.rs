@@ -1,12 +1,12 @@
 //! List the sessions of an account, and end all of them.
 
 use hellojohn_control::Slug;
+use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, Session};
+use hellojohn_domain::user::UserId;
 
 use super::{PeopleService, find_user, lock_user};
-use crate::domain::refresh_token::{FamilyId, RevocationReason, Session};
-use crate::domain::user::UserId;
-use crate::service::Result;
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
+use crate::Result;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
 
 impl PeopleService {
     /// Lists at most `limit` live sessions of an account, ordered by id, after `after`.

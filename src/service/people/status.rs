@@ -1,13 +1,13 @@
 //! Disable, enable and unlock accounts.
 
 use hellojohn_control::Slug;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_store::UnitOfWork;
 
 use super::{PeopleService, find_user, lock_user};
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::user::{User, UserId, UserStatus};
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::{Code, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::{Code, Result};
 
 impl PeopleService {
     /// Disables an account: nobody can log in to it, and its sessions and tokens end at once on every node.

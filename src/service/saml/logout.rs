@@ -3,20 +3,20 @@
 
 use std::time::Duration;
 
+use hellojohn_connectors::saml::binding::{self, SamlMessage};
+use hellojohn_connectors::saml::{Envelope, SamlError};
 use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::saml_subject::SamlParty;
+use hellojohn_domain::user::UserId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::SamlService;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::domain::browser_session::BrowserSession;
-use crate::domain::refresh_token::FamilyId;
-use crate::domain::saml_subject::SamlParty;
-use crate::domain::user::UserId;
-use crate::saml::binding::{self, SamlMessage};
-use crate::saml::{Envelope, SamlError};
-use crate::service::audit::Requester;
-use crate::service::{Code, Error, Result};
+use crate::audit::Requester;
+use crate::{Code, Error, Result};
 
 /// How long a party may take.
 const PATIENCE: Duration = Duration::from_secs(10 * 60);

@@ -7,22 +7,21 @@ mod peers;
 mod provider;
 mod sso;
 
-pub use provider::SamlReturn;
-pub use sso::{SsoOutcome, SsoTicket};
-
 use std::sync::Arc;
 
+use hellojohn_connectors::saml::SamlError;
+use hellojohn_connectors::saml::metadata::OwnMetadata;
 use hellojohn_control::documents::{SamlKey, SecretField, Tenant};
 use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_crypto::x509::{CertifiedKey, PinnedCertificate};
+use hellojohn_domain::rng;
+pub use provider::SamlReturn;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+pub use sso::{SsoOutcome, SsoTicket};
 
-use crate::crypto::x509::{CertifiedKey, PinnedCertificate};
-use crate::domain::rng;
-use crate::saml::SamlError;
-use crate::saml::metadata::OwnMetadata;
-use crate::service::login::{LoginParts, LoginService};
-use crate::service::{Code, Error, Result};
+use crate::login::{LoginParts, LoginService};
+use crate::{Code, Error, Result};
 
 /// The use cases of SAML.
 #[derive(Debug, Clone, Copy)]

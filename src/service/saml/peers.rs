@@ -6,14 +6,14 @@
 use std::time::Duration;
 
 use futures::StreamExt as _;
+use hellojohn_connectors::saml::SamlError;
+use hellojohn_connectors::saml::metadata::SamlPeer;
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::Tenant;
+use hellojohn_domain::saml_subject::SamlParty;
 
 use super::SamlService;
-use crate::domain::saml_subject::SamlParty;
-use crate::saml::SamlError;
-use crate::saml::metadata::SamlPeer;
-use crate::service::{Code, Error, Result};
+use crate::{Code, Error, Result};
 
 const REFRESH: Duration = Duration::from_secs(60 * 60);
 /// After a fetch that failed while there is no good metadata.
@@ -122,7 +122,7 @@ impl SamlService<'_> {
     }
 
     /// Tests the settings of a provider. The inner error says what failed.
-    pub(in crate::service) async fn probe(
+    pub(crate) async fn probe(
         &self,
         entry: &TenantEntry,
         name: &str,

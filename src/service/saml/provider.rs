@@ -6,23 +6,23 @@
 
 use std::time::Duration;
 
+use hellojohn_connectors::providers::{Provider, ProviderIdentity, SamlLogin};
+use hellojohn_connectors::saml::binding::{self, SamlMessage};
+use hellojohn_connectors::saml::response::ExpectedResponse;
+use hellojohn_connectors::saml::{Envelope, SamlError};
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, TenantEntry, Timestamp};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::MFA_TOKEN_TTL;
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::rng;
+use hellojohn_domain::saml_subject::{SamlParty, SamlSubject};
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::saml::NewSamlSession;
 
 use super::SamlService;
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::MFA_TOKEN_TTL;
-use crate::domain::refresh_token::FamilyId;
-use crate::domain::rng;
-use crate::domain::saml_subject::{SamlParty, SamlSubject};
-use crate::domain::user::UserId;
-use crate::providers::{Provider, ProviderIdentity, SamlLogin};
-use crate::saml::binding::{self, SamlMessage};
-use crate::saml::response::ExpectedResponse;
-use crate::saml::{Envelope, SamlError};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
-use crate::store::pg::saml::NewSamlSession;
+use crate::{Code, Error, Result};
 
 /// What the id of a request begins with: a login's, and a test's.
 const LOGIN: &str = "_";
@@ -47,7 +47,7 @@ fn party(name: &str) -> SamlParty {
 
 impl SamlService<'_> {
     /// The address at the provider that begins the login with this `state`.
-    pub(in crate::service) async fn login_url(
+    pub(crate) async fn login_url(
         &self,
         entry: &TenantEntry,
         name: &str,
@@ -138,7 +138,7 @@ impl SamlService<'_> {
     }
 
     /// The identity in a `code`, if it was sealed for this `state`.
-    pub(in crate::service) fn identity(
+    pub(crate) fn identity(
         &self,
         tenant: &Slug,
         provider: &Provider,
@@ -150,7 +150,7 @@ impl SamlService<'_> {
     }
 
     /// Gives the provider's session that was noted last the session that it has ended in, if that began by SAML.
-    pub(in crate::service) async fn attach_login(
+    pub(crate) async fn attach_login(
         &self,
         work: &mut UnitOfWork,
         tenant: &Tenant,
@@ -167,7 +167,7 @@ impl SamlService<'_> {
     }
 
     /// Notes the provider's session, for the session that follows now or after the second factor.
-    pub(in crate::service) async fn note_login(
+    pub(crate) async fn note_login(
         &self,
         work: &mut UnitOfWork,
         user: UserId,

@@ -8,24 +8,24 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hellojohn_connectors::saml::Envelope;
+use hellojohn_connectors::saml::binding::{self, SamlMessage};
+use hellojohn_connectors::saml::login::{AuthnRequest, NewAssertion};
 use hellojohn_control::documents::{Client, SamlApplication, SamlValue};
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::rng;
+use hellojohn_domain::saml_subject::{NameId, SamlParty, SamlSubject};
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::saml::NewSamlSession;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::SamlService;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::rng;
-use crate::domain::saml_subject::{NameId, SamlParty, SamlSubject};
-use crate::domain::user::User;
-use crate::saml::Envelope;
-use crate::saml::binding::{self, SamlMessage};
-use crate::saml::login::{AuthnRequest, NewAssertion};
-use crate::service::audit::{AccountAction, AccountEvent, Requester};
-use crate::service::login::{BrowserUser, check_client};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
-use crate::store::pg::saml::NewSamlSession;
+use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::login::{BrowserUser, check_client};
+use crate::{Code, Error, Result};
 
 /// How long a login may take.
 const TICKET_LIFE: Duration = Duration::from_secs(60 * 60);
@@ -80,7 +80,7 @@ impl SamlService<'_> {
             let detail = "exactly one client must have the request's Issuer as saml.entity_id";
             return Err(Error::new(Code::ClientNotFound)
                 .detail(detail)
-                .context(crate::saml::SamlError::new(issuer)));
+                .context(hellojohn_connectors::saml::SamlError::new(issuer)));
         };
         self.ticket(&entry, &party.name, request, message.relay_state.clone()).await
     }

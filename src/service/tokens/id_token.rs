@@ -2,12 +2,12 @@
 
 use hellojohn_control::documents::{Alg, Client};
 use hellojohn_control::{ScopeName, TenantEntry, Timestamp};
+use hellojohn_crypto::jwt::{IdClaims, TokenType, at_hash};
+use hellojohn_crypto::secret::SecretString;
 use serde_json::{Map, Value};
 
 use super::{AccessToken, AuthorizedGrant, TokenIssuer, acr_of, default_alg, person_claims};
-use crate::crypto::jwt::{IdClaims, TokenType, at_hash};
-use crate::crypto::secret::SecretString;
-use crate::service::{Error, Result};
+use crate::{Error, Result};
 
 /// The scope that asks for an ID token (OpenID Connect Core §3.1.2.1).
 const OPENID: &str = "openid";

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use hellojohn_control::documents::Client;
 use hellojohn_control::{TenantEntry, Timestamp, View};
+use hellojohn_crypto::jwt::{LogoutClaims, TokenType, logout_event};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::rng;
+use hellojohn_domain::user::UserId;
 
 use super::TokenIssuer;
 use super::id_token::id_alg;
-use crate::crypto::jwt::{LogoutClaims, TokenType, logout_event};
-use crate::crypto::secret::SecretString;
-use crate::domain::refresh_token::FamilyId;
-use crate::domain::rng;
-use crate::domain::user::UserId;
-use crate::service::{Error, Result};
+use crate::{Error, Result};
 
 /// Allows for clock differences and a slow network. §2.4 recommends two minutes at most.
 const LIFE: Duration = Duration::from_secs(120);
@@ -22,7 +22,7 @@ impl TokenIssuer {
     ///
     /// # Errors
     /// `signing_key_pending`; `internal` for a key that does not open.
-    pub(in crate::service) fn logout_token(
+    pub(crate) fn logout_token(
         &self,
         view: &View,
         entry: &TenantEntry,

@@ -14,19 +14,19 @@ use std::time::Duration;
 
 use hellojohn_control::documents::{Alg, Client, KeySet};
 use hellojohn_control::{ScopeName, Slug, TenantEntry, Timestamp, View};
+use hellojohn_crypto::jwt::AccessClaims;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::signer::{KeyOpener, SigningKeyHandle};
+use hellojohn_domain::mfa::{AMR_MFA, LOA_ONE, LOA_TWO};
+use hellojohn_domain::refresh_token::TokenFamily;
+use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::role::{Permission, Role};
+use hellojohn_domain::user::User;
 use serde_json::{Map, Value, json};
 
 use self::rights_claims::RightsClaims;
 use super::principal::ADMIN_SCOPE;
 use super::{Code, Error, Result};
-use crate::crypto::jwt::AccessClaims;
-use crate::crypto::secret::SecretString;
-use crate::crypto::signer::{KeyOpener, SigningKeyHandle};
-use crate::domain::mfa::{AMR_MFA, LOA_ONE, LOA_TWO};
-use crate::domain::refresh_token::TokenFamily;
-use crate::domain::rng::{self, Rng};
-use crate::domain::role::{Permission, Role};
-use crate::domain::user::User;
 
 /// The claim with an administrator's rights, inside `custom`.
 pub const SYS_CLAIM: &str = "urn:hellojohn:sys";
@@ -90,7 +90,7 @@ pub struct AuthorizedGrant<'a> {
     /// The granted scopes.
     pub scope: &'a [ScopeName],
     /// The claims of the scopes that tell roles, permissions and attributes.
-    pub(in crate::service) rights: &'a RightsClaims<'a>,
+    pub(crate) rights: &'a RightsClaims<'a>,
     /// The roles and permissions for them.
     pub role_claims: &'a RoleClaims,
     /// `nonce` of the authorization request. None after a refresh (OpenID Connect Core §12.2).

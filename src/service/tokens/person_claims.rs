@@ -2,9 +2,8 @@
 
 use hellojohn_control::documents::ClientDefaults;
 use hellojohn_control::{ScopeName, TenantEntry};
+use hellojohn_domain::user::User;
 use serde_json::{Map, Value, json};
-
-use crate::domain::user::User;
 
 /// Claims about the token itself. A person's attribute cannot replace them.
 const RESERVED: [&str; 22] = [
@@ -33,11 +32,7 @@ const RESERVED: [&str; 22] = [
 ];
 
 /// All claims of the granted scopes that the account has a value for. For userinfo.
-pub(in crate::service) fn claims(
-    entry: &TenantEntry,
-    scope: &[ScopeName],
-    user: &User,
-) -> Map<String, Value> {
+pub(crate) fn claims(entry: &TenantEntry, scope: &[ScopeName], user: &User) -> Map<String, Value> {
     claims_of_scopes(entry, scope, |name| {
         standard_claim(name, entry, user).or_else(|| tenant_attribute(name, user))
     })
@@ -62,7 +57,7 @@ fn tells_usernames(entry: &TenantEntry) -> bool {
 }
 
 /// The name by which applications know the person: the tenant's own attribute, otherwise the account's username.
-pub(in crate::service) fn preferred_username(entry: &TenantEntry, user: &User) -> Option<String> {
+pub(crate) fn preferred_username(entry: &TenantEntry, user: &User) -> Option<String> {
     let name = || own_username("preferred_username", user).or_else(|| user.username.clone());
     tells_usernames(entry).then(name).flatten()
 }

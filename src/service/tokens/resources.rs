@@ -2,11 +2,11 @@
 
 use hellojohn_control::documents::Client;
 
-use crate::service::{Code, Error, Result};
+use crate::{Code, Error, Result};
 
 /// The granted resources that the client may still ask for. `None` if all of them were removed: a token for the
 /// client itself was not granted.
-pub(in crate::service) fn still_allowed(client: &Client, granted: &[String]) -> Option<Vec<String>> {
+pub(crate) fn still_allowed(client: &Client, granted: &[String]) -> Option<Vec<String>> {
     let left: Vec<String> =
         granted.iter().filter(|resource| client.resources.contains(resource)).cloned().collect();
     (granted.is_empty() || !left.is_empty()).then_some(left)
@@ -16,7 +16,7 @@ pub(in crate::service) fn still_allowed(client: &Client, granted: &[String]) -> 
 ///
 /// # Errors
 /// `invalid_target` if a resource was not granted.
-pub(in crate::service) fn select_requested(left: Vec<String>, wanted: &[String]) -> Result<Vec<String>> {
+pub(crate) fn select_requested(left: Vec<String>, wanted: &[String]) -> Result<Vec<String>> {
     if wanted.is_empty() {
         return Ok(left);
     }

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::documents::{ClaimSource, Client};
 use hellojohn_control::{ScopeName, TenantEntry};
+use hellojohn_domain::user::User;
 use serde_json::{Map, Value, json};
 
 use super::RoleClaims;
-use crate::domain::user::User;
 
 /// The scope and the claim with a person's roles.
 const ROLES: &str = "roles";
@@ -18,7 +18,7 @@ const MAX_ATTRIBUTE: usize = 2048;
 
 /// The claims of the granted scopes, and what they are made of.
 #[derive(Debug)]
-pub(in crate::service) struct RightsClaims<'a>(BTreeMap<&'a str, SourcedClaim<'a>>);
+pub(crate) struct RightsClaims<'a>(BTreeMap<&'a str, SourcedClaim<'a>>);
 
 #[derive(Debug, Clone, Copy)]
 struct SourcedClaim<'a> {
@@ -29,7 +29,7 @@ struct SourcedClaim<'a> {
 
 impl<'a> RightsClaims<'a> {
     /// The claims of these scopes for this client.
-    pub(in crate::service) fn of(entry: &'a TenantEntry, client: &'a Client, scope: &[ScopeName]) -> Self {
+    pub(crate) fn of(entry: &'a TenantEntry, client: &'a Client, scope: &[ScopeName]) -> Self {
         let mut claims = BTreeMap::new();
         for known in entry.scopes.scopes.iter().filter(|known| scope.contains(&known.name)) {
             match known.name.as_str() {
@@ -51,7 +51,7 @@ impl<'a> RightsClaims<'a> {
     }
 
     /// Whether a claim is made of this.
-    pub(in crate::service) fn need(&self, source: &ClaimSource) -> bool {
+    pub(crate) fn need(&self, source: &ClaimSource) -> bool {
         self.0.values().any(|claim| claim.source == source)
     }
 
@@ -67,7 +67,7 @@ impl<'a> RightsClaims<'a> {
     }
 
     /// Those of the access token's claims that ID token and userinfo have, too.
-    pub(in crate::service) fn of_person(&self, in_access_token: &Map<String, Value>) -> Map<String, Value> {
+    pub(crate) fn of_person(&self, in_access_token: &Map<String, Value>) -> Map<String, Value> {
         let names = self.0.iter().filter(|(_, claim)| !claim.only_for_apis).map(|(name, _)| *name);
         names.filter_map(|name| Some((name.to_owned(), in_access_token.get(name)?.clone()))).collect()
     }

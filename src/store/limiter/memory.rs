@@ -127,10 +127,10 @@ impl fmt::Debug for MemoryCounters {
 mod tests {
     use std::time::Duration;
 
+    use hellojohn_domain::fixed_window::FixedWindow;
     use sha2::{Digest as _, Sha256};
 
     use super::*;
-    use crate::domain::fixed_window::FixedWindow;
 
     const NOW: i64 = 1_800_000_000;
 

@@ -11,7 +11,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use hellojohn_config::CacheConfig;
 use hellojohn_control::Timestamp;
+use hellojohn_domain::fixed_window::FixedWindow;
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Client, ClientTlsConfig, ConnectionAddr, ConnectionInfo, IntoConnectionInfo as _,
@@ -20,8 +22,6 @@ use redis::{
 use tokio::time::timeout;
 
 use super::{Counter, Counters, LimitDecision, RequestCounters, Unavailable};
-use crate::config::CacheConfig;
-use crate::domain::fixed_window::FixedWindow;
 
 /// Time limit for an answer of Redis.
 pub const ANSWER: Duration = Duration::from_millis(150);

@@ -14,13 +14,13 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::rows::{from_db, to_db};
-use crate::store::database::Database;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::database::Database;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The audit events of the unit of work's tenant.
 #[derive(Debug)]
-pub struct AuditEvents<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct AuditEvents<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// A row of `audit_events`.
 #[derive(Debug, Clone, PartialEq, Eq, FromRow)]

@@ -4,20 +4,20 @@
 //! finds the code unused.
 
 use hellojohn_control::{ScopeName, Timestamp};
+use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, CodeUse};
+use hellojohn_domain::browser_session::ClientRef;
+use hellojohn_domain::refresh_token::{FamilyId, TokenHash};
+use hellojohn_domain::user::UserId;
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
 
 use super::rows::{all_parsed, hash, moment, optional_moment, parsed, to_db, undecodable};
-use crate::domain::authorization_code::{AuthorizationCode, AuthorizingSession, CodeUse};
-use crate::domain::browser_session::ClientRef;
-use crate::domain::refresh_token::{FamilyId, TokenHash};
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The codes of the unit of work's tenant.
 #[derive(Debug)]
-pub struct AuthorizationCodes<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct AuthorizationCodes<'a>(pub(crate) &'a mut UnitOfWork);
 
 const INSERT: &str = "INSERT INTO authorization_codes (tenant, code_hash, user_id, browser_session, family, client_uuid, \
     client_id, redirect_uri, redirect_uri_sent, scope, resources, nonce, challenge, created_at, expires_at) \

@@ -16,17 +16,17 @@ use tokio::task::yield_now;
 
 use super::refresh_rotation::{TokenLookup, TokenRotation};
 use super::token_status::ClaimedSession;
-use crate::store::database::Database;
-use crate::store::error::{Outage, StoreError};
+use crate::database::Database;
+use crate::error::{Outage, StoreError};
 
 /// Most questions in one batch.
 const QUESTIONS: usize = 256;
 
 /// An answer. An error may be that of the whole batch.
-pub(in crate::store) type BatchedAnswer<T> = Result<T, Arc<StoreError>>;
+pub(crate) type BatchedAnswer<T> = Result<T, Arc<StoreError>>;
 
 /// A kind of question that can be batched.
-pub(in crate::store) trait BatchedQuery: fmt::Debug + Sized + Send + 'static {
+pub(crate) trait BatchedQuery: fmt::Debug + Sized + Send + 'static {
     /// The answer to one question.
     type Answer: fmt::Debug + Send + 'static;
 
@@ -45,7 +45,7 @@ pub(in crate::store) trait BatchedQuery: fmt::Debug + Sized + Send + 'static {
 
 /// The waiting questions of each kind.
 #[derive(Debug, Default)]
-pub(in crate::store) struct QueryBatches {
+pub(crate) struct QueryBatches {
     pub(super) standings: QueryBatch<ClaimedSession>,
     pub(super) exchanges: QueryBatch<TokenLookup>,
     pub(super) rotations: QueryBatch<Arc<TokenRotation>>,
@@ -53,7 +53,7 @@ pub(in crate::store) struct QueryBatches {
 
 /// The questions for the next batch.
 #[derive(Debug)]
-pub(in crate::store) struct QueryBatch<Q: BatchedQuery>(Mutex<QueryBatchState<Q>>);
+pub(crate) struct QueryBatch<Q: BatchedQuery>(Mutex<QueryBatchState<Q>>);
 
 #[derive(Debug)]
 struct QueryBatchState<Q: BatchedQuery> {

@@ -7,21 +7,21 @@
 use std::net::IpAddr;
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::browser_session::{BrowserSession, ClientRef};
+use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
+use hellojohn_domain::user::{UserId, UserStatus};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
 use uuid::Uuid;
 
 use super::outbox::{and_notify, and_notify_clients_of_browser};
 use super::rows::{moment, optional_parsed, parsed, to_db};
-use crate::domain::browser_session::{BrowserSession, ClientRef};
-use crate::domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
-use crate::domain::user::{UserId, UserStatus};
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The browser sessions of the unit of work's tenant.
 #[derive(Debug)]
-pub struct BrowserSessions<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct BrowserSessions<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// A session that was not ended, and the status of its account. The caller judges both.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,12 +4,12 @@ use hellojohn_control::Timestamp;
 use uuid::Uuid;
 
 use super::rows::to_db;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The used assertions of the unit of work's tenant.
 #[derive(Debug)]
-pub struct ClientAssertions<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct ClientAssertions<'a>(pub(crate) &'a mut UnitOfWork);
 
 const USE: &str = "INSERT INTO client_assertions (tenant, client_uuid, jti_hash, expires_at) VALUES ($1, $2, $3, $4) \
     ON CONFLICT DO NOTHING";

@@ -1,19 +1,19 @@
 //! Consents in PostgreSQL.
 
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
+use hellojohn_domain::consent::{ConnectedClient, Consent};
+use hellojohn_domain::user::UserId;
+use sqlx::Row as _;
 use sqlx::postgres::PgRow;
-use sqlx::{FromRow, Row as _};
 use uuid::Uuid;
 
-use super::rows::{all_parsed, moment, optional_moment, parsed, to_db};
-use crate::domain::consent::{ConnectedClient, Consent};
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use super::rows::{DomainRow, all_parsed, moment, optional_moment, parsed, read_row, to_db};
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The consents of the unit of work's tenant.
 #[derive(Debug)]
-pub struct Consents<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct Consents<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// Whose consents are listed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,8 +91,8 @@ const CONNECTIONS: &str = "SELECT client_uuid, min(since) AS since, \
                 AND COALESCE(t.expires_at, f.expires_at) > $3 AND f.client_uuid > $4) AS granted \
     LEFT JOIN LATERAL unnest(scopes) AS scope ON true GROUP BY client_uuid ORDER BY client_uuid LIMIT $5";
 
-impl FromRow<'_, PgRow> for Consent {
-    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+impl DomainRow for Consent {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
         Ok(Self {
             user_id: UserId(row.try_get("user_id")?),
             client_uuid: row.try_get("client_uuid")?,
@@ -105,8 +105,8 @@ impl FromRow<'_, PgRow> for Consent {
     }
 }
 
-impl FromRow<'_, PgRow> for ConnectedClient {
-    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+impl DomainRow for ConnectedClient {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
         let (client_uuid, since) = (row.try_get("client_uuid")?, moment(row, "since")?);
         Ok(Self { client_uuid, scopes: all_parsed(row, "scopes")?, since })
     }
@@ -126,21 +126,21 @@ impl Consents<'_> {
         now: Timestamp,
     ) -> Result<Option<Consent>, StoreError> {
         let (connection, tenant, call) = self.0.call("consents.upsert")?;
-        let query = sqlx::query_as(UPSERT)
+        let query = sqlx::query(UPSERT)
             .bind(tenant.as_str())
             .bind(user.0)
             .bind(client.0)
             .bind(client.1.as_str())
             .bind(names(scopes))
             .bind(to_db(now));
-        call.run(query.fetch_optional(connection)).await
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// The consent of the person to this client document, even if revoked.
     pub async fn find(&mut self, user: UserId, client: Uuid) -> Result<Option<Consent>, StoreError> {
         let (connection, tenant, call) = self.0.call("consents.find")?;
-        let query = sqlx::query_as(FIND).bind(tenant.as_str()).bind(user.0).bind(client);
-        call.run(query.fetch_optional(connection)).await
+        let query = sqlx::query(FIND).bind(tenant.as_str()).bind(user.0).bind(client);
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// At most `limit` consents, revoked ones too, by account and client document, after `after`.
@@ -158,7 +158,7 @@ impl Consents<'_> {
         };
         let (user, client) = after.unwrap_or((UserId(Uuid::nil()), Uuid::nil()));
         let (connection, tenant, call) = self.0.call("consents.list")?;
-        let query = sqlx::query_as(statement)
+        let query = sqlx::query(statement)
             .bind(tenant.as_str())
             .bind(user.0)
             .bind(client)
@@ -169,7 +169,7 @@ impl Consents<'_> {
             ConsentsOf::User(user, client) => query.bind(user.0).bind(client),
             ConsentsOf::Client(client) => query.bind(client),
         };
-        call.run(query.fetch_all(connection)).await
+        call.run(query.try_map(read_row).fetch_all(connection)).await
     }
 
     /// At most `limit` clients that can act for the person at `now`, by document id, after `after`.
@@ -181,13 +181,13 @@ impl Consents<'_> {
         limit: usize,
     ) -> Result<Vec<ConnectedClient>, StoreError> {
         let (connection, tenant, call) = self.0.call("consents.connections")?;
-        let query = sqlx::query_as(CONNECTIONS)
+        let query = sqlx::query(CONNECTIONS)
             .bind(tenant.as_str())
             .bind(user.0)
             .bind(to_db(now))
             .bind(after.unwrap_or_default())
             .bind(i64::try_from(limit).unwrap_or(i64::MAX));
-        call.run(query.fetch_all(connection)).await
+        call.run(query.try_map(read_row).fetch_all(connection)).await
     }
 
     /// Revokes the consent. False if there was none.

@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use hellojohn_control::audit::{AuditRecord, ChainHash, ChainHead};
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::audit::SYSTEM;
+use hellojohn_domain::change_id::ChangeId;
 use sqlx::FromRow;
 use uuid::{Builder, Uuid};
 
 use super::audit::{AuditRow, bind_events, event_arrays, event_columns};
 use super::rows::to_db;
-use crate::domain::audit::SYSTEM;
-use crate::domain::change_id::ChangeId;
-use crate::store::database::Database;
-use crate::store::error::StoreError;
+use crate::database::Database;
+use crate::error::StoreError;
 
 const AFTER: &str = concat!(
     "SELECT ",

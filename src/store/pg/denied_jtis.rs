@@ -3,12 +3,12 @@
 use hellojohn_control::Timestamp;
 
 use super::rows::to_db;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The denied access tokens of the unit of work's tenant.
 #[derive(Debug)]
-pub struct DeniedJtis<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct DeniedJtis<'a>(pub(crate) &'a mut UnitOfWork);
 
 const INSERT: &str = "INSERT INTO denied_jti (tenant, jti, expires_at) VALUES ($1, $2, $3) \
     ON CONFLICT (tenant, jti) DO NOTHING";

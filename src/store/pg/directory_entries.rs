@@ -1,18 +1,18 @@
 //! Which entry of which directory an account stands for. Lock the account's row before changing one.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::user::UserId;
 use sqlx::{query, query_as, query_scalar};
 use uuid::Uuid;
 
 use super::rows::to_db;
 use super::statement::statement;
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The links to directories of the unit of work's tenant.
 #[derive(Debug)]
-pub struct DirectoryEntries<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct DirectoryEntries<'a>(pub(crate) &'a mut UnitOfWork);
 
 const FIND: &str =
     "SELECT user_id FROM directory_entries WHERE tenant = $1 AND directory = $2 AND entry_id = $3";

@@ -9,8 +9,8 @@ use sqlx::Executor as _;
 
 use super::jobs::{DatabaseJob, JobTurn};
 use super::rows::to_db;
-use crate::store::database::Database;
-use crate::store::error::StoreError;
+use crate::database::Database;
+use crate::error::StoreError;
 
 /// Most rows that one statement changes. A full portion means that there may be more.
 const PORTION: u64 = 1000;

@@ -3,12 +3,12 @@
 use hellojohn_control::Timestamp;
 
 use super::rows::to_db;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The forms of the unit of work's tenant.
 #[derive(Debug)]
-pub struct FormAnswers<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct FormAnswers<'a>(pub(crate) &'a mut UnitOfWork);
 
 const CLAIM: &str = "INSERT INTO form_answers AS f (tenant, hash, expires_at) VALUES ($1, $2, $4) \
     ON CONFLICT (tenant, hash) DO UPDATE SET sealed = NULL, expires_at = $4 WHERE f.expires_at <= $3";

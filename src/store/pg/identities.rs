@@ -3,6 +3,7 @@
 //! Order of locks: the account's row, then its identities.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::user::UserId;
 use serde::{Deserialize, Serialize};
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
@@ -10,13 +11,12 @@ use sqlx::types::Json;
 use uuid::Uuid;
 
 use super::rows::{moment, to_db};
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The identities of the unit of work's tenant.
 #[derive(Debug)]
-pub struct Identities<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct Identities<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// What a provider said of a person at a login.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,17 +3,17 @@
 use std::collections::HashSet;
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::user::{PasswordHash, User, UserId, name_key};
 use sqlx::types::Json;
 use uuid::Uuid;
 
 use super::rows::to_db;
-use crate::domain::user::{PasswordHash, User, UserId, name_key};
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// Imported accounts of the unit of work's tenant.
 #[derive(Debug)]
-pub struct Imports<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct Imports<'a>(pub(crate) &'a mut UnitOfWork);
 
 #[derive(Debug, Clone)]
 pub struct ImportedAccount {

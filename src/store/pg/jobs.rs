@@ -12,8 +12,8 @@ use std::time::Duration;
 use sqlx::Executor as _;
 use sqlx::postgres::PgConnection;
 
-use crate::store::database::Database;
-use crate::store::error::StoreError;
+use crate::database::Database;
+use crate::error::StoreError;
 
 // No job pauses for an hour. A later time was stored before the database's clock was set back.
 const DUE: &str = "SELECT job.name FROM unnest($1::text[]) AS job (name) LEFT JOIN jobs ON jobs.name = job.name \

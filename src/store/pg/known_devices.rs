@@ -5,17 +5,17 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::user::UserId;
 use sqlx::FromRow;
 use time::OffsetDateTime;
 
 use super::rows::{from_db, to_db};
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The known devices of the unit of work's tenant.
 #[derive(Debug)]
-pub struct KnownDevices<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct KnownDevices<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// What is known about a device of an account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, FromRow)]

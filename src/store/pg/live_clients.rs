@@ -3,8 +3,8 @@
 
 use uuid::Uuid;
 
-use crate::store::database::Database;
-use crate::store::error::StoreError;
+use crate::database::Database;
+use crate::error::StoreError;
 
 /// A client with at least one live session.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -3,20 +3,20 @@
 //! Order of locks: account, token, token families. One statement checks and uses a token.
 
 use hellojohn_control::{ClientId, Sealed, Timestamp};
+use hellojohn_domain::email::Email;
+use hellojohn_domain::mail::{MailKind, TokenPurpose};
+use hellojohn_domain::user::{PasswordHash, UserId};
 use sqlx::FromRow;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::rows::{from_db, to_db};
-use crate::domain::email::Email;
-use crate::domain::mail::{MailKind, TokenPurpose};
-use crate::domain::user::{PasswordHash, UserId};
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The mailed tokens of the unit of work's tenant.
 #[derive(Debug)]
-pub struct MailTokens<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct MailTokens<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// A new mail for the outbox.
 #[derive(Debug, Clone)]

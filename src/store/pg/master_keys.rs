@@ -3,8 +3,8 @@
 
 use sqlx::postgres::PgConnection;
 
-use crate::store::database::Database;
-use crate::store::error::StoreError;
+use crate::database::Database;
+use crate::error::StoreError;
 
 /// Whether another key sealed most of some rows. Checks second factors, or mails if there are none. Mails are a weak
 /// sign: they last for minutes, and a node with a wrong key writes them too.

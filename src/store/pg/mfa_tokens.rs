@@ -1,23 +1,23 @@
 //! Logins that still need a second factor, found by the hash of their token.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::browser_session::ClientRef;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::mfa::{MAX_WRONG_CODES, PendingLogin, PendingTarget};
+use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::user::UserId;
+use sqlx::Row as _;
 use sqlx::postgres::PgRow;
-use sqlx::{FromRow, Row as _};
 use uuid::Uuid;
 
-use super::rows::{hash, moment, optional_moment, optional_parsed, to_db, undecodable};
-use crate::domain::browser_session::ClientRef;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::mfa::{MAX_WRONG_CODES, PendingLogin, PendingTarget};
-use crate::domain::refresh_token::TokenHash;
-use crate::domain::return_to::ReturnTo;
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use super::rows::{DomainRow, hash, moment, optional_moment, optional_parsed, read_row, to_db, undecodable};
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The pending logins of the unit of work's tenant.
 #[derive(Debug)]
-pub struct MfaTokens<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct MfaTokens<'a>(pub(crate) &'a mut UnitOfWork);
 
 // All have the same lifetime, so sorting by end is sorting by start.
 const INSERT: &str = "WITH over AS ( \
@@ -43,8 +43,8 @@ const USE: &str = "DELETE FROM mfa_tokens WHERE tenant = $1 AND token_hash = $2"
 
 const DELETE: &str = "DELETE FROM mfa_tokens WHERE tenant = $1 AND user_id = $2";
 
-impl FromRow<'_, PgRow> for PendingLogin {
-    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+impl DomainRow for PendingLogin {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
         let client_uuid: Option<Uuid> = row.try_get("client_uuid")?;
         let client = client_uuid.zip(optional_parsed(row, "client_id")?);
         let client = client.map(|(uuid, client_id)| ClientRef { uuid, client_id });
@@ -109,12 +109,12 @@ impl MfaTokens<'_> {
         now: Timestamp,
     ) -> Result<Option<PendingLogin>, StoreError> {
         let (connection, tenant, call) = self.0.call("mfa_tokens.find")?;
-        let query = sqlx::query_as(FIND)
+        let query = sqlx::query(FIND)
             .bind(tenant.as_str())
             .bind(hash.0.as_slice())
             .bind(to_db(now))
             .bind(i32::try_from(MAX_WRONG_CODES).unwrap_or(i32::MAX));
-        call.run(query.fetch_optional(connection)).await
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// Counts a wrong code against the token.

@@ -2,7 +2,7 @@
 
 pub mod audit;
 pub mod authorization_codes;
-pub(in crate::store) mod batched_query;
+pub(crate) mod batched_query;
 pub mod browser_sessions;
 pub mod client_assertions;
 pub mod consents;

@@ -8,17 +8,17 @@
 use std::fmt::Debug;
 
 use hellojohn_control::{ClientId, Sealed, Slug, Timestamp};
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::user::UserId;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::{FromRow, Postgres, Row as _};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::rows::{from_db, moment, parsed, parsed_by, to_db, unsigned};
-use crate::domain::mail::MailKind;
-use crate::domain::refresh_token::FamilyId;
-use crate::domain::user::UserId;
-use crate::store::database::Database;
-use crate::store::error::StoreError;
+use crate::database::Database;
+use crate::error::StoreError;
 
 pub(super) type OutboxQuery<'q> = sqlx::query::Query<'q, Postgres, PgArguments>;
 

@@ -1,20 +1,20 @@
 //! Passkeys in PostgreSQL. Lock the account's row before changing one.
 
 use hellojohn_control::Timestamp;
+use hellojohn_crypto::webauthn::PasskeyCredential;
+use hellojohn_domain::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
 
 use super::rows::{moment, optional_moment, to_db};
 use super::statement::statement;
 use super::unproven::no_unproven_factor;
-use crate::crypto::webauthn::PasskeyCredential;
-use crate::domain::user::{User, UserId};
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The passkeys of the unit of work's tenant.
 #[derive(Debug)]
-pub struct Passkeys<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct Passkeys<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// A passkey of an account.
 #[derive(Debug, Clone, PartialEq, Eq)]

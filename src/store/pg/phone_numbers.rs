@@ -1,20 +1,20 @@
 //! The numbers that get the codes of accounts. Lock the account's row before changing one.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::phone_number::PhoneNumber;
+use hellojohn_domain::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::query;
 
 use super::rows::{parsed, to_db};
 use super::statement::statement;
 use super::unproven::no_unproven_factor;
-use crate::domain::phone_number::PhoneNumber;
-use crate::domain::user::{User, UserId};
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The numbers of the unit of work's tenant.
 #[derive(Debug)]
-pub struct PhoneNumbers<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct PhoneNumbers<'a>(pub(crate) &'a mut UnitOfWork);
 
 const FIND: &str = "SELECT number FROM phone_numbers WHERE tenant = $1 AND user_id = $2";
 // A number that replaces another keeps `address_verified`, because its owner has shown the old one.

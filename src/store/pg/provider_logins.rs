@@ -5,12 +5,12 @@ use std::net::IpAddr;
 use hellojohn_control::Timestamp;
 
 use super::rows::to_db;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The open logins of the unit of work's tenant.
 #[derive(Debug)]
-pub struct ProviderLogins<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct ProviderLogins<'a>(pub(crate) &'a mut UnitOfWork);
 
 // Strangers can start logins, so one address has at most 300 rows, in all tenants together.
 const KEEP: &str = "INSERT INTO provider_logins (tenant, hash, source, sealed, expires_at) SELECT $1, $2, $3, $4, $5 \

@@ -1,13 +1,14 @@
 //! Recovery codes in PostgreSQL, stored as hashes.
 
+use hellojohn_domain::user::UserId;
+
 use super::statement::statement;
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The recovery codes of the unit of work's tenant.
 #[derive(Debug)]
-pub struct RecoveryCodes<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct RecoveryCodes<'a>(pub(crate) &'a mut UnitOfWork);
 
 const INSERT: &str = "INSERT INTO recovery_codes (tenant, user_id, code_hash) \
     SELECT $1, $2, hash FROM unnest($3::bytea[]) AS hash";

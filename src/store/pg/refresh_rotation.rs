@@ -9,19 +9,20 @@
 use std::sync::Arc;
 
 use hellojohn_control::{ScopeName, Slug};
+use hellojohn_domain::refresh_token::{RefreshToken, RefreshTokenId, SealedSuccessor, TokenHash};
+use hellojohn_domain::user::User;
 use sqlx::postgres::PgArguments;
+use sqlx::postgres::PgRow;
 use sqlx::query::Query;
 use sqlx::{FromRow, Postgres};
 
 use super::audit::{AuditRow, bind_events, event_arrays, event_columns, insert_events};
 use super::batched_query::{BatchedAnswer, BatchedQuery, QueryBatch, in_places};
 use super::refresh_tokens::{PresentedToken, family_columns, token_columns};
-use super::rows::to_db;
+use super::rows::{DomainRow, to_db};
 use super::users::user_columns;
-use crate::domain::refresh_token::{RefreshToken, RefreshTokenId, SealedSuccessor, TokenHash};
-use crate::domain::user::User;
-use crate::store::database::Database;
-use crate::store::error::StoreError;
+use crate::database::Database;
+use crate::error::StoreError;
 
 /// The use of a token and its successor.
 #[derive(Debug, Clone)]
@@ -37,17 +38,20 @@ pub struct TokenRotation {
 
 /// A token that was presented.
 #[derive(Debug)]
-pub(in crate::store) struct TokenLookup {
+pub(crate) struct TokenLookup {
     tenant: Slug,
     hash: TokenHash,
 }
 
-#[derive(FromRow)]
 struct TokenLookupRow {
-    #[sqlx(flatten)]
     presented: PresentedToken,
-    #[sqlx(flatten)]
     user: User,
+}
+
+impl FromRow<'_, PgRow> for TokenLookupRow {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self { presented: PresentedToken::from_row(row)?, user: User::read(row)? })
+    }
 }
 
 // `OFFSET 0` forces a look-up for each row. A plan made while the tables were small would read them completely.

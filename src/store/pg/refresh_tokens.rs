@@ -9,30 +9,35 @@
 //! caller can forget them. The same statements queue the notices for clients that want to know (`outbox`).
 
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
+use hellojohn_domain::refresh_token::{
+    FamilyId, RefreshToken, RefreshTokenId, RevocationReason, TokenFamily, TokenHash,
+};
+use hellojohn_domain::user::UserId;
 use sqlx::FromRow;
+use sqlx::postgres::PgRow;
 use uuid::Uuid;
 
 use super::browser_sessions;
 use super::outbox::{and_notify, and_notify_client_of_family};
-use super::rows::to_db;
-use crate::domain::refresh_token::{
-    FamilyId, RefreshToken, RefreshTokenId, RevocationReason, TokenFamily, TokenHash,
-};
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use super::rows::{DomainRow, read_row, to_db};
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The refresh tokens of the unit of work's tenant.
 #[derive(Debug)]
-pub struct RefreshTokens<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct RefreshTokens<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// A presented token and its family. The caller judges both.
-#[derive(Debug, Clone, PartialEq, Eq, FromRow)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PresentedToken {
-    #[sqlx(flatten)]
     pub token: RefreshToken,
-    #[sqlx(flatten)]
     pub family: TokenFamily,
+}
+
+impl FromRow<'_, PgRow> for PresentedToken {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self { token: RefreshToken::read(row)?, family: TokenFamily::read(row)? })
+    }
 }
 
 /// Sessions that end together, in portions.
@@ -201,15 +206,15 @@ impl RefreshTokens<'_> {
     /// A token by its row id: used to see whether a successor was used.
     pub async fn find(&mut self, id: RefreshTokenId) -> Result<Option<RefreshToken>, StoreError> {
         let (connection, tenant, call) = self.0.call("refresh_tokens.find")?;
-        let query = sqlx::query_as(FIND).bind(tenant.as_str()).bind(id.0);
-        call.run(query.fetch_optional(connection)).await
+        let query = sqlx::query(FIND).bind(tenant.as_str()).bind(id.0);
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// A family by its identifier, the `sid` of an access token.
     pub async fn find_family(&mut self, id: FamilyId) -> Result<Option<TokenFamily>, StoreError> {
         let (connection, tenant, call) = self.0.call("refresh_tokens.find_family")?;
-        let query = sqlx::query_as(FIND_FAMILY).bind(tenant.as_str()).bind(id.0);
-        call.run(query.fetch_optional(connection)).await
+        let query = sqlx::query(FIND_FAMILY).bind(tenant.as_str()).bind(id.0);
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// Revokes one family; false if it is unknown or was revoked before.

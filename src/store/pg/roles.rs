@@ -1,17 +1,17 @@
 //! Roles of accounts and permissions of roles.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::role::{Permission, Role};
+use hellojohn_domain::user::UserId;
 
 use super::rows::to_db;
 use super::statement::statement;
-use crate::domain::role::{Permission, Role};
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The roles of the unit of work's tenant.
 #[derive(Debug)]
-pub struct Roles<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct Roles<'a>(pub(crate) &'a mut UnitOfWork);
 
 // Changes lock the account or role first, because limits are counted under the lock. An account has a row to lock. A
 // role is only a name, so an advisory lock stands for it until the commit.

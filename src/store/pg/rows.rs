@@ -5,16 +5,26 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use hellojohn_control::Timestamp;
-use sqlx::postgres::PgRow;
-use sqlx::types::Json;
-use sqlx::{FromRow, Row as _};
-use time::OffsetDateTime;
-
-use crate::domain::email::Email;
-use crate::domain::refresh_token::{
+use hellojohn_domain::email::Email;
+use hellojohn_domain::refresh_token::{
     FamilyId, RefreshToken, RefreshTokenId, Revocation, SealedSuccessor, TokenFamily, TokenHash,
 };
-use crate::domain::user::{PasswordHash, User, UserId};
+use hellojohn_domain::user::{PasswordHash, User, UserId};
+use sqlx::Row as _;
+use sqlx::postgres::PgRow;
+use sqlx::types::Json;
+use time::OffsetDateTime;
+
+/// A type of the domain that a row holds. The domain knows no sqlx, so its types cannot implement `FromRow`.
+pub(super) trait DomainRow: Sized {
+    fn read(row: &PgRow) -> sqlx::Result<Self>;
+}
+
+/// [`DomainRow::read`] for a query's `try_map`.
+#[expect(clippy::needless_pass_by_value, reason = "try_map hands the row over")]
+pub(super) fn read_row<T: DomainRow>(row: PgRow) -> sqlx::Result<T> {
+    T::read(&row)
+}
 
 /// A moment as `timestamptz`.
 pub(super) fn to_db(moment: Timestamp) -> OffsetDateTime {
@@ -84,8 +94,8 @@ pub(super) fn undecodable(column: &str, why: impl Display) -> sqlx::Error {
     sqlx::Error::ColumnDecode { index: column.to_owned(), source: why.to_string().into() }
 }
 
-impl FromRow<'_, PgRow> for User {
-    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+impl DomainRow for User {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
         let custom: Json<_> = row.try_get("custom")?;
         Ok(Self {
             id: UserId(row.try_get("id")?),
@@ -111,8 +121,8 @@ impl FromRow<'_, PgRow> for User {
     }
 }
 
-impl FromRow<'_, PgRow> for TokenFamily {
-    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+impl DomainRow for TokenFamily {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
         let revoked_at = optional_moment(row, "f_revoked_at")?;
         let revoked = match (revoked_at, optional_parsed(row, "f_revoke_reason")?) {
             (Some(at), Some(reason)) => Some(Revocation { at, reason }),
@@ -139,8 +149,8 @@ impl FromRow<'_, PgRow> for TokenFamily {
     }
 }
 
-impl FromRow<'_, PgRow> for RefreshToken {
-    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+impl DomainRow for RefreshToken {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
         let sealed: Option<Vec<u8>> = row.try_get("successor_sealed")?;
         let until = optional_moment(row, "overlap_until")?;
         Ok(Self {

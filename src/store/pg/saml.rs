@@ -1,6 +1,9 @@
 //! Who takes part in a session by SAML, and the last good metadata of others.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::saml_subject::{NameId, SamlParty, SamlSubject};
+use hellojohn_domain::user::UserId;
 use serde_json::Value;
 use sqlx::types::Json;
 use sqlx::{query, query_as, query_scalar};
@@ -9,15 +12,12 @@ use uuid::Uuid;
 
 use super::rows::{from_db, to_db};
 use super::statement::statement;
-use crate::domain::refresh_token::FamilyId;
-use crate::domain::saml_subject::{NameId, SamlParty, SamlSubject};
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// What the unit of work's tenant keeps for SAML.
 #[derive(Debug)]
-pub struct SamlRows<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct SamlRows<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// A party in a session.
 #[derive(Debug, Clone, Copy)]

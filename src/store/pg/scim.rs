@@ -1,6 +1,9 @@
 //! What SCIM sources have sent. Order of locks: the source, then accounts.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::scim::ScimObject;
+use hellojohn_domain::scim::schema::ScimKind;
+use hellojohn_domain::user::UserId;
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
@@ -8,15 +11,12 @@ use uuid::Uuid;
 
 use super::rows::{moment, to_db};
 use super::statement::statement;
-use crate::domain::scim::ScimObject;
-use crate::domain::scim::schema::ScimKind;
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The SCIM resources of the unit of work's tenant.
 #[derive(Debug)]
-pub struct ScimRows<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct ScimRows<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// A person or a group. A person's id is that of the account.
 #[derive(Debug, Clone, PartialEq)]

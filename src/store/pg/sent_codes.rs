@@ -1,18 +1,18 @@
 //! Codes that were sent by mail or SMS, stored as keyed hashes.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::sent_code::{CodePurpose, SENT_CODE_TTL};
+use hellojohn_domain::user::UserId;
 use sqlx::{query, query_scalar};
 
 use super::rows::to_db;
 use super::statement::statement;
-use crate::domain::sent_code::{CodePurpose, SENT_CODE_TTL};
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The codes of the unit of work's tenant.
 #[derive(Debug)]
-pub struct SentCodes<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct SentCodes<'a>(pub(crate) &'a mut UnitOfWork);
 
 const ISSUE: &str = "INSERT INTO sent_codes AS c (tenant, user_id, purpose, code_hash, recipient, created_at, expires_at) \
     VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (tenant, user_id, purpose) DO UPDATE \

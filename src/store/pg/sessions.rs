@@ -2,20 +2,20 @@
 //! or a browser session.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::refresh_token::{Authentication, FamilyId, RevocationReason, Session, SessionKind};
+use hellojohn_domain::user::UserId;
+use sqlx::Row as _;
 use sqlx::postgres::PgRow;
-use sqlx::{FromRow, Row as _};
 use time::OffsetDateTime;
 
 use super::refresh_tokens::END_ONE;
-use super::rows::{from_db, moment, optional_parsed, parsed, to_db};
-use crate::domain::refresh_token::{Authentication, FamilyId, RevocationReason, Session, SessionKind};
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use super::rows::{DomainRow, from_db, moment, optional_parsed, parsed, read_row, to_db};
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The sessions of the unit of work's tenant.
 #[derive(Debug)]
-pub struct Sessions<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct Sessions<'a>(pub(crate) &'a mut UnitOfWork);
 
 // The newest token of a family shows the last refresh, and the family ends with it. For a client that redeemed a
 // code, the device is known from the browser in which the code was granted.
@@ -40,8 +40,8 @@ const AUTHENTICATION: &str = "SELECT amr, auth_time FROM token_families \
     UNION ALL SELECT amr, auth_time FROM browser_sessions \
     WHERE tenant = $1 AND user_id = $2 AND id = $3 AND revoked_at IS NULL AND expires_at > $4";
 
-impl FromRow<'_, PgRow> for Session {
-    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+impl DomainRow for Session {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
         Ok(Self {
             id: FamilyId(row.try_get("id")?),
             kind: if row.try_get("browser")? { SessionKind::Browser } else { SessionKind::Tokens },
@@ -67,13 +67,13 @@ impl Sessions<'_> {
         limit: usize,
     ) -> Result<Vec<Session>, StoreError> {
         let (connection, tenant, call) = self.0.call("sessions.of_user")?;
-        let query = sqlx::query_as(OF_USER)
+        let query = sqlx::query(OF_USER)
             .bind(tenant.as_str())
             .bind(user.0)
             .bind(to_db(now))
             .bind(after.map(|after| after.0))
             .bind(i64::try_from(limit).unwrap_or(i64::MAX));
-        call.run(query.fetch_all(connection)).await
+        call.run(query.try_map(read_row).fetch_all(connection)).await
     }
 
     /// How and when the person of a live session logged in, for either kind.

@@ -7,8 +7,8 @@ use sqlx::postgres::PgConnection;
 use tokio::time::timeout;
 use tracing::Instrument as _;
 
-use crate::store::database::{Database, Lease, OPERATION};
-use crate::store::error::{Outage, StoreError};
+use crate::database::{Database, Lease, OPERATION};
+use crate::error::{Outage, StoreError};
 
 impl Database {
     /// Runs `run` on one connection, within the limit for an operation. The connection is returned only after
@@ -16,7 +16,7 @@ impl Database {
     ///
     /// # Errors
     /// What the database refuses; `Unavailable` where it does not answer in time.
-    pub(in crate::store) async fn run<T>(
+    pub(crate) async fn run<T>(
         &self,
         operation: &'static str,
         run: impl AsyncFnOnce(&mut PgConnection) -> sqlx::Result<T>,
@@ -52,7 +52,7 @@ impl Database {
     }
 
     /// As [`Self::run`], for one statement that a living server answers at once. The connection is not tested first.
-    pub(in crate::store) async fn run_without_ping<T>(
+    pub(crate) async fn run_without_ping<T>(
         &self,
         operation: &'static str,
         run: impl AsyncFnOnce(&mut PgConnection) -> sqlx::Result<T>,

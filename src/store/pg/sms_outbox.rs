@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hellojohn_control::{Sealed, Timestamp};
+use hellojohn_domain::user::UserId;
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
 use uuid::Uuid;
@@ -10,14 +11,13 @@ use uuid::Uuid;
 use super::outbox::{OutboxMessage, OutboxQuery, OutboxTable};
 use super::rows::{from_db, moment, parsed_by, to_db};
 use super::statement::statement;
-use crate::domain::user::UserId;
-use crate::store::database::Database;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::database::Database;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The text messages of the unit of work's tenant.
 #[derive(Debug)]
-pub struct TextMessages<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct TextMessages<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// A text message in the outbox.
 #[derive(Debug, Clone)]

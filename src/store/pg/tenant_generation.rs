@@ -5,13 +5,13 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::rows::{from_db, to_db};
-use crate::store::error::{Outage, StoreError};
-use crate::store::tenant_generation::{StoredGeneration, TenantGeneration};
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::{Outage, StoreError};
+use crate::tenant_generation::{StoredGeneration, TenantGeneration};
+use crate::unit_of_work::UnitOfWork;
 
 /// The generation of the unit of work's tenant.
 #[derive(Debug)]
-pub struct TenantGenerations<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct TenantGenerations<'a>(pub(crate) &'a mut UnitOfWork);
 
 const FIND: &str = "SELECT created_at, revision, cluster_id, ended FROM tenant_lives WHERE tenant = $1";
 const FIND_FOR_UPDATE: &str =
@@ -129,7 +129,7 @@ impl TenantGenerations<'_> {
 
     /// Deletes some rows of the tenant and returns their number, 0 when none are left. Needs the lock of
     /// [`TenantGenerations::find_for_update`].
-    pub(in crate::store) async fn remove_portion(&mut self) -> Result<u64, StoreError> {
+    pub(crate) async fn remove_portion(&mut self) -> Result<u64, StoreError> {
         for (statement, limit) in REMOVE {
             let (connection, tenant, call) = self.0.call("lives.remove_portion")?;
             let query = sqlx::query(statement).bind(tenant.as_str()).bind(limit);
@@ -153,9 +153,9 @@ impl UnitOfWork {
     ///
     /// # Errors
     /// `Unavailable` (`OtherGeneration`) when the database has another generation already; the next request reads it.
-    /// `Internal` in a unit of work from [`Database::begin`](crate::store::Database::begin), because a later
+    /// `Internal` in a unit of work from [`Database::begin`](crate::Database::begin), because a later
     /// generation would remove what it writes.
-    pub(in crate::store) async fn lock_generation(&mut self) -> Result<(), StoreError> {
+    pub(crate) async fn lock_generation(&mut self) -> Result<(), StoreError> {
         const NAME: &str = "lives.hold";
         let Some(TenantGeneration { created_at, .. }) = self.generation(NAME)? else {
             return Err(StoreError::internal(

@@ -3,16 +3,18 @@
 use std::sync::Arc;
 
 use hellojohn_control::Slug;
-use sqlx::FromRow;
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::{User, UserId};
+use sqlx::postgres::PgRow;
+use sqlx::{FromRow, Row as _};
 use uuid::Uuid;
 
 use super::batched_query::{BatchedAnswer, BatchedQuery, QueryBatch, in_places};
+use super::rows::DomainRow;
 use super::users::user_columns;
-use crate::domain::refresh_token::FamilyId;
-use crate::domain::role::Role;
-use crate::domain::user::{User, UserId};
-use crate::store::database::Database;
-use crate::store::error::StoreError;
+use crate::database::Database;
+use crate::error::StoreError;
 
 /// The claims of an access token that are checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +28,7 @@ pub struct ClaimedSession {
 }
 
 /// State of a token, its session and its account.
-#[derive(Debug, Clone, PartialEq, FromRow)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct TokenStatus {
     /// The token itself was revoked.
     pub denied: bool,
@@ -37,10 +39,22 @@ pub struct TokenStatus {
     /// The client got the session by an authorization code, not by a login at our own API.
     pub delegated: bool,
     /// The account.
-    #[sqlx(flatten)]
     pub user: User,
     /// Whether the account has the administrator role.
     pub admin_role: bool,
+}
+
+impl FromRow<'_, PgRow> for TokenStatus {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self {
+            denied: row.try_get("denied")?,
+            session_live: row.try_get("session_live")?,
+            client_uuid: row.try_get("client_uuid")?,
+            delegated: row.try_get("delegated")?,
+            user: User::read(row)?,
+            admin_role: row.try_get("admin_role")?,
+        })
+    }
 }
 
 // The same rule as `TokenFamily::is_delegated`.

@@ -7,20 +7,20 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::mfa::{FactorId, MAX_WRONG_CODES, SealedTotpSecret, TotpEnrolment, TotpFactor};
+use hellojohn_domain::user::UserId;
+use sqlx::Row as _;
 use sqlx::postgres::PgRow;
-use sqlx::{FromRow, Row as _};
 
 use super::master_keys::is_sealed_with_another_key;
-use super::rows::{moment, optional_moment, to_db};
+use super::rows::{DomainRow, moment, optional_moment, read_row, to_db};
 use super::unproven::no_unproven_factor;
-use crate::domain::mfa::{FactorId, MAX_WRONG_CODES, SealedTotpSecret, TotpEnrolment, TotpFactor};
-use crate::domain::user::UserId;
-use crate::store::error::{Outage, StoreError};
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::{Outage, StoreError};
+use crate::unit_of_work::UnitOfWork;
 
 /// The TOTP secrets of the unit of work's tenant.
 #[derive(Debug)]
-pub struct Totp<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct Totp<'a>(pub(crate) &'a mut UnitOfWork);
 
 const FIND: &str = "SELECT id, secret, last_step, held_until, created_at, \
     (SELECT count(*) FROM recovery_codes r WHERE r.tenant = $1 AND r.user_id = $2) AS recovery_codes \
@@ -68,8 +68,8 @@ const COUNT_WRONG: &str = "UPDATE totp_enrolments SET wrong_codes = wrong_codes 
 
 const DELETE_ENROLMENT: &str = "DELETE FROM totp_enrolments WHERE tenant = $1 AND user_id = $2";
 
-impl FromRow<'_, PgRow> for TotpFactor {
-    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+impl DomainRow for TotpFactor {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
         let recovery_codes: i64 = row.try_get("recovery_codes")?;
         Ok(Self {
             id: FactorId(row.try_get("id")?),
@@ -82,8 +82,8 @@ impl FromRow<'_, PgRow> for TotpFactor {
     }
 }
 
-impl FromRow<'_, PgRow> for TotpEnrolment {
-    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+impl DomainRow for TotpEnrolment {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
         Ok(Self {
             id: FactorId(row.try_get("id")?),
             secret: SealedTotpSecret::new(row.try_get("secret")?),
@@ -97,8 +97,8 @@ impl Totp<'_> {
     /// The active secret of an account.
     pub async fn find(&mut self, user: UserId) -> Result<Option<TotpFactor>, StoreError> {
         let (connection, tenant, call) = self.0.call("totp.find")?;
-        let query = sqlx::query_as(FIND).bind(tenant.as_str()).bind(user.0);
-        call.run(query.fetch_optional(connection)).await
+        let query = sqlx::query(FIND).bind(tenant.as_str()).bind(user.0);
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// Makes a secret the active one. `step` is the time step of its first code.
@@ -195,12 +195,12 @@ impl Totp<'_> {
         now: Timestamp,
     ) -> Result<Option<TotpEnrolment>, StoreError> {
         let (connection, tenant, call) = self.0.call("totp.find_enrolment")?;
-        let query = sqlx::query_as(FIND_ENROLMENT)
+        let query = sqlx::query(FIND_ENROLMENT)
             .bind(tenant.as_str())
             .bind(user.0)
             .bind(to_db(now))
             .bind(i32::try_from(MAX_WRONG_CODES).unwrap_or(i32::MAX));
-        call.run(query.fetch_optional(connection)).await
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// Counts a wrong code for the secret that waits.

@@ -1,16 +1,16 @@
 //! Trusted devices in PostgreSQL, by the hash of their cookie's value.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::user::UserId;
 
 use super::rows::to_db;
-use crate::domain::refresh_token::TokenHash;
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The trusted devices of the unit of work's tenant.
 #[derive(Debug)]
-pub struct TrustedDevices<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct TrustedDevices<'a>(pub(crate) &'a mut UnitOfWork);
 
 const INSERT: &str = "WITH over AS ( \
         DELETE FROM trusted_devices WHERE tenant = $1 AND token_hash IN ( \

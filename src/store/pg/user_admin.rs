@@ -4,11 +4,11 @@
 //! of work, so that a concurrent login is either revoked or sees the change (see `Users::record_login`).
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::user::{PasswordHash, UserId, UserStatus};
 
 use super::rows::to_db;
 use super::users::Users;
-use crate::domain::user::{PasswordHash, UserId, UserStatus};
-use crate::store::error::StoreError;
+use crate::error::StoreError;
 
 const SET_STATUS: &str = "UPDATE users SET status = $4, \
     updated_at = GREATEST($5, updated_at + interval '1 millisecond') \

@@ -7,15 +7,17 @@
 use std::fmt;
 use std::str::FromStr;
 
-use sqlx::FromRow;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::user::{User, UserId, UserStatus, name_key};
+use sqlx::postgres::PgRow;
+use sqlx::{FromRow, Row as _};
 use unicode_normalization::UnicodeNormalization as _;
 use uuid::Uuid;
 
+use super::rows::DomainRow;
 use super::users::user_columns;
-use crate::domain::email::Email;
-use crate::domain::user::{User, UserId, UserStatus, name_key};
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// A search for accounts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -177,13 +179,17 @@ const LAST: char = '\u{10FFFF}';
 
 /// The search for accounts of the unit of work's tenant.
 #[derive(Debug)]
-pub struct UserSearch<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct UserSearch<'a>(pub(crate) &'a mut UnitOfWork);
 
-#[derive(FromRow)]
 struct UserSearchRow {
     place: String,
-    #[sqlx(flatten)]
     user: User,
+}
+
+impl FromRow<'_, PgRow> for UserSearchRow {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self { place: row.try_get("place")?, user: User::read(row)? })
+    }
 }
 
 #[derive(Clone, Copy)]

@@ -1,15 +1,15 @@
 //! Usernames of accounts. Each name is given once in a tenant, whatever becomes of the account.
 
+use hellojohn_domain::user::UserId;
 use sqlx::FromRow;
 use uuid::Uuid;
 
-use crate::domain::user::UserId;
-use crate::store::error::StoreError;
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The usernames of the unit of work's tenant.
 #[derive(Debug)]
-pub struct Usernames<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct Usernames<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// A name for an account that has none.
 #[derive(Debug, Clone, PartialEq, Eq)]

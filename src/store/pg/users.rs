@@ -3,20 +3,20 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::user::{PasswordHash, User, UserId, name_key};
 use sqlx::types::Json;
 use uuid::Uuid;
 
-use super::rows::{from_db, to_db};
+use super::rows::{from_db, read_row, to_db};
 use super::statement::statement;
-use crate::domain::email::Email;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::user::{PasswordHash, User, UserId, name_key};
-use crate::store::error::{ErrorContext, StoreError};
-use crate::store::unit_of_work::UnitOfWork;
+use crate::error::{ErrorContext, StoreError};
+use crate::unit_of_work::UnitOfWork;
 
 /// The accounts of the unit of work's tenant.
 #[derive(Debug)]
-pub struct Users<'a>(pub(in crate::store) &'a mut UnitOfWork);
+pub struct Users<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// The counters of an account after another failed login.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -102,8 +102,8 @@ impl Users<'_> {
     /// The account with this identifier.
     pub async fn find_by_id(&mut self, id: UserId) -> Result<Option<User>, StoreError> {
         let (connection, tenant, call) = self.0.call("users.find_by_id")?;
-        let query = sqlx::query_as(FIND_BY_ID).bind(tenant.as_str()).bind(id.0);
-        call.run(query.fetch_optional(connection)).await
+        let query = sqlx::query(FIND_BY_ID).bind(tenant.as_str()).bind(id.0);
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// The addresses of those of these accounts that exist.
@@ -119,15 +119,15 @@ impl Users<'_> {
     /// account, its password and its second factors wait for each other.
     pub async fn find_for_update(&mut self, id: UserId) -> Result<Option<User>, StoreError> {
         let (connection, tenant, call) = self.0.call("users.find_for_update")?;
-        let query = sqlx::query_as(FIND_FOR_UPDATE).bind(tenant.as_str()).bind(id.0);
-        call.run(query.fetch_optional(connection)).await
+        let query = sqlx::query(FIND_FOR_UPDATE).bind(tenant.as_str()).bind(id.0);
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// The account with this address, ignoring case.
     pub async fn find_by_email(&mut self, email: &Email) -> Result<Option<User>, StoreError> {
         let (connection, tenant, call) = self.0.call("users.find_by_email")?;
-        let query = sqlx::query_as(FIND_BY_EMAIL).bind(tenant.as_str()).bind(email.key());
-        call.run(query.fetch_optional(connection)).await
+        let query = sqlx::query(FIND_BY_EMAIL).bind(tenant.as_str()).bind(email.key());
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// Whether a directory or a SCIM source decides about the account.

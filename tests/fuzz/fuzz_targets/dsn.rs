@@ -2,17 +2,12 @@
 
 #![no_main]
 
+use hellojohn_domain::host_list;
 use libfuzzer_sys::fuzz_target;
 
 #[path = "../../../src/store/dsn_parts.rs"]
 #[expect(dead_code, reason = "only the driver reads most parts")]
 mod dsn_parts;
-#[path = "../../../src/domain/host_list.rs"]
-pub mod host_list;
-
-mod domain {
-    pub use super::host_list;
-}
 
 fuzz_target!(|text: &str| {
     let (first, others) = host_list::split(text);

@@ -4,9 +4,9 @@
 
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../../src/http/people_file/json_records.rs"]
+#[path = "../../../src/service/people/import_file/json_records.rs"]
 mod json_records;
-#[path = "../../../src/http/people_file/lines.rs"]
+#[path = "../../../src/service/people/import_file/lines.rs"]
 mod lines;
 
 fuzz_target!(|file: &[u8]| {

@@ -5,7 +5,7 @@
 use hellojohn_control::documents::Directory;
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../../src/providers/directory/filter.rs"]
+#[path = "../../../src/connectors/providers/directory/filter.rs"]
 #[expect(dead_code, reason = "bases and ids do not come from people")]
 mod filter;
 

@@ -6,8 +6,8 @@ use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hellojohn_fuzz::saml::binding::SamlMessage;
-use hellojohn_fuzz::saml::metadata::{OwnMetadata, SamlPeer};
+use hellojohn_connectors::saml::binding::SamlMessage;
+use hellojohn_connectors::saml::metadata::{OwnMetadata, SamlPeer};
 use hellojohn_fuzz::{KEY, now, spliced};
 use libfuzzer_sys::fuzz_target;
 

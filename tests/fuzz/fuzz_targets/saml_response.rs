@@ -6,13 +6,13 @@ use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hellojohn_connectors::saml::binding::SamlMessage;
+use hellojohn_connectors::saml::login::NewAssertion;
+use hellojohn_connectors::saml::metadata::SamlPeer;
+use hellojohn_connectors::saml::response::{ExpectedResponse, VerifiedAssertion};
+use hellojohn_connectors::saml::{Envelope, SamlResult};
 use hellojohn_control::documents::SamlSigning;
-use hellojohn_fuzz::domain::saml_subject::{NameId, SamlSubject};
-use hellojohn_fuzz::saml::binding::SamlMessage;
-use hellojohn_fuzz::saml::login::NewAssertion;
-use hellojohn_fuzz::saml::metadata::SamlPeer;
-use hellojohn_fuzz::saml::response::{ExpectedResponse, VerifiedAssertion};
-use hellojohn_fuzz::saml::{Envelope, SamlResult};
+use hellojohn_domain::saml_subject::{NameId, SamlSubject};
 use hellojohn_fuzz::{KEY, now, spliced};
 use libfuzzer_sys::fuzz_target;
 

@@ -2,9 +2,9 @@
 
 #![no_main]
 
-use hellojohn_fuzz::domain::scim::patch::{patched, project};
-use hellojohn_fuzz::domain::scim::path::{ScimPath, parse_filter};
-use hellojohn_fuzz::domain::scim::schema::{ENTERPRISE, ScimKind};
+use hellojohn_domain::scim::patch::{patched, project};
+use hellojohn_domain::scim::path::{ScimPath, parse_filter};
+use hellojohn_domain::scim::schema::{ENTERPRISE, ScimKind};
 use libfuzzer_sys::fuzz_target;
 use serde_json::{Value, json};
 

@@ -4,7 +4,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hellojohn_fuzz::crypto::webauthn::{PasskeyAnswer, PasskeyCredential, RelyingParty};
+use hellojohn_crypto::webauthn::{PasskeyAnswer, PasskeyCredential, RelyingParty};
 use hellojohn_fuzz::spliced;
 use libfuzzer_sys::fuzz_target;
 use serde_json::json;

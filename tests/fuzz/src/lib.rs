@@ -1,39 +1,9 @@
-//! The parsers that need other files of hellojohn, under the paths that they have there. Depending on the whole crate
-//! would build its servers and drivers with instrumentation, too.
+//! What the fuzz targets share. A target includes the file of its parser if the parser is private to its crate.
 
 use std::sync::LazyLock;
 
 use hellojohn_control::Timestamp;
-
-use crate::crypto::x509::CertifiedKey;
-
-#[path = "../../../src/crypto"]
-pub mod crypto {
-    #[expect(dead_code, reason = "the parsers need only its error and its keys")]
-    mod aead;
-    pub mod secret;
-    pub mod subject_key;
-    pub mod webauthn;
-    pub mod x509;
-
-    pub use aead::CipherFailure;
-}
-
-#[path = "../../../src/domain"]
-pub mod domain {
-    pub mod any_base64;
-    pub mod audit;
-    pub mod email;
-    pub mod pasted;
-    pub mod pem_blocks;
-    pub mod phone_number;
-    pub mod rng;
-    pub mod saml_subject;
-    pub mod scim;
-}
-
-#[path = "../../../src/saml/mod.rs"]
-pub mod saml;
+use hellojohn_crypto::x509::CertifiedKey;
 
 pub fn now() -> Timestamp {
     Timestamp::from_secs(1_800_000_000)

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, Request, StatusCode};
-use hellojohn::crypto::jwt::AccessClaims;
+use hellojohn_crypto::jwt::AccessClaims;
 use http_body_util::BodyExt as _;
 use serde_json::Value;
 use tower::ServiceExt as _;

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hellojohn::crypto::jwt::AccessClaims;
-use hellojohn::crypto::secret::SecretString;
-use hellojohn::domain::rng::OsRng;
-use hellojohn::service::break_glass::{BreakGlassRequest, mint_break_glass};
-use hellojohn::store::{Dsn, PoolSettings, Pools};
 use hellojohn_control::documents::KeySet;
+use hellojohn_crypto::jwt::AccessClaims;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::rng::OsRng;
+use hellojohn_service::break_glass::{BreakGlassRequest, mint_break_glass};
+use hellojohn_store::{Dsn, PoolSettings, Pools};
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use serde_json::{Value, json};
 

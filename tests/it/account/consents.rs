@@ -204,7 +204,7 @@ async fn a_scope_that_people_consented_to_is_not_removed() {
 /// Without the database, scopes can be added but not removed, because consents cannot be checked.
 #[tokio::test]
 async fn without_the_database_scopes_are_added_and_not_removed() {
-    use hellojohn::store::{Dsn, PoolSettings, Pools};
+    use hellojohn_store::{Dsn, PoolSettings, Pools};
     let world = World::new().await;
     let path = "/v1/admin/tenants/acme/scopes";
     let nobody = Dsn::parse(&dead_dsn()).unwrap();

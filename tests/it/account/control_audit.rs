@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn::service::catalogue::AuditCopy;
-use hellojohn::service::user_store::UserStores;
-use hellojohn::store::{Dsn, PoolSettings, Pools};
 use hellojohn_control::audit::{AUDIT_FORMAT, AuditRecord, ChainHead, verify};
+use hellojohn_service::catalogue::AuditCopy;
+use hellojohn_service::user_store::UserStores;
+use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::json;
 
 use super::world::World;

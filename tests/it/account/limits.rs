@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::Request;
-use hellojohn::http::edge::Connection;
-use hellojohn::store::{Dsn, PoolSettings, Pools};
+use hellojohn_http::edge::Connection;
+use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::json;
 
 use super::world::{Choice, PASSWORD, TestAnswer, TokenPair, World, call, send};

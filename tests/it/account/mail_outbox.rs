@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use hellojohn::domain::clock::Clock as _;
-use hellojohn::store::pg::outbox::QueuedMail;
+use hellojohn_domain::clock::Clock as _;
+use hellojohn_store::pg::outbox::QueuedMail;
 use serde_json::json;
 
 use super::mail::{Mailing, asked, plain};
@@ -47,8 +47,8 @@ async fn mail_survives_a_server_that_is_away_and_delays_no_answer() {
 /// Writing a mail wakes the job at once.
 #[tokio::test]
 async fn a_mail_is_sent_at_once_by_the_job() {
-    use hellojohn::domain::rng::OsRng;
     use hellojohn::jobs::Timer;
+    use hellojohn_domain::rng::OsRng;
     use tokio_util::sync::CancellationToken;
 
     let mailing = Mailing::new().await;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use hellojohn::crypto::jwt::AccessClaims;
 use hellojohn_control::documents::KeySet;
+use hellojohn_crypto::jwt::AccessClaims;
 use serde_json::json;
 
 use super::world::{ISSUER, TokenPair, World, part, slug};
@@ -64,7 +64,7 @@ async fn a_rotated_key_verifies_until_its_grace_ends() {
     let old = world.session("acme", "ann@example.com").await;
     let control = &world.state.control;
     let rotation =
-        hellojohn::service::catalogue::RotationOptions { grace_seconds: Some(60), ..Default::default() };
+        hellojohn_service::catalogue::RotationOptions { grace_seconds: Some(60), ..Default::default() };
     control.rotate_keys(&super::world::context(), KeySet::Global, rotation).await.unwrap();
     let new = world.login("acme", "ann@example.com").await;
     assert_ne!(part(&old.access, 0)["kid"], part(&new.access, 0)["kid"]);
@@ -72,7 +72,7 @@ async fn a_rotated_key_verifies_until_its_grace_ends() {
         assert_eq!(world.get("/v1/me", &tokens.access).await.status, 200);
     }
     world.clock.advance(Duration::from_secs(60));
-    control.tend_keys(hellojohn::domain::clock::Clock::now(&*world.clock)).await.unwrap();
+    control.tend_keys(hellojohn_domain::clock::Clock::now(&*world.clock)).await.unwrap();
     assert_eq!(world.get("/v1/me", &old.access).await.status, 401);
     assert_eq!(world.get("/v1/me", &new.access).await.status, 200);
     world.state.accounts.forget_old_keys();

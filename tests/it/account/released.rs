@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
-use hellojohn::http::edge::Connection;
-use hellojohn::service::IdempotencyKey;
-use hellojohn::store::MigrationState;
 use hellojohn_control::{ClientId, Timestamp};
+use hellojohn_http::edge::Connection;
+use hellojohn_service::IdempotencyKey;
+use hellojohn_store::MigrationState;
 use serde_json::{Value, json};
 use url::Url;
 

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use axum::http::{HeaderName, HeaderValue};
-use hellojohn::crypto::cookie_tokens::CookieTokens;
-use hellojohn::crypto::opaque_token::TokenKind;
-use hellojohn::domain::browser_session::BrowserSession;
-use hellojohn::domain::clock::Clock as _;
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::opaque_token::TokenKind;
+use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_domain::clock::Clock as _;
 use serde_json::{Value, json};
 
 use super::world::{Choice, PASSWORD, TestAnswer, World, call, text_of};

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use hellojohn::crypto::cookie_tokens::CookieTokens;
-use hellojohn::crypto::opaque_token::TokenKind;
-use hellojohn::domain::browser_session::BrowserSession;
-use hellojohn::domain::clock::Clock as _;
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::opaque_token::TokenKind;
+use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_domain::clock::Clock as _;
 use serde_json::json;
 
 use super::session::{LIVE, cookie_of, credentials, with_members};

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use hellojohn::domain::clock::Clock as _;
-use hellojohn::store::Database;
-use hellojohn::store::pg::expired_rows::Sweep;
-use hellojohn::store::pg::jobs::JobTurn;
+use hellojohn_domain::clock::Clock as _;
+use hellojohn_store::Database;
+use hellojohn_store::pg::expired_rows::Sweep;
+use hellojohn_store::pg::jobs::JobTurn;
 use serde_json::json;
 use sqlx::Connection as _;
 

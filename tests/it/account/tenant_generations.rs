@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hellojohn::domain::email::Email;
-use hellojohn::domain::role::{Permission, Role};
-use hellojohn::domain::user::{User, UserId};
-use hellojohn::store::pg::import::ImportedAccount;
-use hellojohn::store::{Database, Outage, StoreError, TenantGeneration};
 use hellojohn_control::Timestamp;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::role::{Permission, Role};
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::pg::import::ImportedAccount;
+use hellojohn_store::{Database, Outage, StoreError, TenantGeneration};
 use serde_json::json;
 use uuid::Uuid;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hellojohn::boot::surface;
-use hellojohn::http::RouteSpec;
+use hellojohn_http::RouteSpec;
 use serde_json::{Value, json};
 
 use super::admin::minted;

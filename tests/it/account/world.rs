@@ -9,31 +9,30 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::Request;
 use hellojohn::boot::{ServiceInputs, Services, surface};
-use hellojohn::cluster::{AppliedWrite, ControlPlane, Sealing, WriteOrigin};
-use hellojohn::config::{Config, Inputs};
-use hellojohn::crypto::hash_pool::{HashPool, HashPoolLimits};
-use hellojohn::crypto::jwt::AccessClaims;
-use hellojohn::crypto::password::HashParams;
-use hellojohn::crypto::sealed::Sealer;
-use hellojohn::crypto::signer::KeyOpener;
-use hellojohn::domain::clock::{Clock, ManualClock};
-use hellojohn::domain::password_policy::Blacklist;
-use hellojohn::domain::rng::OsRng;
-use hellojohn::http::state::AppState;
-use hellojohn::mail::Templates;
-use hellojohn::service::catalogue::TenantInput;
-use hellojohn::service::oauth::OAuthService;
-use hellojohn::service::{Principal, WriteCondition, WriteContext};
-use hellojohn::store::{Dsn, PoolSettings, Pools};
+use hellojohn_cluster::{AppliedWrite, ControlPlane, Sealing, WriteOrigin};
+use hellojohn_config::{Config, Inputs};
+use hellojohn_connectors::mail::Templates;
 use hellojohn_control::documents::{ClientPatch, KeySet, SigningKey};
 use hellojohn_control::{ClientId, Command, Issuer, Slug, Timestamp};
+use hellojohn_crypto::hash_pool::{HashPool, HashPoolLimits};
+use hellojohn_crypto::jwt::AccessClaims;
+use hellojohn_crypto::password::HashParams;
+use hellojohn_crypto::sealed::Sealer;
+use hellojohn_crypto::signer::KeyOpener;
+use hellojohn_domain::clock::{Clock, ManualClock};
+use hellojohn_domain::password_policy::Blacklist;
+use hellojohn_domain::rng::OsRng;
+use hellojohn_http::state::AppState;
 use hellojohn_raft::{KeyFingerprints, Node, NodeMode, NodeSettings, NowFn, RaftTimers};
+use hellojohn_service::catalogue::TenantInput;
+use hellojohn_service::oauth::OAuthService;
+use hellojohn_service::{Principal, WriteCondition, WriteContext};
+use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::{Value, json};
 
+pub(super) use super::answer::{TestAnswer, TokenPair, call, part, payload, send, text_of};
 use crate::harness::node::process_handles;
 use crate::harness::postgres::TestDb;
-
-pub(super) use super::answer::{TestAnswer, TokenPair, call, part, payload, send, text_of};
 
 pub(super) const ISSUER: &str = "https://id.example";
 pub(super) const PASSWORD: &str = "correct horse battery";
@@ -295,7 +294,7 @@ fn config(choice: &Choice) -> Config {
     let fixed = fixed.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned()));
     let chosen = choice.env.iter().map(|(name, value)| ((*name).to_owned(), value.clone()));
     let env: BTreeMap<String, String> = fixed.chain(chosen).collect();
-    hellojohn::config::load(&Inputs { env, ..Inputs::default() }).unwrap().config
+    hellojohn_config::load(&Inputs { env, ..Inputs::default() }).unwrap().config
 }
 
 fn node_settings(root: &std::path::Path, clock: &Arc<ManualClock>) -> NodeSettings {
@@ -330,7 +329,7 @@ pub(super) fn context() -> WriteContext {
         scopes: Vec::new(),
         expires_at: Timestamp::default(),
         delegated: false,
-        rights: hellojohn::service::AdminRights::Installation,
+        rights: hellojohn_service::AdminRights::Installation,
     };
     let nowhere = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
     WriteContext::after_gate(principal, "test".to_owned(), nowhere, WriteCondition::None)

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use hellojohn::cluster::Sealing;
-use hellojohn::crypto::sealed::Sealer;
-use hellojohn::domain::rng::OsRng;
-use hellojohn::service::catalogue::TokenCleanup;
-use hellojohn::service::user_store::UserStores;
-use hellojohn::store::pg::live_clients::LiveSessions;
-use hellojohn::store::{Dsn, PoolSettings, Pools};
+use hellojohn_cluster::Sealing;
 use hellojohn_control::documents::ClientPatch;
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::sealed::Sealer;
+use hellojohn_domain::rng::OsRng;
+use hellojohn_service::catalogue::TokenCleanup;
+use hellojohn_service::user_store::UserStores;
+use hellojohn_store::pg::live_clients::LiveSessions;
+use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::{Value, json};
 
 use crate::harness::node::{SECRETBOX_KEY, SIGNING_KEY, TestNode, write_context};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use hellojohn::service::catalogue::MAX_WAITING_READS;
 use hellojohn_control::Timestamp;
+use hellojohn_service::catalogue::MAX_WAITING_READS;
 use serde_json::{Value, json};
 
 use crate::harness::node::{TestNode, until};

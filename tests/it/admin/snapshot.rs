@@ -3,8 +3,8 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 
-use hellojohn::cluster::offline::Archive;
-use hellojohn::service::audit::{Administrator, Requester};
+use hellojohn_cluster::offline::Archive;
+use hellojohn_service::audit::{Administrator, Requester};
 use serde_json::{Value, json};
 
 use crate::harness::node::TestNode;
@@ -37,9 +37,9 @@ async fn one_snapshot_at_a_time_is_made_or_sent() {
     let node = TestNode::new().await;
     let by = Administrator {
         actor: "admin".to_owned(),
-        rights: hellojohn::service::AdminRights::Installation,
+        rights: hellojohn_service::AdminRights::Installation,
         requester: Requester {
-            language: hellojohn::texts::Language::ENGLISH,
+            language: hellojohn_texts::Language::ENGLISH,
             request_id: "r".to_owned(),
             ip: IpAddr::V4(Ipv4Addr::LOCALHOST),
             user_agent: None,

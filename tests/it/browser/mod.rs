@@ -15,7 +15,7 @@ mod ways;
 
 use std::time::{Duration, Instant};
 
-use hellojohn::domain::clock::{Clock as _, SystemClock};
+use hellojohn_domain::clock::{Clock as _, SystemClock};
 use reqwest::Method;
 use serde_json::{Value, json};
 use url::Url;

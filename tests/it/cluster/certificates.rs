@@ -4,8 +4,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use hellojohn::cli::certs;
-use hellojohn::domain::clock::{Clock as _, ManualClock, SystemClock};
 use hellojohn_control::Timestamp;
+use hellojohn_domain::clock::{Clock as _, ManualClock, SystemClock};
 
 use crate::harness::cluster::{NAMES, PATIENCE, ProcessCluster};
 use crate::harness::process::run;

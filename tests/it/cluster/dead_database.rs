@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use hellojohn::store::PoolSettings;
+use hellojohn_store::PoolSettings;
 use serde_json::{Value, json};
 
 use super::{PASSWORD, login, make_acme, person, wait_everywhere};

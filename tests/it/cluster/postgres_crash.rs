@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use hellojohn::boot::private_postgres::{PrivatePostgres, PrivatePostgresOptions};
-use hellojohn::store::{Dsn, PoolSettings, Pools};
+use hellojohn_store::{Dsn, PoolSettings, Pools};
 use tokio::task::JoinHandle;
 
 use super::{login, make_acme, person, wait_everywhere};

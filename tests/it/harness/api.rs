@@ -2,11 +2,10 @@
 
 #![expect(clippy::unwrap_used, reason = "helpers of tests fail the test")]
 
+pub(crate) use hellojohn_harness::client::NodeAnswer;
 use hellojohn_harness::client::NodeClient;
 use reqwest::Method;
 use serde_json::Value;
-
-pub(crate) use hellojohn_harness::client::NodeAnswer;
 
 /// A client of one node.
 #[derive(Debug, Clone)]

@@ -7,6 +7,9 @@ use std::ops::{Deref, DerefMut};
 use std::path::Path;
 use std::time::Instant;
 
+pub(crate) use hellojohn_harness::cluster::{
+    NAMES, PATIENCE, SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY, tree, walk,
+};
 use hellojohn_harness::cluster::{NodeCluster, NodePlace};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -15,10 +18,6 @@ use super::api::{NodeAnswer, NodeApi};
 use super::postgres::TestDb;
 use super::process::{BINARY, free_port, start_group};
 use super::slow_link::SlowLink;
-
-pub(crate) use hellojohn_harness::cluster::{
-    NAMES, PATIENCE, SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY, tree, walk,
-};
 
 /// A cluster of three processes.
 pub(crate) struct ProcessCluster {

@@ -11,15 +11,15 @@ use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, Request};
 use futures::future::{BoxFuture, FutureExt as _};
 use hellojohn::boot::{Assembled, ProcessHandles, assemble, surface};
-use hellojohn::config::{Config, Inputs, load};
-use hellojohn::domain::rng::OsRng;
-use hellojohn::http::{Edge, EdgeParts, EdgeSettings};
-use hellojohn::service::limits::RateLimiter;
-use hellojohn::service::{
-    Authorizer, Code, Error, LeaderGate, Principal, Result, WriteCondition, WriteContext,
-};
+use hellojohn_config::{Config, Inputs, load};
 use hellojohn_control::documents::Alg;
 use hellojohn_control::{FORMAT, Timestamp};
+use hellojohn_domain::rng::OsRng;
+use hellojohn_http::{Edge, EdgeParts, EdgeSettings};
+use hellojohn_service::limits::RateLimiter;
+use hellojohn_service::{
+    Authorizer, Code, Error, LeaderGate, Principal, Result, WriteCondition, WriteContext,
+};
 use http_body_util::BodyExt as _;
 use metrics_exporter_prometheus::PrometheusBuilder;
 use serde_json::Value;
@@ -80,7 +80,7 @@ pub(crate) fn principal(subject: &str) -> Principal {
         scopes: Vec::new(),
         expires_at: Timestamp::from_secs(4_000_000_000),
         delegated: false,
-        rights: hellojohn::service::AdminRights::Installation,
+        rights: hellojohn_service::AdminRights::Installation,
     }
 }
 
@@ -114,7 +114,7 @@ impl LeaderGate for FollowerGate {
         Err(Error::not_leader(Some("n2")))
     }
 
-    fn check_knows(&self) -> hellojohn::service::error::Result<()> {
+    fn check_knows(&self) -> hellojohn_service::error::Result<()> {
         Ok(())
     }
 

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 
 use hellojohn::boot::private_postgres::{PrivatePostgres, PrivatePostgresOptions};
-use hellojohn::store::{Database, Dsn, PoolSettings, Pools};
+use hellojohn_store::{Database, Dsn, PoolSettings, Pools};
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Mutex;
 

@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hellojohn::store::pg::jobs::JobTurn;
 use hellojohn_control::Timestamp;
+use hellojohn_store::pg::jobs::JobTurn;
 
 use super::postgres::TestDb;
 

@@ -10,17 +10,6 @@ fn found(files: &[(&str, &str)]) -> Vec<String> {
 #[test]
 fn planted_violations_are_found() {
     for (path, text) in [
-        // Layers, in every way a path can be written.
-        ("src/service/login.rs", "use crate::http::Edge;"),
-        ("src/service/login.rs", "use crate::{domain::user::User, http::{Edge, Plane}};"),
-        ("src/service/login.rs", "fn f() { crate::boot::start() }"),
-        ("src/service/login.rs", "fn f() -> Vec<crate::http::Edge> { vec![] }"),
-        ("src/service/login.rs", "use super::super::http::Edge;"),
-        ("src/service/mod.rs", "use super::http;"),
-        ("src/domain/user.rs", "pub(crate) use crate::store as s;"),
-        ("src/store/pg/mod.rs", "use crate::service::Error;"),
-        ("src/http/admin/ping.rs", "use crate::cli::Args;"),
-        ("src/newcomer/mod.rs", ""),
         // Homes.
         ("src/service/put_client.rs", "use hellojohn_raft::Node;"),
         ("src/http/health.rs", "fn f(n: &hellojohn_raft::Node) {}"),
@@ -51,8 +40,19 @@ fn planted_violations_are_found() {
 #[test]
 fn siblings_may_name_each_other_in_one_direction_only() {
     let there = ("src/cli/serve.rs", "use crate::boot::assemble;");
-    let back = ("src/boot/assemble.rs", "use crate::cli::Args;");
     assert!(found(&[there]).is_empty());
+    // Every way in which a path can be written.
+    for back in [
+        "use crate::cli::Args;",
+        "use crate::{jobs::Timer, cli::{Args, Tree}};",
+        "fn f() -> Vec<crate::cli::Args> { vec![] }",
+        "use super::super::cli::Args;",
+        "pub(crate) use crate::cli as c;",
+    ] {
+        assert_eq!(found(&[there, ("src/boot/assemble.rs", back)]).len(), 2, "{back}");
+    }
+    let there = ("src/connectors/mail/smtp.rs", "use crate::outbound::OutboundCall;");
+    let back = ("src/connectors/outbound/mod.rs", "use super::mail::Message;");
     assert_eq!(found(&[there, back]).len(), 2);
 }
 
@@ -68,17 +68,13 @@ fn yaml_has_one_module_a_crate() {
 #[test]
 fn what_only_looks_like_a_violation_is_none() {
     for (path, text) in [
-        (
-            "src/service/login.rs",
-            "//! Never names `crate::http::Edge`.\n/* use crate::http; /* crate::boot */ */",
-        ),
-        ("src/service/login.rs", "const TEXT: &str = \"use crate::http::Edge; \\\" crate::boot::x\";"),
-        ("src/service/login.rs", "const TEXT: &str = r#\"crate::http::\"Edge\"\"#; const C: char = '\"';"),
-        ("src/service/login.rs", "fn f<'a>(x: &'a str) {} use crate::store::Error;"),
-        ("src/service/login.rs", "use super::http_free::x; use crate::service::code::Code;"),
-        ("src/service/login.rs", "#[cfg(test)]\nmod tests {\n    use crate::http::Edge;\n}"),
-        ("src/http/router/tests.rs", "use crate::boot::Everything;"),
-        ("src/http/x.rs", "use crate::{domain::rng::Rng, service::Error, config::Http};"),
+        ("src/service/login.rs", "//! Never names `axum::Edge`.\n/* use axum; /* sqlx */ */"),
+        ("src/service/login.rs", "const TEXT: &str = \"use axum::Edge; \\\" sqlx::x\";"),
+        ("src/service/login.rs", "const TEXT: &str = r#\"axum::\"Edge\"\"#; const C: char = '\"';"),
+        ("src/service/login.rs", "fn f<'a>(x: &'a str) {} use hellojohn_store::Error;"),
+        ("src/service/login.rs", "use super::axum_free::x; use crate::code::Code;"),
+        ("src/service/login.rs", "#[cfg(test)]\nmod tests {\n    use axum::Edge;\n}"),
+        ("src/http/router/tests.rs", "use sqlx::Everything;"),
         ("src/boot/assemble.rs", "use hellojohn_raft::Node;"),
         ("raft/src/log/store.rs", "use sled::{Db, Tree};"),
         ("raft/src/projection/writer.rs", "std::fs::write(root.join(\"tenants\"), bytes)"),

@@ -30,9 +30,10 @@ impl SourceFile {
         Self { path: path.to_owned(), names: names(production), literals }
     }
 
-    /// The module path below `src/`: `src/http/error/leader.rs` → `http`, `error`, `leader`.
+    /// The module path below `src/` or `src/connectors/`: `src/cli/api/error.rs` → `cli`, `api`, `error`.
     pub(super) fn module(&self) -> Vec<&str> {
         let inside = self.path.rsplit_once("src/").map_or("", |(_, rest)| rest);
+        let inside = inside.trim_start_matches("connectors/");
         let stem = inside.strip_suffix(".rs").unwrap_or(inside);
         stem.split('/').filter(|part| !matches!(*part, "mod" | "lib" | "main")).collect()
     }

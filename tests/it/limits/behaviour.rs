@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use futures::future::join_all;
-use hellojohn::store::limiter::{Counters, MemoryCounters, RequestCounters};
 use hellojohn_control::Timestamp;
+use hellojohn_store::limiter::{Counters, MemoryCounters, RequestCounters};
 
 use super::{WINDOW, counters, now, one, two};
 use crate::harness::redis::TestRedis;

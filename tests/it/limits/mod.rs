@@ -9,10 +9,10 @@ mod secrets;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hellojohn::config::{CacheConfig, Inputs};
-use hellojohn::domain::fixed_window::FixedWindow;
-use hellojohn::store::limiter::{Counter, RedisCounters, RequestCounters};
+use hellojohn_config::{CacheConfig, Inputs};
 use hellojohn_control::Timestamp;
+use hellojohn_domain::fixed_window::FixedWindow;
+use hellojohn_store::limiter::{Counter, RedisCounters, RequestCounters};
 
 use crate::harness::redis::TestRedis;
 
@@ -45,7 +45,7 @@ fn cache(settings: &[(&str, &str)]) -> CacheConfig {
     let all = fixed.iter().chain(settings);
     let env: BTreeMap<String, String> =
         all.map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-    hellojohn::config::load(&Inputs { env, ..Inputs::default() }).unwrap().config.cache
+    hellojohn_config::load(&Inputs { env, ..Inputs::default() }).unwrap().config.cache
 }
 
 /// Counters in this Redis, not connected yet.

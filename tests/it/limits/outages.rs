@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use hellojohn::store::limiter::redis::ANSWER;
-use hellojohn::store::limiter::{Counters as _, RedisCounters, Unavailable};
+use hellojohn_store::limiter::redis::ANSWER;
+use hellojohn_store::limiter::{Counters as _, RedisCounters, Unavailable};
 
 use super::{cache, counters, now, one};
 use crate::harness::node::until;

@@ -1,6 +1,6 @@
 //! The password of Redis is in no log or `Debug` text. The documented rights of its user are enough.
 
-use hellojohn::store::limiter::{Counters as _, RedisCounters};
+use hellojohn_store::limiter::{Counters as _, RedisCounters};
 
 use super::{cache, now, one};
 use crate::harness::logs::capture;

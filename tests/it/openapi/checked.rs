@@ -3,7 +3,7 @@
 
 use axum::body::Bytes;
 use axum::http::{HeaderMap, Method, Uri, header};
-use hellojohn::service::Code;
+use hellojohn_service::Code;
 use serde_json::{Value, json};
 use url::form_urlencoded;
 

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex};
 
-use hellojohn::http::openapi::OpenApiDocument;
+use hellojohn_http::openapi::OpenApiDocument;
 use jsonschema::{Draft, Validator};
 use serde_json::{Map, Value, json};
 

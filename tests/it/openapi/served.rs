@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hellojohn::service::Code;
+use hellojohn_service::Code;
 use serde_json::{Value, json};
 
 use super::description::DESCRIBED;

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hellojohn::boot::surface;
-use hellojohn::http::{Auth, RouteSpec};
-use hellojohn::service::Code;
 use hellojohn_control::{ClientId, Kid, ScopeName, Slug};
+use hellojohn_http::{Auth, RouteSpec};
+use hellojohn_service::Code;
 use serde_json::{Value, json};
 
 use super::description::{DESCRIBED, Operation};

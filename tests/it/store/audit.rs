@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use hellojohn::store::pg::audit::AuditQuery;
-use hellojohn::store::pg::jobs::JobTurn;
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_store::pg::audit::AuditQuery;
+use hellojohn_store::pg::jobs::JobTurn;
 use serde_json::Value;
 use sqlx::AssertSqlSafe;
 

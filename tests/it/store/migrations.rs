@@ -1,7 +1,7 @@
 //! Migrations run once, whichever node comes first, and are refused where they do not fit.
 
-use hellojohn::store::migrate::{Migrations, test_connection};
-use hellojohn::store::{Dsn, MigrationError, MigrationState, Outage, StoreError};
+use hellojohn_store::migrate::{Migrations, test_connection};
+use hellojohn_store::{Dsn, MigrationError, MigrationState, Outage, StoreError};
 use sqlx::SqlSafeStr as _;
 use sqlx::migrate::{Migration, MigrationType};
 

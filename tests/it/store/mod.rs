@@ -17,13 +17,13 @@ mod users;
 
 use std::time::Duration;
 
-use hellojohn::domain::email::Email;
-use hellojohn::domain::refresh_token::{
+use hellojohn_control::{ClientId, ScopeName, Slug, Timestamp};
+use hellojohn_domain::email::Email;
+use hellojohn_domain::refresh_token::{
     FamilyGrant, FamilyId, RefreshToken, RefreshTokenId, TokenFamily, TokenHash,
 };
-use hellojohn::domain::user::{PasswordHash, User, UserId};
-use hellojohn::store::{Database, TenantGeneration};
-use hellojohn_control::{ClientId, ScopeName, Slug, Timestamp};
+use hellojohn_domain::user::{PasswordHash, User, UserId};
+use hellojohn_store::{Database, TenantGeneration};
 use uuid::Uuid;
 
 fn now() -> Timestamp {

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use hellojohn::boot::private_postgres::{PrivatePostgres, PrivatePostgresOptions};
-use hellojohn::store::{Dsn, Outage, PoolSettings, Pools, StoreError};
+use hellojohn_store::{Dsn, Outage, PoolSettings, Pools, StoreError};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tokio::net::{UnixListener, UnixStream};

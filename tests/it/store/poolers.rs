@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hellojohn::store::{Database, Dsn, MigrationState, Outage, PoolSettings, Pools};
+use hellojohn_store::{Database, Dsn, MigrationState, Outage, PoolSettings, Pools};
 
 use super::{eventually, logged_in, registered};
 use crate::harness::postgres::TestDb;

@@ -3,8 +3,8 @@
 use std::os::unix::fs::PermissionsExt as _;
 
 use hellojohn::boot::private_postgres::{PrivatePostgres, PrivatePostgresError, PrivatePostgresOptions};
-use hellojohn::store::migrate::test_connection;
-use hellojohn::store::{Dsn, Outage, StoreError};
+use hellojohn_store::migrate::test_connection;
+use hellojohn_store::{Dsn, Outage, StoreError};
 
 use crate::harness::postgres::short_directory;
 

@@ -5,9 +5,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use hellojohn::boot::private_postgres::{PrivatePostgres, PrivatePostgresOptions};
-use hellojohn::domain::mfa::{FactorId, SealedTotpSecret, TotpEnrolment};
-use hellojohn::domain::user::UserId;
-use hellojohn::store::{Database, Dsn, Outage, PoolSettings, Pools, StoreError};
+use hellojohn_domain::mfa::{FactorId, SealedTotpSecret, TotpEnrolment};
+use hellojohn_domain::user::UserId;
+use hellojohn_store::{Database, Dsn, Outage, PoolSettings, Pools, StoreError};
 use uuid::Uuid;
 
 use super::{after, eventually, life, registered, tenant};

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use hellojohn::domain::refresh_token::{
+use hellojohn_control::{ClientId, Timestamp};
+use hellojohn_domain::refresh_token::{
     FamilyId, RefreshToken, RevocationReason, SealedSuccessor, TokenFamily, TokenHash,
 };
-use hellojohn::domain::user::UserId;
-use hellojohn::store::pg::audit::AuditRow;
-use hellojohn::store::pg::refresh_rotation::TokenRotation;
-use hellojohn::store::pg::refresh_tokens::RevokedSessions;
-use hellojohn::store::{Database, StoreError};
-use hellojohn_control::{ClientId, Timestamp};
+use hellojohn_domain::user::UserId;
+use hellojohn_store::pg::audit::AuditRow;
+use hellojohn_store::pg::refresh_rotation::TokenRotation;
+use hellojohn_store::pg::refresh_tokens::RevokedSessions;
+use hellojohn_store::{Database, StoreError};
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 use uuid::Uuid;

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use hellojohn::boot::private_postgres::{PrivatePostgres, PrivatePostgresOptions};
 use hellojohn::cli::certs;
-use hellojohn::domain::clock::SystemClock;
-use hellojohn::store::migrate::test_connection;
-use hellojohn::store::{Dsn, Outage, PoolSettings, Pools};
+use hellojohn_domain::clock::SystemClock;
+use hellojohn_store::migrate::test_connection;
+use hellojohn_store::{Dsn, Outage, PoolSettings, Pools};
 
 use super::eventually;
 use crate::harness::postgres::short_directory;

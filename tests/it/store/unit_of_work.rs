@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use hellojohn::domain::user::UserStatus;
-use hellojohn::store::{Outage, PoolSettings, StoreError};
+use hellojohn_domain::user::UserStatus;
+use hellojohn_store::{Outage, PoolSettings, StoreError};
 
 use super::{eventually, life, now, registered, tenant, user};
 use crate::harness::postgres::TestDb;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use hellojohn::domain::user::{User, UserId};
-use hellojohn::store::Database;
-use hellojohn::store::pg::usernames::ProposedUsername;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::Database;
+use hellojohn_store::pg::usernames::ProposedUsername;
 
 use super::{life, registered, tenant};
 use crate::harness::postgres::TestDb;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use hellojohn::domain::email::Email;
-use hellojohn::domain::first_factor::FirstFactor;
-use hellojohn::domain::user::{PasswordHash, UserStatus};
-use hellojohn::store::StoreError;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::user::{PasswordHash, UserStatus};
+use hellojohn_store::StoreError;
 
 use super::{after, life, now, registered, tenant, user};
 use crate::harness::postgres::TestDb;

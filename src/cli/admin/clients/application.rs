@@ -1,21 +1,18 @@
 //! What `--for` needs of the command line and of the API.
 
-use clap::ValueEnum;
-use clap::builder::PossibleValue;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use hellojohn_control::Slug;
+use hellojohn_domain::applications::{APPLICATIONS, Application, ProviderMetadata};
 
 use crate::cli::api::ApiClient;
 use crate::cli::error::CommandError;
-use crate::domain::applications::{APPLICATIONS, Application, ProviderMetadata};
 
-impl ValueEnum for &'static Application {
-    fn value_variants<'a>() -> &'a [Self] {
-        APPLICATIONS
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.name).help(self.title))
-    }
+/// Reads the value of `--for`, and lists the known applications in the help.
+pub(super) fn known_application() -> impl TypedValueParser<Value = &'static Application> {
+    let names = APPLICATIONS.iter().map(|known| PossibleValue::new(known.name).help(known.title));
+    PossibleValuesParser::new(names).try_map(|name| {
+        APPLICATIONS.iter().copied().find(|known| known.name == name).ok_or("it is not known")
+    })
 }
 
 /// Where applications find the tenant.

@@ -6,7 +6,9 @@ mod members;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_domain::applications::{Application, ApplicationValues, SECRET};
 use serde_json::{Map, Value, json};
 
 use self::application::fetch_metadata;
@@ -18,8 +20,6 @@ use crate::cli::context::CommandContext;
 use crate::cli::document;
 use crate::cli::error::{CommandError, ExitKind};
 use crate::cli::terminal::{cell, pairs, table};
-use crate::config::value::url::BaseUrl;
-use crate::domain::applications::{Application, ApplicationValues, SECRET};
 
 #[derive(Debug, Subcommand)]
 pub enum ClientsCommand {
@@ -85,7 +85,7 @@ pub struct PutClientArgs {
     ///
     /// The address of the node is then HELLOJOHN_ADMIN_URL. Other options and --file win over what the application
     /// usually has. Scopes that the tenant lacks are added to its catalogue.
-    #[arg(long = "for", value_name = "APPLICATION")]
+    #[arg(long = "for", value_name = "APPLICATION", value_parser = application::known_application())]
     application: Option<&'static Application>,
     #[command(flatten)]
     members: ClientMembers,

@@ -5,7 +5,7 @@ use hellojohn_control::documents::{ClientJwk, ClientJwks, PublicJwk};
 use serde_json::{Value, json};
 
 use super::{ALGS, NOW, TestIssuer, issuer, issuer_of};
-use crate::crypto::jwt::{AssertionError, ClientAssertion, UsedAssertion};
+use crate::jwt::{AssertionError, ClientAssertion, UsedAssertion};
 
 const AUDIENCES: [&str; 2] = ["https://id.example", "https://id.example/oauth2/token"];
 

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::{EXPECT, ISSUER, NOW, claims, issuer, with};
-use crate::crypto::jwt::{MAX_TOKEN_BYTES, TokenError, UnverifiedToken};
+use crate::jwt::{MAX_TOKEN_BYTES, TokenError, UnverifiedToken};
 
 #[test]
 fn a_header_with_a_key_or_any_other_member_is_refused() {

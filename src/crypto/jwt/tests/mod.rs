@@ -9,14 +9,14 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::documents::{Alg, KeyState, SigningKey};
 use hellojohn_control::{Kid, Timestamp};
+use hellojohn_domain::rng::OsRng;
 use jsonwebtoken::{EncodingKey, Header};
 use serde_json::{Map, Value, json};
 
 use super::*;
-use crate::crypto::keys::generate_key;
-use crate::crypto::keys::tests::{document, sealer};
-use crate::crypto::signer::{KeyOpener, SigningKeyHandle};
-use crate::domain::rng::OsRng;
+use crate::keys::generate_key;
+use crate::keys::tests::{document, sealer};
+use crate::signer::{KeyOpener, SigningKeyHandle};
 
 const NOW: i64 = 1_795_305_600;
 const ISSUER: &str = "https://id.example";
@@ -54,7 +54,7 @@ impl TestIssuer {
     /// A validly signed token with this header and payload.
     fn sign_raw(&self, header: &str, payload: &str) -> String {
         let message = format!("{}.{}", b64(header), b64(payload));
-        let private = crate::crypto::keys::open_key(&sealer(), None, &self.key).unwrap();
+        let private = crate::keys::open_key(&sealer(), None, &self.key).unwrap();
         let signature = private.sign(message.as_bytes()).unwrap();
         format!("{message}.{}", URL_SAFE_NO_PAD.encode(signature))
     }

@@ -4,14 +4,14 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use hellojohn_control::Slug;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::{NewUser, PeopleService};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::extract::JsonBody;
-use crate::service::audit::Administrator;
-use crate::service::people::{NewUser, PeopleService};
+use crate::ApiResult;
+use crate::extract::{Extracted, JsonBody};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -39,7 +39,7 @@ pub(super) struct CreateUserBody {
 
 pub(super) async fn create(
     State(people): State<PeopleService>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<CreateUserBody>,
 ) -> ApiResult<Response> {
     let wanted = NewUser {

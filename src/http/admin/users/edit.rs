@@ -3,16 +3,16 @@
 use axum::extract::State;
 use axum::response::Response;
 use hellojohn_control::documents::Patch;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::own_account::ProfilePatch;
+use hellojohn_service::people::{PeopleService, UserPatch};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use crate::crypto::secret::SecretString;
-use crate::domain::user::UserId;
-use crate::http::ApiResult;
-use crate::http::extract::{JsonBody, QueryTenant, Segment};
-use crate::service::audit::Administrator;
-use crate::service::own_account::ProfilePatch;
-use crate::service::people::{PeopleService, UserPatch};
+use crate::ApiResult;
+use crate::extract::{Extracted, JsonBody, QueryTenant, Segment};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -39,7 +39,7 @@ pub(super) async fn edit(
     State(people): State<PeopleService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<EditUserBody>,
 ) -> ApiResult<Response> {
     let EditUserBody { email, email_verified, password, given_name, family_name, picture, locale, custom } =

@@ -3,15 +3,15 @@
 use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::PeopleService;
+use hellojohn_service::{Code, Error};
+use hellojohn_store::pg::user_search::{FoundUser, UserQuery};
 use serde::{Deserialize, Serialize};
 
 use super::UserBody;
-use crate::http::ApiResult;
-use crate::http::extract::{Page, Query, QueryTenant};
-use crate::service::audit::Administrator;
-use crate::service::people::PeopleService;
-use crate::service::{Code, Error};
-use crate::store::pg::user_search::{FoundUser, UserQuery};
+use crate::ApiResult;
+use crate::extract::{Extracted, Page, Query, QueryTenant};
 
 /// Longest text to search for, in bytes: as long as an address.
 const MAX_TEXT: usize = 254;
@@ -32,7 +32,7 @@ struct UserItem {
 
 pub(super) async fn list(
     State(people): State<PeopleService>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Query(filter): Query<UserFilter>,
     page: Page,

@@ -3,13 +3,13 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::PeopleService;
 use serde::Serialize;
 
-use crate::domain::user::UserId;
-use crate::http::ApiResult;
-use crate::http::extract::{QueryTenant, Segment};
-use crate::service::audit::Administrator;
-use crate::service::people::PeopleService;
+use crate::ApiResult;
+use crate::extract::{Extracted, QueryTenant, Segment};
 
 #[derive(Serialize)]
 pub(super) struct UserFactors {
@@ -20,7 +20,7 @@ pub(super) async fn get(
     State(people): State<PeopleService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Json<UserFactors>> {
     Ok(Json(UserFactors { methods: people.factors_of_user(&by, &tenant, id).await? }))
 }
@@ -29,7 +29,7 @@ pub(super) async fn reset(
     State(people): State<PeopleService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<StatusCode> {
     people.reset_mfa_of_user(&by, &tenant, id).await?;
     Ok(StatusCode::NO_CONTENT)

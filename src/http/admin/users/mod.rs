@@ -12,16 +12,16 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::Timestamp;
+use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::PeopleService;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
 use super::{FIND_PEOPLE, HELP_PEOPLE, MANAGE};
-use crate::domain::user::{User, UserId, UserStatus};
-use crate::http::extract::{QueryTenant, Segment};
-use crate::http::state::AppState;
-use crate::http::{ApiResult, Plane, Surface, Verb};
-use crate::service::audit::Administrator;
-use crate::service::people::PeopleService;
+use crate::extract::{Extracted, QueryTenant, Segment};
+use crate::state::AppState;
+use crate::{ApiResult, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
@@ -103,7 +103,7 @@ fn shown(user: User) -> Response {
 
 async fn get(
     State(people): State<PeopleService>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
 ) -> ApiResult<Response> {
@@ -114,7 +114,7 @@ async fn invite(
     State(people): State<PeopleService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<StatusCode> {
     people.invite_user(&by, &tenant, id).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -124,7 +124,7 @@ async fn delete(
     State(people): State<PeopleService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<StatusCode> {
     people.delete_user(&by, &tenant, id).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -3,15 +3,15 @@
 use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::PeopleService;
 use serde::Serialize;
 
-use crate::domain::refresh_token::FamilyId;
-use crate::domain::user::UserId;
-use crate::http::ApiResult;
-use crate::http::extract::{Page, PathParam as _, QueryTenant, Segment};
-use crate::http::sessions::SessionBody;
-use crate::service::audit::Administrator;
-use crate::service::people::PeopleService;
+use crate::ApiResult;
+use crate::extract::{Extracted, Page, PathParam as _, QueryTenant, Segment};
+use crate::sessions::SessionBody;
 
 #[derive(Serialize)]
 struct Ended {
@@ -20,7 +20,7 @@ struct Ended {
 
 pub(super) async fn list(
     State(people): State<PeopleService>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     page: Page,
@@ -35,7 +35,7 @@ pub(super) async fn end_all(
     State(people): State<PeopleService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
     let ended = people.end_sessions_of_user(&by, &tenant, id).await?;
     Ok(Json(Ended { ended }).into_response())

@@ -2,19 +2,19 @@
 
 use axum::extract::State;
 use axum::response::Response;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::PeopleService;
 
 use super::shown;
-use crate::domain::user::UserId;
-use crate::http::ApiResult;
-use crate::http::extract::{QueryTenant, Segment};
-use crate::service::audit::Administrator;
-use crate::service::people::PeopleService;
+use crate::ApiResult;
+use crate::extract::{Extracted, QueryTenant, Segment};
 
 pub(super) async fn disable(
     State(people): State<PeopleService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
     Ok(shown(people.disable_user(&by, &tenant, id).await?))
 }
@@ -23,7 +23,7 @@ pub(super) async fn enable(
     State(people): State<PeopleService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
     Ok(shown(people.enable_user(&by, &tenant, id).await?))
 }
@@ -32,7 +32,7 @@ pub(super) async fn unlock(
     State(people): State<PeopleService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
-    by: Administrator,
+    Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
     Ok(shown(people.unlock_user(&by, &tenant, id).await?))
 }

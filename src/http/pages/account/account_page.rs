@@ -5,22 +5,22 @@ use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_domain::mfa::LOA_TWO;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::login::BrowserUser;
+use hellojohn_service::oauth::{PageTenant, Params};
+use hellojohn_service::{Code, Error, Principal, Result};
+use hellojohn_texts::text;
 use minijinja::{Value, context};
 
-use crate::crypto::opaque_token::OpaqueToken;
-use crate::domain::mfa::LOA_TWO;
-use crate::domain::return_to::ReturnTo;
-use crate::http::ApiError;
-use crate::http::pages::csrf::{allow_same_origin_referrer, check_session_form};
-use crate::http::pages::form_page::{FormError, locked};
-use crate::http::pages::html_page::{HtmlPage, alert_text, set_retry_after};
-use crate::http::pages::page_request::PageRequest;
-use crate::http::pages::redirect;
-use crate::http::state::AppState;
-use crate::service::login::BrowserUser;
-use crate::service::oauth::{PageTenant, Params};
-use crate::service::{Code, Error, Principal, Result};
-use crate::texts::text;
+use crate::ApiError;
+use crate::pages::csrf::{allow_same_origin_referrer, check_session_form};
+use crate::pages::form_page::{FormError, locked};
+use crate::pages::html_page::{HtmlPage, alert_text, set_retry_after};
+use crate::pages::page_request::PageRequest;
+use crate::pages::redirect;
+use crate::state::AppState;
 
 /// A page of a person's account.
 #[derive(Debug)]

@@ -3,16 +3,17 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use hellojohn_domain::email::Email;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::own_account::OwnAccountService;
+use hellojohn_service::{Code, Error, Result};
 use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, factor_error};
 use super::nothing_to_do;
-use crate::domain::email::Email;
-use crate::http::ApiResult;
-use crate::service::audit::Requester;
-use crate::service::oauth::Params;
-use crate::service::own_account::OwnAccountService;
-use crate::service::{Code, Error, Result};
+use crate::ApiResult;
+use crate::extract::Extracted;
 
 const PAGE: &str = "account_address";
 
@@ -25,9 +26,9 @@ pub(super) async fn show(
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     mut seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let (person, typed) = (seated.principal(), params.get("email").unwrap_or_default());
     let done = match (seated.check(&params), params.get("do"), Email::parse(typed)) {

@@ -3,17 +3,18 @@
 use axum::extract::State;
 use axum::response::Response;
 use hellojohn_control::ClientId;
+use hellojohn_service::Result;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::own_account::{ConnectedApp, OwnAccountService};
+use hellojohn_texts::{day, fill};
 use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
-use crate::http::ApiResult;
-use crate::http::pages::consent::describe_scopes;
-use crate::service::Result;
-use crate::service::audit::Requester;
-use crate::service::oauth::Params;
-use crate::service::own_account::{ConnectedApp, OwnAccountService};
-use crate::texts::{day, fill};
+use crate::ApiResult;
+use crate::extract::Extracted;
+use crate::pages::consent::describe_scopes;
 
 const PAGE: &str = "account_apps";
 /// Most applications on the page.
@@ -28,9 +29,9 @@ pub(super) async fn show(
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let Some(id) = params.get("client_id").and_then(|id| ClientId::parse(id).ok()) else {
         return Err(nothing_to_do().into());

@@ -2,16 +2,17 @@
 
 use axum::extract::State;
 use axum::response::Response;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::own_account::OwnAccountService;
 use minijinja::context;
 
 use super::account_page::{AccountPage, account_error};
 use super::logged_out_page;
 use super::security::{asks_for_code, parse_proof};
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::service::audit::Requester;
-use crate::service::oauth::Params;
-use crate::service::own_account::OwnAccountService;
+use crate::ApiResult;
+use crate::extract::Extracted;
 
 const PAGE: &str = "account_delete";
 
@@ -25,9 +26,9 @@ pub(super) async fn show(
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let password = params.secret("password").cloned().unwrap_or_else(|| SecretString::from(""));
     let deleted = match seated.check(&params).and_then(|()| parse_proof(&params)) {

@@ -5,18 +5,19 @@
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::text;
 use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
-use crate::http::ApiResult;
-use crate::http::pages::html_page::HtmlPage;
-use crate::http::pages::redirect;
-use crate::http::state::AppState;
-use crate::service::audit::Requester;
-use crate::service::oauth::Params;
-use crate::service::{Code, Result};
-use crate::texts::text;
+use crate::ApiResult;
+use crate::extract::Extracted;
+use crate::pages::html_page::HtmlPage;
+use crate::pages::redirect;
+use crate::state::AppState;
 
 const PAGE: &str = "account_email";
 /// After how many seconds the page looks again.
@@ -33,9 +34,9 @@ pub(super) async fn show(State(state): State<AppState>, seated: AccountPage) -> 
 
 pub(super) async fn submit(
     State(state): State<AppState>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let principal = seated.principal();
     let outcome = match (seated.check(&params), params.get("do"), params.secret("code")) {
@@ -87,7 +88,9 @@ fn values(state: &AppState, seated: &AccountPage, by_code: bool) -> Value {
 fn look_again(seated: &AccountPage, mut response: Response) -> Result<Response> {
     if response.status() == StatusCode::OK {
         let again = format!("{LOOK_AGAIN};url={}", seated.request.link_to("account/email"));
-        response.headers_mut().insert(header::REFRESH, HeaderValue::try_from(again)?);
+        response
+            .headers_mut()
+            .insert(header::REFRESH, HeaderValue::try_from(again).map_err(Error::internal)?);
     }
     Ok(response)
 }

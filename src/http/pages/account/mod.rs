@@ -20,17 +20,18 @@ mod sessions;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::Response;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::text;
 use minijinja::{Value, context};
 
 use self::account_page::{AccountPage, HOME, account_error};
-use crate::http::pages::html_page::HtmlPage;
-use crate::http::router::tenant_paths;
-use crate::http::state::AppState;
-use crate::http::{ApiResult, Surface};
-use crate::service::audit::Requester;
-use crate::service::oauth::Params;
-use crate::service::{Code, Error, Result};
-use crate::texts::text;
+use crate::extract::Extracted;
+use crate::pages::html_page::HtmlPage;
+use crate::router::tenant_paths;
+use crate::state::AppState;
+use crate::{ApiResult, Surface};
 
 /// The routes.
 pub(super) fn surface() -> Surface<AppState> {
@@ -55,9 +56,9 @@ async fn show(State(state): State<AppState>, seated: AccountPage) -> ApiResult<R
 
 async fn submit(
     State(state): State<AppState>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let wanted = params.get("do");
     let outcome = match (seated.check(&params), wanted) {

@@ -5,19 +5,20 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hellojohn_crypto::webauthn::PasskeyAnswer;
+use hellojohn_domain::any_base64;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::own_account::{OwnAccountService, Passkey};
+use hellojohn_service::{Code, Result};
+use hellojohn_texts::day;
 use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, factor_error};
 use super::nothing_to_do;
 use super::security::codes_values;
-use crate::crypto::webauthn::PasskeyAnswer;
-use crate::domain::any_base64;
-use crate::http::ApiResult;
-use crate::service::audit::Requester;
-use crate::service::oauth::Params;
-use crate::service::own_account::{OwnAccountService, Passkey};
-use crate::service::{Code, Result};
-use crate::texts::day;
+use crate::ApiResult;
+use crate::extract::Extracted;
 
 const PAGE: &str = "account_passkeys";
 
@@ -30,9 +31,9 @@ pub(super) async fn show(
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let (person, name) = (seated.principal(), params.get("name"));
     let done = match (seated.check(&params), params.get("do"), params.get("id").and_then(any_base64::decode))

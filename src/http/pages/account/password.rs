@@ -3,19 +3,20 @@
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::Response;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::own_account::PasswordChange;
+use hellojohn_service::{Code, Payload, Result};
 use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, account_error};
 use super::security::{asks_for_code, parse_proof};
-use crate::crypto::secret::SecretString;
-use crate::http::ApiResult;
-use crate::http::pages::login::stay;
-use crate::http::pages::password_rules::{describe_password_errors, describe_password_rules};
-use crate::http::state::AppState;
-use crate::service::audit::Requester;
-use crate::service::oauth::Params;
-use crate::service::own_account::PasswordChange;
-use crate::service::{Code, Payload, Result};
+use crate::ApiResult;
+use crate::extract::Extracted;
+use crate::pages::login::stay;
+use crate::pages::password_rules::{describe_password_errors, describe_password_rules};
+use crate::state::AppState;
 
 const PAGE: &str = "account_password";
 
@@ -25,9 +26,9 @@ pub(super) async fn show(State(state): State<AppState>, seated: AccountPage) -> 
 
 pub(super) async fn submit(
     State(state): State<AppState>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     mut seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let typed = |name| params.secret(name).cloned().unwrap_or_else(|| SecretString::from(""));
     let changed = match seated.check(&params).and_then(|()| parse_proof(&params)) {

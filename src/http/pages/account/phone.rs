@@ -3,17 +3,18 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use hellojohn_domain::phone_number::PhoneNumber;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::own_account::OwnAccountService;
+use hellojohn_service::{Code, Error, Result};
 use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, factor_error};
 use super::nothing_to_do;
 use super::security::codes_values;
-use crate::domain::phone_number::PhoneNumber;
-use crate::http::ApiResult;
-use crate::service::audit::Requester;
-use crate::service::oauth::Params;
-use crate::service::own_account::OwnAccountService;
-use crate::service::{Code, Error, Result};
+use crate::ApiResult;
+use crate::extract::Extracted;
 
 const PAGE: &str = "account_phone";
 
@@ -26,9 +27,9 @@ pub(super) async fn show(
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let (person, wanted, typed) =
         (seated.principal(), params.get("do"), params.get("number").unwrap_or_default());

@@ -4,16 +4,17 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_control::documents::Patch;
+use hellojohn_service::Payload;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::own_account::{OwnAccountService, ProfilePatch};
+use hellojohn_texts::{Language, text};
 use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, account_error};
-use crate::http::ApiResult;
-use crate::http::pages::keep_language;
-use crate::service::Payload;
-use crate::service::audit::Requester;
-use crate::service::oauth::Params;
-use crate::service::own_account::{OwnAccountService, ProfilePatch};
-use crate::texts::{Language, text};
+use crate::ApiResult;
+use crate::extract::Extracted;
+use crate::pages::keep_language;
 
 const PAGE: &str = "account_profile";
 /// Field names, as in the API, with the text for an invalid value.
@@ -43,9 +44,9 @@ pub(super) async fn show(seated: AccountPage) -> ApiResult<Response> {
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     mut seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let field = |name| params.get(name).map_or(Patch::Clear, |text| Patch::Set(text.to_owned()));
     let patch = ProfilePatch {

@@ -3,19 +3,20 @@
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::Response;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LoginMethod, ProviderRedirect};
+use hellojohn_service::oauth::Params;
+use hellojohn_service::own_account::{OwnAccountService, ProviderLink};
+use hellojohn_service::{Code, Result};
+use hellojohn_texts::day;
 use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, factor_error};
 use super::nothing_to_do;
-use crate::http::pages::html_page::HtmlPage;
-use crate::http::pages::redirect;
-use crate::http::{ApiResult, social};
-use crate::service::audit::Requester;
-use crate::service::login::{LoginMethod, ProviderRedirect};
-use crate::service::oauth::Params;
-use crate::service::own_account::{OwnAccountService, ProviderLink};
-use crate::service::{Code, Result};
-use crate::texts::day;
+use crate::extract::Extracted;
+use crate::pages::html_page::HtmlPage;
+use crate::pages::redirect;
+use crate::{ApiResult, social};
 
 const PAGE: &str = "account_providers";
 
@@ -28,9 +29,9 @@ pub(super) async fn show(
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let changed = match (seated.check(&params), params.get("issuer").zip(params.get("subject"))) {
         (Err(error), _) => Err(error),

@@ -5,22 +5,23 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_control::Timestamp;
+use hellojohn_crypto::recovery_code::{InvalidRecoveryCode, RecoveryCodeForm};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::SecondFactorProof;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::own_account::{OwnAccountService, Reauthentication};
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::{day, fill};
 use minijinja::{Value, context};
 use url::{Url, form_urlencoded};
 
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
-use crate::crypto::recovery_code::{InvalidRecoveryCode, RecoveryCodeForm};
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::TotpCode;
-use crate::http::ApiResult;
-use crate::http::mfa::QrImage;
-use crate::service::audit::Requester;
-use crate::service::login::SecondFactorProof;
-use crate::service::oauth::Params;
-use crate::service::own_account::{OwnAccountService, Reauthentication};
-use crate::service::{Code, Error, Result};
-use crate::texts::{day, fill};
+use crate::ApiResult;
+use crate::extract::Extracted;
+use crate::mfa::QrImage;
 
 const PAGE: &str = "account_security";
 /// The forms on the page.
@@ -45,9 +46,9 @@ pub(super) async fn show(
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let Some(wanted) = params.get("do").filter(|wanted| FORMS.contains(wanted)) else {
         return Err(nothing_to_do().into());

@@ -2,17 +2,18 @@
 
 use axum::extract::State;
 use axum::response::Response;
+use hellojohn_domain::refresh_token::{FamilyGrant, FamilyId, Session, SessionKind};
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::own_account::OwnAccountService;
+use hellojohn_service::{Code, Result};
+use hellojohn_texts::{ago, day, device, fill, text};
 use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
-use crate::domain::refresh_token::{FamilyGrant, FamilyId, Session, SessionKind};
-use crate::http::ApiResult;
-use crate::service::audit::Requester;
-use crate::service::oauth::Params;
-use crate::service::own_account::OwnAccountService;
-use crate::service::{Code, Result};
-use crate::texts::{ago, day, device, fill, text};
+use crate::ApiResult;
+use crate::extract::Extracted;
 
 const PAGE: &str = "account_sessions";
 /// Most sessions on the page. All others can still be ended at once.
@@ -27,9 +28,9 @@ pub(super) async fn show(
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
-    requester: Requester,
+    Extracted(requester): Extracted<Requester>,
     seated: AccountPage,
-    params: Params,
+    Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let (person, session) = (seated.principal(), params.get("session").and_then(|id| id.parse().ok()));
     let language = seated.request.language;

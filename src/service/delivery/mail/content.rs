@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
+use hellojohn_connectors::mail::MailValues;
 use hellojohn_control::Timestamp;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::sender::HeaderLine;
+use hellojohn_texts::Language;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::Recipient;
-use crate::domain::email::Email;
-use crate::domain::sender::HeaderLine;
-use crate::mail::MailValues;
-use crate::texts::Language;
 
 /// The content of a mail. Its JSON is stored, so members are only ever added.
 #[derive(Serialize, Deserialize)]
@@ -110,7 +110,7 @@ mod tests {
         #[test]
         fn a_stored_duration_is_read_back(count in 1..400_u64, unit in prop::sample::select(vec![60, 3600, 86_400])) {
             let life = Duration::from_secs(count * unit);
-            prop_assert_eq!(duration_of(&crate::texts::duration(Language::ENGLISH, life)), Some(life));
+            prop_assert_eq!(duration_of(&hellojohn_texts::duration(Language::ENGLISH, life)), Some(life));
         }
     }
 

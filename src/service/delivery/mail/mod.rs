@@ -9,36 +9,35 @@ mod content;
 mod samples;
 mod sender;
 
-pub use samples::MailSamples;
-pub use sender::{MailOutbox, MailSender};
-
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_cluster::Sealing;
+use hellojohn_config::Config;
+use hellojohn_config::secret::Secret;
+use hellojohn_connectors::mail::{MailGrant, MailLogin, MailServer};
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{ClientId, Timestamp};
+use hellojohn_crypto::address_code;
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::mail::{MailKind, TokenPurpose};
+use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::sender::HeaderLine;
+use hellojohn_domain::sent_code::SENT_CODE_TTL;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::pg::mail_tokens::{NewMail, NewToken};
+use hellojohn_texts::{self as texts, Language};
+pub use samples::MailSamples;
+pub use sender::{MailOutbox, MailSender};
 use uuid::Uuid;
 
 use self::content::MailContent;
 use super::outbox::OutboxSignal;
-use crate::cluster::Sealing;
-use crate::config::Config;
-use crate::config::secret::Secret;
-use crate::crypto::address_code;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::secret::SecretString;
-use crate::domain::email::Email;
-use crate::domain::mail::{MailKind, TokenPurpose};
-use crate::domain::rng::{self, Rng};
-use crate::domain::sender::HeaderLine;
-use crate::domain::sent_code::SENT_CODE_TTL;
-use crate::domain::user::{User, UserId};
-use crate::mail::{MailGrant, MailLogin, MailServer};
-use crate::service::audit::Requester;
-use crate::service::{Error, Result};
-use crate::store::pg::mail_tokens::{NewMail, NewToken};
-use crate::texts::{self, Language};
+use crate::audit::Requester;
+use crate::{Error, Result};
 
 /// Shortest time between two mailed links of one purpose to one account. An earlier request gets the same answer and
 /// no mail.
@@ -180,7 +179,7 @@ impl MailWriter {
         self.has_server(tenant) || self.0.settings.debug_links
     }
 
-    /// A new link of `kind`, for [`crate::store::pg::mail_tokens::MailTokens::issue`].
+    /// A new link of `kind`, for [`hellojohn_store::pg::mail_tokens::MailTokens::issue`].
     ///
     /// # Errors
     /// `internal` for a kind without a link, or when nothing can be sealed.

@@ -2,22 +2,22 @@
 
 use std::time::Duration;
 
+use hellojohn_connectors::mail::{MailBranding, MailValues, Message, RenderedMail};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::rng;
+use hellojohn_domain::sender::HeaderLine;
+use hellojohn_domain::sent_code::SENT_CODE_TTL;
+use hellojohn_texts::{Language, fill};
 
 use super::MailOutbox;
 use super::sender::sender_of;
-use crate::domain::mail::MailKind;
-use crate::domain::rng;
-use crate::domain::sender::HeaderLine;
-use crate::domain::sent_code::SENT_CODE_TTL;
-use crate::mail::{MailBranding, MailValues, Message, RenderedMail};
-use crate::service::audit::Requester;
-use crate::service::limits::{LimitedAccount, LimitedAction, RateLimiter};
-use crate::service::login::BrowserUser;
-use crate::service::user_store::UserStores;
-use crate::service::{AdminRights, AdminTask, Error, Result};
-use crate::texts::{Language, fill};
+use crate::audit::Requester;
+use crate::limits::{LimitedAccount, LimitedAction, RateLimiter};
+use crate::login::BrowserUser;
+use crate::user_store::UserStores;
+use crate::{AdminRights, AdminTask, Error, Result};
 
 /// Time for a test mail. Shorter than that of a request, so that the page can tell what went wrong.
 const PATIENCE: Duration = Duration::from_secs(15);

@@ -6,21 +6,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_connectors::mail::{
+    MailBranding, MailGrant, MailLogin, MailServer, Message, SendError, SmtpClient, Templates,
+};
 use hellojohn_control::documents::{SecretField, Tenant};
 use hellojohn_control::{Sealed, Slug, Timestamp, View};
+use hellojohn_crypto::sealed::OpenError;
+use hellojohn_domain::sender::{HeaderLine, Sender};
+use hellojohn_store::Database;
+use hellojohn_store::pg::outbox::{QueuedMail, Taken};
 
 use super::content::MailContent;
 use super::{MailWriter, count};
-use crate::crypto::sealed::OpenError;
-use crate::domain::sender::{HeaderLine, Sender};
-use crate::mail::{
-    MailBranding, MailGrant, MailLogin, MailServer, Message, SendError, SmtpClient, Templates,
-};
-use crate::service::Result;
-use crate::service::delivery::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};
-use crate::service::user_store::UserStores;
-use crate::store::Database;
-use crate::store::pg::outbox::{QueuedMail, Taken};
+use crate::Result;
+use crate::delivery::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};
+use crate::user_store::UserStores;
 
 /// Sends mails by SMTP.
 #[derive(Debug)]

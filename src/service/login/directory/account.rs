@@ -1,22 +1,22 @@
 //! Finds or creates the account of a directory's entry, and lets its names, address and roles follow the entry.
 
+use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryPerson};
 use hellojohn_control::documents::Tenant;
+use hellojohn_domain::audit::truncate_visible;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::rng;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::UnitOfWork;
 
 use super::route::has_domain;
-use crate::domain::audit::truncate_visible;
-use crate::domain::email::Email;
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::rng;
-use crate::domain::role::Role;
-use crate::domain::user::{User, UserId};
-use crate::providers::directory::{DirectoryAccess, DirectoryPerson};
-use crate::service::account_fields::valid_name;
-use crate::service::audit::AccountAction;
-use crate::service::login::password_check::check_status;
-use crate::service::login::{BUSY_RETRY, LoginService};
-use crate::service::usernames::{AddressSource, give_usernames};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
+use crate::account_fields::valid_name;
+use crate::audit::AccountAction;
+use crate::login::password_check::check_status;
+use crate::login::{BUSY_RETRY, LoginService};
+use crate::usernames::{AddressSource, give_usernames};
+use crate::{Code, Error, Result};
 
 /// Attempts when a parallel login makes the account.
 const ATTEMPTS: usize = 3;

@@ -7,20 +7,20 @@ mod account;
 mod route;
 mod watch;
 
+use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryError, DirectoryVerdict};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{SecretField, Tenant};
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::role::Role;
 
 pub(super) use self::route::{DirectoryRoute, is_of_directory};
 use super::audited::{AuditedError, AuditedResult};
 use super::login_target::LoginTarget;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{Credentials, LoginService, parse_password};
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::role::Role;
-use crate::providers::directory::{DirectoryAccess, DirectoryError, DirectoryVerdict};
-use crate::service::audit::{AccountEvent, Requester};
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::{AdminRights, AdminTask, Code, Error, Result};
+use crate::audit::{AccountEvent, Requester};
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::{AdminRights, AdminTask, Code, Error, Result};
 
 impl LoginService {
     /// Starts a session, or a pending login if the account has a second factor.

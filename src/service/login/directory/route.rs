@@ -2,15 +2,15 @@
 //! account to no directory, and that of one company never to another's.
 
 use hellojohn_control::documents::{Directory, Tenant};
+use hellojohn_domain::email::Email;
+use hellojohn_domain::pasted;
 
-use crate::domain::email::Email;
-use crate::domain::pasted;
-use crate::service::Result;
-use crate::service::login::LoginService;
+use crate::Result;
+use crate::login::LoginService;
 
 /// A directory, and the names to look for there.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::service::login) struct DirectoryRoute {
+pub(in crate::login) struct DirectoryRoute {
     pub(super) directory: String,
     /// The bare name is the last.
     pub(super) names: Vec<String>,
@@ -31,7 +31,7 @@ impl DirectoryRoute {
 
 impl LoginService {
     /// The route for what was typed as the address; `None` if the password is checked here.
-    pub(in crate::service::login) async fn directory_route(
+    pub(in crate::login) async fn directory_route(
         &self,
         tenant: &Tenant,
         typed: &str,
@@ -77,7 +77,7 @@ fn route_by_domain(tenant: &Tenant, typed: &str) -> Option<DirectoryRoute> {
 }
 
 /// Whether the address lies in a domain of a directory that is switched on.
-pub(in crate::service::login) fn is_of_directory(tenant: &Tenant, email: &Email) -> bool {
+pub(in crate::login) fn is_of_directory(tenant: &Tenant, email: &Email) -> bool {
     let domain = email.key().rsplit('@').next().unwrap_or_default();
     tenant.settings.directories.values().any(|directory| directory.enabled && has_domain(directory, domain))
 }

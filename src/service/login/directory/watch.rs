@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use data_encoding::HEXLOWER;
 use futures::StreamExt as _;
+use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryPerson};
 use hellojohn_control::documents::Tenant;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::UserId;
 
 use super::directory_failed;
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::user::UserId;
-use crate::providers::directory::{DirectoryAccess, DirectoryPerson};
-use crate::service::Result;
-use crate::service::audit::{AdminAction, AdminEvent, Administrator};
-use crate::service::login::LoginService;
+use crate::Result;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::login::LoginService;
 
 /// With the time for a round, a person is out within five minutes.
 const EVERY: Duration = Duration::from_secs(4 * 60);

@@ -6,25 +6,25 @@
 //! password, sessions, second factors and links were removed. An address that nobody vouches for links nothing: it can make a new
 //! account, and a mailed code confirms it.
 
+use hellojohn_connectors::providers::{Provider, ProviderAddress, ProviderIdentity};
 use hellojohn_control::documents::Client;
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{TenantEntry, Timestamp};
+use hellojohn_domain::email::Email;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::rng;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::identities::{NewIdentity, ProviderProfile};
 
 use super::profile::{describe, follow_names, profile_of};
-use crate::domain::email::Email;
-use crate::domain::mail::MailKind;
-use crate::domain::refresh_token::RevocationReason;
-use crate::domain::rng;
-use crate::domain::user::{User, UserId};
-use crate::providers::{Provider, ProviderAddress, ProviderIdentity};
-use crate::service::audit::{AccountAction, AccountEvent};
-use crate::service::delivery::mail::Recipient;
-use crate::service::limits::LimitedAction;
-use crate::service::login::LoginService;
-use crate::service::login::password_check::check_status;
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
-use crate::store::pg::identities::{NewIdentity, ProviderProfile};
+use crate::audit::{AccountAction, AccountEvent};
+use crate::delivery::mail::Recipient;
+use crate::limits::LimitedAction;
+use crate::login::LoginService;
+use crate::login::password_check::check_status;
+use crate::{Code, Error, Result};
 
 /// Attempts when others change the account at the same time.
 const ATTEMPTS: usize = 4;
@@ -139,7 +139,7 @@ impl LoginService {
                 return Ok(led);
             }
         }
-        Err(Error::busy(crate::service::login::BUSY_RETRY).context("the account keeps being changed"))
+        Err(Error::busy(crate::login::BUSY_RETRY).context("the account keeps being changed"))
     }
 
     /// The address, and why it is unconfirmed if it is.
@@ -158,17 +158,13 @@ impl LoginService {
 
     /// An address from a provider or a directory that nobody vouched for gets a code in place of a link. Else anybody could name a victim's
     /// address at a lax provider, and the victim's click would make it true.
-    pub(in crate::service) async fn confirms_by_code(
-        &self,
-        work: &mut UnitOfWork,
-        user: UserId,
-    ) -> Result<bool> {
+    pub(crate) async fn confirms_by_code(&self, work: &mut UnitOfWork, user: UserId) -> Result<bool> {
         Ok(self.all_nodes_know_codes()
             && (work.identities().has_unproven(user).await? || work.users().is_managed(user).await?))
     }
 
     /// A node of e250931 would mail a link in place of a code, and knows neither the notices nor ended links.
-    pub(in crate::service) fn all_nodes_know_codes(&self) -> bool {
+    pub(crate) fn all_nodes_know_codes(&self) -> bool {
         self.0.plane.view().format() >= APPLICATIONS_FORMAT
     }
 
@@ -241,7 +237,7 @@ impl LoginService {
     }
 
     /// Gives an account with an unverified address to the owner of the address.
-    pub(in crate::service) async fn reclaim_account(
+    pub(crate) async fn reclaim_account(
         &self,
         work: &mut UnitOfWork,
         user: &mut User,

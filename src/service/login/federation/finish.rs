@@ -3,29 +3,31 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_connectors::outbound::oauth_error;
+use hellojohn_connectors::providers::{
+    Provider, ProviderError, ProviderIdentity, ProviderResponse, defaults_of,
+};
 use hellojohn_control::documents::{Client, SocialKind};
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
 use sha2::{Digest as _, Sha256};
 
 use super::account::{LinkedAccount, ProviderLogin};
 use super::start::{ProviderRedirect, SocialStart, SocialTarget, provider_failed, requested_freshness};
 use super::state::SocialState;
-use crate::crypto::cookie_tokens::CookieTokens;
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::return_to::ReturnTo;
-use crate::domain::user::User;
-use crate::outbound::oauth_error;
-use crate::providers::{Provider, ProviderError, ProviderIdentity, ProviderResponse, defaults_of};
-use crate::service::audit::{AccountAction, AccountEvent, Requester};
-use crate::service::limits::LimitedAction;
-use crate::service::login::LoginService;
-use crate::service::login::audited::AuditedResult;
-use crate::service::login::login_target::{BrowserTarget, LoginTarget};
-use crate::service::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::service::login::session::NewSession;
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::limits::LimitedAction;
+use crate::login::LoginService;
+use crate::login::audited::AuditedResult;
+use crate::login::login_target::{BrowserTarget, LoginTarget};
+use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::login::session::NewSession;
+use crate::{Code, Error, Result};
 
 /// How long a login at the provider may take.
 const PATIENCE: Duration = Duration::from_secs(10 * 60);

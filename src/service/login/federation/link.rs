@@ -1,14 +1,15 @@
 //! Links an identity to the account whose owner has asked for that on the account page. The addresses need not be the same.
 
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::user::UserId;
+
 use super::account::ProviderLogin;
 use super::profile::profile_of;
-use crate::crypto::cookie_tokens::CookieTokens;
-use crate::domain::mail::MailKind;
-use crate::domain::user::UserId;
-use crate::service::audit::{AccountAction, AccountEvent};
-use crate::service::delivery::mail::Recipient;
-use crate::service::login::LoginService;
-use crate::service::{Code, Result};
+use crate::audit::{AccountAction, AccountEvent};
+use crate::delivery::mail::Recipient;
+use crate::login::LoginService;
+use crate::{Code, Result};
 
 impl LoginService {
     /// # Errors

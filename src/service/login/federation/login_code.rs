@@ -5,25 +5,25 @@
 
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::pkce::CodeChallenge;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::mfa::{PendingLogin, PendingTarget};
+use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::pkce::CodeChallenge;
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::mfa::{PendingLogin, PendingTarget};
-use crate::domain::refresh_token::TokenHash;
-use crate::domain::user::User;
-use crate::service::audit::{AccountEvent, Requester};
-use crate::service::limits::LimitedAction;
-use crate::service::login::LoginService;
-use crate::service::login::audited::{AuditedError, AuditedResult};
-use crate::service::login::login_target::client_ref;
-use crate::service::login::second_factor::pending_login::fingerprint;
-use crate::service::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AccountEvent, Requester};
+use crate::limits::LimitedAction;
+use crate::login::LoginService;
+use crate::login::audited::{AuditedError, AuditedResult};
+use crate::login::login_target::client_ref;
+use crate::login::second_factor::pending_login::fingerprint;
+use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::{Code, Error, Result};
 
 /// The request to redeem a login code.
 #[derive(Debug, Clone)]

@@ -5,11 +5,11 @@
 //! Between two requests the state is in the database or in the `state` parameter, so any node can continue. Must never hold a
 //! database connection while it calls a provider, and never link an account by an address that one side has not verified.
 
-pub(in crate::service) mod account;
-pub(in crate::service) mod finish;
+pub(crate) mod account;
+pub(crate) mod finish;
 mod link;
 pub(super) mod login_code;
 mod profile;
-pub(in crate::service) mod providers;
-pub(in crate::service) mod start;
+pub(crate) mod providers;
+pub(crate) mod start;
 mod state;

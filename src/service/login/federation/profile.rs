@@ -3,15 +3,16 @@
 //! Each link remembers what the provider said last. A value follows while the account still has that one; else the person
 //! or an administrator has changed it here, and it stays.
 
+use hellojohn_connectors::providers::{ProviderAddress, ProviderIdentity};
+use hellojohn_domain::email::Email;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::identities::ProviderProfile;
+
 use super::account::ProviderLogin;
-use crate::domain::email::Email;
-use crate::domain::user::User;
-use crate::providers::{ProviderAddress, ProviderIdentity};
-use crate::service::Result;
-use crate::service::account_fields::{FieldErrors, valid_name};
-use crate::service::login::LoginService;
-use crate::store::UnitOfWork;
-use crate::store::pg::identities::ProviderProfile;
+use crate::Result;
+use crate::account_fields::{FieldErrors, valid_name};
+use crate::login::LoginService;
 
 /// The valid values of what the provider says.
 pub(super) fn profile_of(identity: &ProviderIdentity) -> ProviderProfile {

@@ -4,22 +4,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_cluster::Sealing;
+use hellojohn_config::Config;
+use hellojohn_connectors::outbound::OutboundClient;
+use hellojohn_connectors::providers::{Provider, ProviderClient, defaults_of};
 use hellojohn_control::documents::{Client, SecretField, SocialKind, SocialProvider};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_crypto::CipherFailure;
+use hellojohn_crypto::pkce::new_verifier;
+use hellojohn_crypto::sealed_state::StateSealer;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::first_factor::{FirstFactor, PASSWORD};
 
-use crate::cluster::Sealing;
-use crate::config::Config;
-use crate::crypto::CipherFailure;
-use crate::crypto::pkce::new_verifier;
-use crate::crypto::sealed_state::StateSealer;
-use crate::crypto::secret::SecretString;
-use crate::domain::clock::Clock;
-use crate::domain::first_factor::{FirstFactor, PASSWORD};
-use crate::outbound::OutboundClient;
-use crate::providers::{Provider, ProviderClient, defaults_of};
-use crate::service::login::LoginService;
-use crate::service::login::login_target::check_client;
-use crate::service::{AdminRights, AdminTask, Code, Error, Result};
+use crate::login::LoginService;
+use crate::login::login_target::check_client;
+use crate::{AdminRights, AdminTask, Code, Error, Result};
 
 /// The name of the installation's provider.
 const GOOGLE: &str = "google";
@@ -29,7 +29,7 @@ const GOOGLE: &str = "google";
 pub struct SocialLogins {
     pub(super) client: ProviderClient,
     /// Encrypts the state of a login for the `state` parameter.
-    pub(in crate::service) state_sealer: StateSealer,
+    pub(crate) state_sealer: StateSealer,
     /// How long a login code is valid.
     pub(super) code_ttl: Duration,
     sealing: Sealing,
@@ -134,7 +134,7 @@ impl SocialLogins {
     }
 
     /// Whether the tenant has this provider and the client may use it. Without a client, whether all clients may.
-    pub(in crate::service) fn has(&self, entry: &TenantEntry, client: Option<&Client>, name: &str) -> bool {
+    pub(crate) fn has(&self, entry: &TenantEntry, client: Option<&Client>, name: &str) -> bool {
         let clients = match self.owner(entry, name) {
             Some(ProviderOwner::Tenant(own)) => &own.allowed_clients,
             Some(ProviderOwner::Installation(google)) => &google.clients,
@@ -147,7 +147,7 @@ impl SocialLogins {
     ///
     /// # Errors
     /// `provider_not_allowed` if there is none; `internal` if our client secret does not open.
-    pub(in crate::service) fn provider(&self, entry: &TenantEntry, name: &str) -> Result<Provider> {
+    pub(crate) fn provider(&self, entry: &TenantEntry, name: &str) -> Result<Provider> {
         let own = match self.owner(entry, name).ok_or(Code::ProviderNotAllowed)? {
             ProviderOwner::Tenant(own) => own,
             ProviderOwner::Installation(google) => return Ok(google.provider.clone()),
@@ -164,7 +164,7 @@ impl SocialLogins {
     }
 
     /// What people read of the provider with this name, also after it was removed.
-    pub(in crate::service) fn label(&self, entry: &TenantEntry, name: &str) -> String {
+    pub(crate) fn label(&self, entry: &TenantEntry, name: &str) -> String {
         let own =
             entry.tenant.settings.social_providers.get(name).and_then(|own| own.display_name.as_deref());
         let known = match self.kind(entry, name).map_or("", |kind| defaults_of(kind).name) {

@@ -2,21 +2,21 @@
 
 use std::net::IpAddr;
 
+use hellojohn_connectors::providers::{Provider, ProviderRequest};
 use hellojohn_control::documents::{Client, ClientType, SocialKind};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_crypto::pkce::new_verifier;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::rng;
+use hellojohn_domain::user::UserId;
 use serde::{Deserialize, Serialize};
 
 use super::state::SocialState;
-use crate::crypto::pkce::new_verifier;
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::return_to::ReturnTo;
-use crate::domain::rng;
-use crate::domain::user::UserId;
-use crate::providers::{Provider, ProviderRequest};
-use crate::service::login::LoginService;
-use crate::service::login::login_target::check_redirect_uri;
-use crate::service::{Code, Error, Result};
+use crate::login::LoginService;
+use crate::login::login_target::check_redirect_uri;
+use crate::{Code, Error, Result};
 
 /// Longest `state` of an application, in bytes.
 const MAX_STATE: usize = 1024;
@@ -203,7 +203,7 @@ fn new_cookie(rng: &dyn rng::Rng) -> SecretString {
 }
 
 /// The answer to a failure of a provider. The log has the reason.
-pub(in crate::service) fn provider_failed(
+pub(crate) fn provider_failed(
     entry: &TenantEntry,
     provider: &Provider,
     error: &dyn std::fmt::Display,

@@ -6,20 +6,20 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use hellojohn_connectors::providers::Provider;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{ClientId, Slug, Timestamp};
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::user::UserId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::finish::SocialReturn;
 use super::start::SocialTarget;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::secret::SecretString;
-use crate::domain::user::UserId;
-use crate::providers::Provider;
-use crate::service::login::LoginService;
-use crate::service::{Code, Error, Result};
+use crate::login::LoginService;
+use crate::{Code, Error, Result};
 
 /// Longer than a login may take, so that somebody who is late is led back to the login page.
 const KEPT: Duration = Duration::from_secs(30 * 60);

@@ -2,27 +2,27 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::mfa::AMR_MFA;
+use hellojohn_domain::refresh_token::Authentication;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
 
 use super::{FactorAccount, SecondFactorProof, VerifiedFactor};
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::mfa::AMR_MFA;
-use crate::domain::refresh_token::Authentication;
-use crate::domain::user::User;
-use crate::service::audit::AccountEvent;
-use crate::service::authenticator::TokenPerson;
-use crate::service::login::LoginService;
-use crate::service::login::audited::AuditedResult;
-use crate::service::{Code, Result};
-use crate::store::UnitOfWork;
+use crate::audit::AccountEvent;
+use crate::authenticator::TokenPerson;
+use crate::login::LoginService;
+use crate::login::audited::AuditedResult;
+use crate::{Code, Result};
 
 /// Both factors were shown, as far as the account has them.
-pub(in crate::service) struct ShownBothFactors {
+pub(crate) struct ShownBothFactors {
     /// The unit of work, in which the account is still locked.
-    pub(in crate::service) work: UnitOfWork,
+    pub(crate) work: UnitOfWork,
     /// The authentication for a session that follows.
-    pub(in crate::service) authentication: Authentication,
+    pub(crate) authentication: Authentication,
     /// The second factor, if it was needed.
-    pub(in crate::service) used: Option<VerifiedFactor>,
+    pub(crate) used: Option<VerifiedFactor>,
 }
 
 impl LoginService {
@@ -36,7 +36,7 @@ impl LoginService {
     /// # Errors
     /// `invalid_token` if the session has ended; `mfa_required` without a proof that is needed; `invalid_mfa_code`;
     /// `account_locked`; `storage_unavailable`.
-    pub(in crate::service) async fn check_both_factors(
+    pub(crate) async fn check_both_factors(
         &self,
         mut work: UnitOfWork,
         tenant: &Tenant,
@@ -66,7 +66,7 @@ impl LoginService {
     }
 
     /// The kinds of second factors that the account has.
-    pub(in crate::service) async fn second_factors(
+    pub(crate) async fn second_factors(
         &self,
         work: &mut UnitOfWork,
         tenant: &Tenant,
@@ -79,7 +79,7 @@ impl LoginService {
     ///
     /// # Errors
     /// `invalid_token` if it has ended; `storage_unavailable`.
-    pub(in crate::service) async fn session_authentication(
+    pub(crate) async fn session_authentication(
         &self,
         work: &mut UnitOfWork,
         person: &TokenPerson,
@@ -91,6 +91,6 @@ impl LoginService {
 }
 
 /// Whether a login with this `amr` had two factors.
-pub(in crate::service) fn has_both_factors(amr: &[String]) -> bool {
+pub(crate) fn has_both_factors(amr: &[String]) -> bool {
     amr.iter().any(|amr| amr == AMR_MFA)
 }

@@ -4,16 +4,21 @@
 //! accepted. A wrong code counts as a failed login in the same transaction. The audit has the reason for a refusal, the answer
 //! does not. Must never read the clock before it holds the lock.
 
-pub(in crate::service) mod both_factors;
+pub(crate) mod both_factors;
 pub(super) mod offered;
 mod passkey;
 pub(super) mod pending_login;
-pub(in crate::service) mod recovery_code;
+pub(crate) mod recovery_code;
 mod sms;
-pub(in crate::service) mod totp;
+pub(crate) mod totp;
 pub(super) mod trusted_device;
 
 use hellojohn_control::documents::Tenant;
+use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_domain::mfa::{TotpCode, TotpFactor};
+use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::UnitOfWork;
 
 use self::passkey::PasskeyKind;
 use self::recovery_code::RecoveryCodeKind;
@@ -21,13 +26,8 @@ use self::sms::SmsKind;
 use self::totp::TotpKind;
 use super::audited::{AuditReason, AuditedError, AuditedResult};
 use super::{LoginParts, LoginService, PasskeyProof};
-use crate::crypto::recovery_code::RecoveryCode;
-use crate::domain::mfa::{TotpCode, TotpFactor};
-use crate::domain::refresh_token::TokenHash;
-use crate::domain::user::{User, UserId};
-use crate::service::audit::{AccountAction, AccountEvent, AuditOutcome};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome};
+use crate::{Code, Error, Result};
 
 /// A presented second factor.
 #[derive(Debug, Clone)]
@@ -42,18 +42,18 @@ pub enum SecondFactorProof {
 
 /// A second factor that was verified and used.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::service) struct VerifiedFactor {
+pub(crate) struct VerifiedFactor {
     /// Its names in `amr`.
-    pub(in crate::service) amr: &'static [&'static str],
+    pub(crate) amr: &'static [&'static str],
     /// The audit event of its use, if it has one of its own.
-    pub(in crate::service) action: Option<AccountAction>,
+    pub(crate) action: Option<AccountAction>,
 }
 
 /// The answer to a presented second factor: why it was refused, if it was.
 pub(super) type FactorVerdict = std::result::Result<(), AuditReason>;
 
 /// A kind of second factor.
-pub(in crate::service) trait SecondFactor {
+pub(crate) trait SecondFactor {
     /// Its name in the list of accepted factors.
     const NAME: &'static str;
     /// Its names in `amr` (RFC 8176).
@@ -75,7 +75,7 @@ pub(in crate::service) trait SecondFactor {
 }
 
 /// An account while its second factors are used or changed. Its row must be locked.
-pub(in crate::service) struct FactorAccount<'a> {
+pub(crate) struct FactorAccount<'a> {
     parts: &'a LoginParts,
     work: &'a mut UnitOfWork,
     tenant: &'a Tenant,
@@ -90,7 +90,7 @@ macro_rules! kinds {
     ($($kind:ty),+) => {
         impl FactorAccount<'_> {
             /// The names of the account's second factors; empty if it has none.
-            pub(in crate::service) async fn methods(&mut self) -> Result<Vec<&'static str>> {
+            pub(crate) async fn methods(&mut self) -> Result<Vec<&'static str>> {
                 let mut methods = Vec::new();
                 $(if <$kind>::is_enrolled(self).await? {
                     methods.push(<$kind>::NAME);
@@ -122,7 +122,7 @@ macro_rules! kinds {
 kinds!(PasskeyKind, TotpKind, SmsKind, RecoveryCodeKind);
 
 impl<'a> FactorAccount<'a> {
-    pub(in crate::service) async fn load(
+    pub(crate) async fn load(
         parts: &'a LoginParts,
         work: &'a mut UnitOfWork,
         tenant: &'a Tenant,
@@ -134,7 +134,7 @@ impl<'a> FactorAccount<'a> {
 
     /// Whether the account has a factor that recovery codes stand in for. An administrator's number is one, and so is a
     /// kind that the tenant has switched off: the password alone must not become enough.
-    pub(in crate::service) async fn has_own_factor(&mut self) -> Result<bool> {
+    pub(crate) async fn has_own_factor(&mut self) -> Result<bool> {
         Ok(self.totp.is_some() || self.work.passkeys().has_key_or_number(self.user.id).await?)
     }
 
@@ -142,7 +142,7 @@ impl<'a> FactorAccount<'a> {
     ///
     /// # Errors
     /// `account_locked` after too many wrong ones; `storage_unavailable`.
-    pub(in crate::service) async fn verify(
+    pub(crate) async fn verify(
         &mut self,
         proof: &SecondFactorProof,
     ) -> Result<std::result::Result<VerifiedFactor, AuditReason>> {
@@ -164,7 +164,7 @@ impl LoginService {
     ///
     /// # Errors
     /// `mfa_not_enabled`, `invalid_mfa_code`, `account_locked`, `storage_unavailable`.
-    pub(in crate::service) async fn require_second_factor(
+    pub(crate) async fn require_second_factor(
         &self,
         mut work: UnitOfWork,
         tenant: &Tenant,
@@ -206,17 +206,13 @@ impl LoginService {
     }
 
     /// Removes all second factors of an account. Its row must be locked.
-    pub(in crate::service) async fn remove_second_factor(
-        &self,
-        work: &mut UnitOfWork,
-        user: UserId,
-    ) -> Result<()> {
+    pub(crate) async fn remove_second_factor(&self, work: &mut UnitOfWork, user: UserId) -> Result<()> {
         remove_all(work, user).await
     }
 }
 
 /// The audit events of an action that needed a second factor: the action, and the use of the factor if it has its own event.
-pub(in crate::service) fn events_with_factor<'a>(
+pub(crate) fn events_with_factor<'a>(
     event: &AccountEvent<'a>,
     used: Option<VerifiedFactor>,
 ) -> Vec<AccountEvent<'a>> {

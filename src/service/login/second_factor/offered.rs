@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use hellojohn_control::TenantEntry;
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
 use serde_json::Value;
 
 use super::FactorAccount;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::secret::SecretString;
-use crate::domain::refresh_token::TokenHash;
-use crate::domain::user::User;
-use crate::service::Result;
-use crate::service::login::LoginService;
-use crate::store::UnitOfWork;
+use crate::Result;
+use crate::login::LoginService;
 
 /// The second factors of an account, besides its recovery codes.
 #[derive(Debug, Clone)]

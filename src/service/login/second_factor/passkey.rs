@@ -1,11 +1,12 @@
 //! A passkey as the second factor. Its authenticator need not verify the person then.
 
+use hellojohn_domain::first_factor::AMR_PASSKEY;
+use hellojohn_domain::mfa::AMR_MFA;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
+
 use super::{FactorAccount, FactorVerdict, SecondFactor, SecondFactorProof};
-use crate::domain::first_factor::AMR_PASSKEY;
-use crate::domain::mfa::AMR_MFA;
-use crate::domain::user::UserId;
-use crate::service::Result;
-use crate::store::UnitOfWork;
+use crate::Result;
 
 pub(super) struct PasskeyKind;
 

@@ -4,26 +4,26 @@
 //! password, the client disabled, or the tenant suspended.
 
 use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind, password_fingerprint};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::mfa::{MFA_TOKEN_TTL, PendingLogin, PendingTarget};
+use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::user::{PasswordHash, User, UserId};
+use hellojohn_store::UnitOfWork;
 use subtle::ConstantTimeEq as _;
 
 use super::SecondFactorProof;
-use crate::crypto::cookie_tokens::CookieTokens;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind, password_fingerprint};
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::FirstFactor;
-use crate::domain::mfa::{MFA_TOKEN_TTL, PendingLogin, PendingTarget};
-use crate::domain::refresh_token::TokenHash;
-use crate::domain::user::{PasswordHash, User, UserId};
-use crate::service::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
-use crate::service::limits::{LimitedAccount, LimitedAction};
-use crate::service::login::LoginService;
-use crate::service::login::audited::{AuditedError, AuditedResult};
-use crate::service::login::login_target::{BrowserTarget, LoginTarget, TenantClient, referenced_client};
-use crate::service::login::password_check::{check_status, check_status_and_lockout};
-use crate::service::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::service::login::session::NewSession;
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
+use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::login::LoginService;
+use crate::login::audited::{AuditedError, AuditedResult};
+use crate::login::login_target::{BrowserTarget, LoginTarget, TenantClient, referenced_client};
+use crate::login::password_check::{check_status, check_status_and_lockout};
+use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::login::session::NewSession;
+use crate::{Code, Error, Result};
 
 /// The answer to the first step of a login.
 #[derive(Debug)]
@@ -59,13 +59,13 @@ pub struct CompletedLogin {
 }
 
 /// The fingerprint of an account's password.
-pub(in crate::service) fn fingerprint(user: &User) -> [u8; 32] {
+pub(crate) fn fingerprint(user: &User) -> [u8; 32] {
     password_fingerprint(user.password_hash.as_ref().map(PasswordHash::as_str))
 }
 
 impl LoginService {
     /// Stores a login that waits for its second factor. Does not reset the counter of failed logins; only a complete login does.
-    pub(in crate::service::login) async fn store_pending_login(
+    pub(in crate::login) async fn store_pending_login(
         &self,
         mut work: UnitOfWork,
         login: &VerifiedLogin<'_>,
@@ -173,7 +173,7 @@ impl LoginService {
     }
 
     /// Locks the account, reads the pending login again, and repeats the checks of a login.
-    pub(in crate::service) async fn recheck_pending_login(
+    pub(crate) async fn recheck_pending_login(
         &self,
         work: &mut UnitOfWork,
         hash: &TokenHash,
@@ -214,7 +214,7 @@ impl LoginService {
 
     /// Deletes pending logins, sent codes, trusted devices, and a TOTP secret that waits for its first code. Everything that ends all sessions of
     /// an account calls this.
-    pub(in crate::service) async fn drop_pending_logins_and_trust(
+    pub(crate) async fn drop_pending_logins_and_trust(
         &self,
         work: &mut UnitOfWork,
         user: UserId,

@@ -1,17 +1,17 @@
 //! Recovery codes, which stand in for every other second factor. Each works once.
 
 use hellojohn_control::format::APPLICATIONS_FORMAT;
+use hellojohn_crypto::recovery_code::{RecoveryCode, RecoveryCodeForm};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::{AMR_MFA, RECOVERY_CODES};
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
 
 use super::{FactorAccount, FactorVerdict, SecondFactor, SecondFactorProof};
-use crate::crypto::recovery_code::{RecoveryCode, RecoveryCodeForm};
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::{AMR_MFA, RECOVERY_CODES};
-use crate::domain::user::UserId;
-use crate::service::Result;
-use crate::service::audit::AccountAction;
-use crate::store::UnitOfWork;
+use crate::Result;
+use crate::audit::AccountAction;
 
-pub(in crate::service) struct RecoveryCodeKind;
+pub(crate) struct RecoveryCodeKind;
 
 impl SecondFactor for RecoveryCodeKind {
     const NAME: &'static str = "recovery_code";
@@ -48,7 +48,7 @@ impl SecondFactor for RecoveryCodeKind {
 
 impl RecoveryCodeKind {
     /// Creates new codes of this form in place of all others. They have letters while an older node may get them.
-    pub(in crate::service) async fn enrol_as(
+    pub(crate) async fn enrol_as(
         account: &mut FactorAccount<'_>,
         form: RecoveryCodeForm,
     ) -> Result<Vec<SecretString>> {

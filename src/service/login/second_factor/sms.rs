@@ -1,20 +1,21 @@
 //! A code by SMS as the second factor. It works in the pending login that asked for it, and never for administrators,
 //! because numbers can be taken over at the carrier.
 
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::AMR_SMS;
+use hellojohn_domain::mfa::AMR_MFA;
+use hellojohn_domain::phone_number::PhoneNumber;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::sent_code::CodePurpose;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::UnitOfWork;
+use hellojohn_texts::Language;
+
 use super::{FactorAccount, FactorVerdict, SecondFactor, SecondFactorProof};
-use crate::crypto::secret::SecretString;
-use crate::domain::first_factor::AMR_SMS;
-use crate::domain::mfa::AMR_MFA;
-use crate::domain::phone_number::PhoneNumber;
-use crate::domain::role::Role;
-use crate::domain::sent_code::CodePurpose;
-use crate::domain::user::{User, UserId};
-use crate::service::audit::{AccountAction, AccountEvent, Requester};
-use crate::service::login::sent_codes::CodeUse;
-use crate::service::login::{LoginParts, LoginService};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
-use crate::texts::Language;
+use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::login::sent_codes::CodeUse;
+use crate::login::{LoginParts, LoginService};
+use crate::{Code, Error, Result};
 
 pub(super) struct SmsKind;
 
@@ -63,11 +64,7 @@ impl FactorAccount<'_> {
 
 impl LoginParts {
     /// Whether the account administers the installation or its tenant.
-    pub(in crate::service) async fn is_administrator(
-        &self,
-        work: &mut UnitOfWork,
-        user: &User,
-    ) -> Result<bool> {
+    pub(crate) async fn is_administrator(&self, work: &mut UnitOfWork, user: &User) -> Result<bool> {
         let is_named = user.sys_admin || self.authenticator.is_in_admin_subs(user.id);
         Ok(is_named || work.roles().of_user(user.id).await?.iter().any(Role::is_system))
     }

@@ -1,16 +1,17 @@
 //! Codes of an authenticator (RFC 6238).
 
-use super::{FactorAccount, FactorVerdict, SecondFactor, SecondFactorProof};
-use crate::crypto::secret::SecretString;
-use crate::crypto::totp::{TimeStep, TotpSecret};
-use crate::domain::mfa::{AMR_MFA, AMR_OTP, ENROLMENT_TTL, FactorId, TotpCode, TotpEnrolment};
-use crate::domain::rng;
-use crate::domain::user::UserId;
-use crate::service::login::audited::{AuditReason, AuditedError, AuditedResult};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::totp::{TimeStep, TotpSecret};
+use hellojohn_domain::mfa::{AMR_MFA, AMR_OTP, ENROLMENT_TTL, FactorId, TotpCode, TotpEnrolment};
+use hellojohn_domain::rng;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
 
-pub(in crate::service) struct TotpKind;
+use super::{FactorAccount, FactorVerdict, SecondFactor, SecondFactorProof};
+use crate::login::audited::{AuditReason, AuditedError, AuditedResult};
+use crate::{Code, Error, Result};
+
+pub(crate) struct TotpKind;
 
 /// A new TOTP secret, which is shown once.
 #[derive(Debug)]
@@ -52,7 +53,7 @@ impl SecondFactor for TotpKind {
 
 impl TotpKind {
     /// Creates a secret that waits for its first code. It then replaces the active one, if there is one.
-    pub(in crate::service) async fn enrol(account: &mut FactorAccount<'_>) -> Result<NewTotpSecret> {
+    pub(crate) async fn enrol(account: &mut FactorAccount<'_>) -> Result<NewTotpSecret> {
         let FactorAccount { parts, tenant, user, .. } = account;
         let rng = parts.rng.as_ref();
         let secret = TotpSecret::generate(rng);
@@ -75,7 +76,7 @@ impl TotpKind {
     ///
     /// # Errors
     /// `mfa_enrolment_not_found`, `storage_unavailable`.
-    pub(in crate::service) async fn check_first_code(
+    pub(crate) async fn check_first_code(
         account: &mut FactorAccount<'_>,
         code: &TotpCode,
     ) -> AuditedResult<std::result::Result<(TotpEnrolment, TimeStep), AuditReason>> {

@@ -1,20 +1,20 @@
 //! Trusted devices. A device stands for a second factor that was shown on it before.
 
 use hellojohn_control::Timestamp;
+use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::DEVICE_TTL;
+use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
 
 use super::{FactorAccount, VerifiedFactor};
-use crate::crypto::cookie_tokens::CookieTokens;
-use crate::crypto::opaque_token::{OpaqueToken, TokenKind};
-use crate::crypto::secret::SecretString;
-use crate::domain::mfa::DEVICE_TTL;
-use crate::domain::refresh_token::TokenHash;
-use crate::domain::user::UserId;
-use crate::service::Result;
-use crate::service::audit::AccountAction;
-use crate::store::UnitOfWork;
+use crate::Result;
+use crate::audit::AccountAction;
 
 /// The device with this cookie, if the account trusts it. It adds nothing to `amr`, because no second factor is shown now.
-pub(in crate::service) async fn find(
+pub(crate) async fn find(
     account: &mut FactorAccount<'_>,
     cookie: Option<&SecretString>,
 ) -> Result<Option<VerifiedFactor>> {
@@ -26,7 +26,7 @@ pub(in crate::service) async fn find(
 }
 
 /// Trusts the device that gets this token.
-pub(in crate::service) async fn trust(
+pub(crate) async fn trust(
     work: &mut UnitOfWork,
     token: &OpaqueToken,
     user: UserId,

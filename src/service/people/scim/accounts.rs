@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
+use hellojohn_domain::email::Email;
+use hellojohn_domain::scim::schema::ScimKind;
+use hellojohn_domain::scim::{ScimFault, ScimObject};
+use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_store::UnitOfWork;
 use serde_json::Value;
 use uuid::Uuid;
 
 use super::{ScimCaller, ScimResource};
-use crate::domain::email::Email;
-use crate::domain::scim::schema::ScimKind;
-use crate::domain::scim::{ScimFault, ScimObject};
-use crate::domain::user::{User, UserId, UserStatus};
-use crate::service::account_fields::valid_name;
-use crate::service::audit::AdminAction;
-use crate::service::people::PeopleService;
-use crate::service::usernames::{AddressSource, give_usernames};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
+use crate::account_fields::valid_name;
+use crate::audit::AdminAction;
+use crate::people::PeopleService;
+use crate::usernames::{AddressSource, give_usernames};
+use crate::{Code, Error, Result};
 
 /// How long a deleted person's account stays, disabled.
 const ERASE_AFTER: Duration = Duration::from_secs(30 * 24 * 60 * 60);

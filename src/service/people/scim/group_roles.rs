@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use data_encoding::HEXLOWER;
 use hellojohn_control::documents::{ScimSource, Tenant};
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
 
-use crate::domain::role::Role;
-use crate::domain::user::UserId;
-use crate::service::Result;
-use crate::service::people::PeopleService;
-use crate::store::UnitOfWork;
+use crate::Result;
+use crate::people::PeopleService;
 
 const EVERY: Duration = Duration::from_secs(60);
 

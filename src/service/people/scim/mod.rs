@@ -7,22 +7,22 @@ use std::sync::Arc;
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{ScimSource, SecretField, Tenant};
+use hellojohn_domain::email::Email;
+use hellojohn_domain::rng;
+use hellojohn_domain::scim::patch::patched;
+use hellojohn_domain::scim::path::parse_filter;
+use hellojohn_domain::scim::schema::ScimKind;
+use hellojohn_domain::scim::{ScimFault, ScimObject};
+use hellojohn_store::UnitOfWork;
+pub use hellojohn_store::pg::scim::ScimResource;
+use hellojohn_store::pg::scim::ScimSearch;
 use serde_json::{Value, json};
 use subtle::ConstantTimeEq as _;
 use uuid::Uuid;
 
 use super::PeopleService;
-use crate::domain::email::Email;
-use crate::domain::rng;
-use crate::domain::scim::patch::patched;
-use crate::domain::scim::path::parse_filter;
-use crate::domain::scim::schema::ScimKind;
-use crate::domain::scim::{ScimFault, ScimObject};
-use crate::service::audit::{AdminAction, AdminEvent, Administrator, Requester};
-use crate::service::{Code, Error, Result};
-use crate::store::UnitOfWork;
-pub use crate::store::pg::scim::ScimResource;
-use crate::store::pg::scim::ScimSearch;
+use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
+use crate::{Code, Error, Result};
 
 /// Most bytes of a resource without its members.
 const MAX_RESOURCE: usize = 64 * 1024;

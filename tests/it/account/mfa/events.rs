@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hellojohn::domain::audit::{AccountAction, AdminAction};
+use hellojohn_domain::audit::{AccountAction, AdminAction};
 use serde_json::{Value, json};
 
 use super::{PASSWORD, World, call, list, mfa_token, text_of};

@@ -17,8 +17,8 @@ mod secrets;
 
 use std::time::Duration;
 
-use hellojohn::domain::clock::Clock as _;
 use hellojohn_control::Timestamp;
+use hellojohn_domain::clock::Clock as _;
 use serde_json::{Value, json};
 
 use super::world::{PASSWORD, TestAnswer, TokenPair, World, call, text_of};

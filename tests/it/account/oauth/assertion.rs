@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use hellojohn::crypto::jwt::TokenType;
-use hellojohn::crypto::keys::generate_key;
-use hellojohn::crypto::signer::{KeyOpener, SigningKeyHandle};
-use hellojohn::domain::clock::Clock as _;
-use hellojohn::domain::rng::OsRng;
-use hellojohn::store::{PoolSettings, Pools};
 use hellojohn_control::documents::{Alg, KeyState, SigningKey};
+use hellojohn_crypto::jwt::TokenType;
+use hellojohn_crypto::keys::generate_key;
+use hellojohn_crypto::signer::{KeyOpener, SigningKeyHandle};
+use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::rng::OsRng;
+use hellojohn_store::{PoolSettings, Pools};
 use serde_json::{Value, json};
 
 use super::super::answer::send;

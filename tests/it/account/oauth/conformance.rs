@@ -78,14 +78,14 @@ impl ConformanceSuite {
         assert!(RelyingParty::new(Duration::ZERO, &set, Duration::ZERO).verifies(id_token));
         assert_eq!(part(id_token, 0)["alg"], "RS256");
         let claims = part(id_token, 1);
-        let now = hellojohn::domain::clock::Clock::now(&*self.world.clock).secs();
+        let now = hellojohn_domain::clock::Clock::now(&*self.world.clock).secs();
         assert_eq!(
             (&claims["iss"], &claims["aud"], &claims["iat"]),
             (&json!(ISSUER), &json!("suite"), &json!(now))
         );
         assert!(claims["exp"].as_i64().unwrap() > now && claims["sub"].is_string());
         let access = answer["access_token"].as_str().unwrap();
-        assert_eq!(claims["at_hash"], hellojohn::crypto::jwt::at_hash(Alg::Rs256, access));
+        assert_eq!(claims["at_hash"], hellojohn_crypto::jwt::at_hash(Alg::Rs256, access));
         let told = self.userinfo(access).await;
         assert_eq!(told["sub"], claims["sub"]);
         FlowResult { answer, claims }

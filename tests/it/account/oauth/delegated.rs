@@ -2,7 +2,7 @@
 //! administrator.
 
 use hellojohn::boot::surface;
-use hellojohn::http::Auth;
+use hellojohn_http::Auth;
 use serde_json::json;
 
 use super::super::world::{Choice, PASSWORD, TokenPair, World, call, payload};

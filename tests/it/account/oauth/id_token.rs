@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use hellojohn::service::catalogue::RotationOptions;
 use hellojohn_control::documents::{Alg, KeySet};
+use hellojohn_service::catalogue::RotationOptions;
 use jsonwebtoken::jwk::JwkSet;
 use jsonwebtoken::{DecodingKey, Validation};
 use serde_json::{Value, json};
@@ -24,7 +24,7 @@ impl World {
 
     /// Runs the leader's job for signing keys.
     pub(super) async fn tend_keys(&self) {
-        let now = hellojohn::domain::clock::Clock::now(&*self.clock);
+        let now = hellojohn_domain::clock::Clock::now(&*self.clock);
         self.state.control.tend_keys(now).await.unwrap();
     }
 
@@ -73,7 +73,7 @@ async fn an_id_token_is_bound_to_its_access_token_and_login() {
     let (claims, access) = (part(&id_token(&answer), 1), TokenPair::of(&answer));
     // §5.3.2: userinfo names the same person.
     assert_eq!(claims["sub"], access.claims().sub);
-    assert_eq!(claims["at_hash"], hellojohn::crypto::jwt::at_hash(Alg::EdDsa, &access.access));
+    assert_eq!(claims["at_hash"], hellojohn_crypto::jwt::at_hash(Alg::EdDsa, &access.access));
     // Back-Channel Logout §2.1: the browser session, not that of the refresh token.
     assert_ne!(claims["sid"], access.claims().sid.unwrap());
     assert_eq!(world.count("SELECT count(*) FROM browser_sessions").await, 1);
@@ -139,7 +139,7 @@ async fn each_client_gets_its_signing_algorithm() {
         let answer = world.redeem(&code, &[]).await;
         let claims = world.validate_id_token(&id_token(&answer), alg, None);
         let access = TokenPair::of(&answer).access;
-        assert_eq!(claims["at_hash"], hellojohn::crypto::jwt::at_hash(alg, &access));
+        assert_eq!(claims["at_hash"], hellojohn_crypto::jwt::at_hash(alg, &access));
         assert_eq!(part(&access, 0)["alg"], "EdDSA", "that is another choice");
     }
     world.put_client("acme", "app", json!({"id_token_signed_response_alg": null})).await;

@@ -5,8 +5,8 @@ mod suite;
 use std::time::Duration;
 
 use axum::http::HeaderValue;
-use hellojohn::service::catalogue::RotationOptions;
 use hellojohn_control::documents::KeySet;
+use hellojohn_service::catalogue::RotationOptions;
 use serde_json::json;
 
 use super::super::pages::{PageBrowser, VisitedPage};
@@ -395,7 +395,7 @@ async fn an_id_token_of_a_retired_key_names_the_client_only() {
     let now = RotationOptions { grace_seconds: Some(0), ..RotationOptions::default() };
     world.state.control.rotate_keys(&context(), KeySet::Global, now).await.unwrap();
     world.clock.advance(Duration::from_secs(1));
-    world.state.control.tend_keys(hellojohn::domain::clock::Clock::now(&*world.clock)).await.unwrap();
+    world.state.control.tend_keys(hellojohn_domain::clock::Clock::now(&*world.clock)).await.unwrap();
     let token = ann.id_token.clone();
     let page = ann.leave(&[("id_token_hint", &token), ("post_logout_redirect_uri", GOODBYE)]).await;
     assert!(page.answer.status == 200 && ann.sits().await, "{}", page.text());

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hellojohn::service::catalogue::RotationOptions;
 use hellojohn_control::documents::{Alg, KeySet};
+use hellojohn_service::catalogue::RotationOptions;
 use serde_json::json;
 
 use super::super::world::{PASSWORD, TokenPair, World, call, context, part};

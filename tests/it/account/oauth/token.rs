@@ -147,7 +147,7 @@ async fn a_disabled_client_gets_no_token() {
 async fn a_client_needs_no_database() {
     let world = World::with_apps().await;
     let header = basic("server", &world.secret("acme", "server").await);
-    let nowhere = hellojohn::store::Pools::new(hellojohn::store::PoolSettings::default(), None);
+    let nowhere = hellojohn_store::Pools::new(hellojohn_store::PoolSettings::default(), None);
     let router = world.rebuilt(nowhere, &super::super::world::Choice::default());
     let mut request = super::call("POST", TOKEN, None, "grant_type=client_credentials");
     request.headers_mut().insert("authorization", header.parse().unwrap());

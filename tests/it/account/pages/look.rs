@@ -47,7 +47,7 @@ async fn a_page_shows_the_branding_of_its_tenant() {
 #[tokio::test]
 async fn every_page_has_its_security_headers() {
     let world = World::with_apps().await;
-    let surface = hellojohn::http::pages::surface();
+    let surface = hellojohn_http::pages::surface();
     let mut seen = 0;
     for route in surface.routes() {
         let path = format!("{}?tenant_id=acme&client_id=app&token=x", route.path.replace("{slug}", "acme"));

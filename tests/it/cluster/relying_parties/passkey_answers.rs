@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hellojohn::crypto::webauthn::{ALGORITHMS, PasskeyAnswer, PasskeyCredential, RelyingParty};
+use hellojohn_crypto::webauthn::{ALGORITHMS, PasskeyAnswer, PasskeyCredential, RelyingParty};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn::crypto::pkce::CodeChallenge;
-use hellojohn::domain::clock::Clock as _;
-use hellojohn::domain::rng::OsRng;
-use hellojohn::http::console::surface;
-use hellojohn::service::console::ConsoleTickets;
-use hellojohn::store::{Dsn, PoolSettings, Pools};
+use hellojohn_crypto::pkce::CodeChallenge;
+use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::rng::OsRng;
+use hellojohn_http::console::surface;
+use hellojohn_service::console::ConsoleTickets;
+use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::json;
 use url::Url;
 

@@ -5,8 +5,8 @@ use std::any::Any;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use hellojohn::crypto::x509::CertifiedKey;
-use hellojohn::domain::clock::{Clock as _, SystemClock};
+use hellojohn_crypto::x509::CertifiedKey;
+use hellojohn_domain::clock::{Clock as _, SystemClock};
 use reqwest::Method;
 use tokio::process::Command;
 

@@ -1,0 +1,6 @@
+//! Connections to other systems: mail servers, SMS gateways, identity providers and LDAP directories.
+
+pub mod mail;
+pub mod outbound;
+pub mod providers;
+pub mod saml;

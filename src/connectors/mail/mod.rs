@@ -1,0 +1,15 @@
+//! Mails: templates, messages and SMTP.
+//!
+//! Must never decide who gets a mail or when it is tried again, and never
+//! put a link, an address or a password into an error. Headers are built only from a [`hellojohn_domain::sender::HeaderLine`]
+//! or a parsed address.
+
+mod access_token;
+pub mod message;
+pub mod smtp;
+pub mod templates;
+
+pub use access_token::MailGrant;
+pub use message::Message;
+pub use smtp::{MailLogin, MailServer, SendError, SmtpClient};
+pub use templates::{MailBranding, MailValues, RenderedMail, TemplateError, Templates};

@@ -1,0 +1,366 @@
+//! Templates of mails: built in, and replaceable one by one by files in `EMAIL_TEMPLATES_DIR`.
+//!
+//! The built-in ones are the same for all kinds and languages; their words come from [`hellojohn_texts`].
+//!
+//! A mail has a subject, a text and an HTML part in which every value is escaped. All templates are rendered once at
+//! the start, so that a mistake stops the process there and not a mail later.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use hellojohn_config::text_file;
+use hellojohn_control::Timestamp;
+use hellojohn_control::documents::Branding;
+use hellojohn_domain::color::Color;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::sender::HeaderLine;
+use hellojohn_texts::{self as texts, Language};
+use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value, context};
+
+/// Largest template file, in bytes.
+const MAX_TEMPLATE: usize = 256 * 1024;
+/// The frame of the HTML part.
+const FRAME: &str = "frame.html";
+/// Most characters of a user agent in a mail.
+const MAX_USER_AGENT: usize = 80;
+/// Colour of buttons without a setting of the tenant.
+const COLOR: Color = Color::new([0x1f, 0x5f, 0xbf]);
+
+/// The parts of a mail by the end of their file's name, with the built-in template.
+const PARTS: [(&str, &str); 3] = [
+    ("subject.txt", "{{ subject }}"),
+    ("txt", include_str!("templates/mail.txt")),
+    ("html", include_str!("templates/mail.html")),
+];
+
+/// Every file name without a language, with its built-in template.
+fn built_in() -> impl Iterator<Item = (String, &'static str)> {
+    let parts = |kind: MailKind| PARTS.map(|(part, source)| (format!("{}.{part}", kind.as_str()), source));
+    MailKind::ALL
+        .into_iter()
+        .flat_map(parts)
+        .chain([(FRAME.to_owned(), include_str!("templates/frame.html"))])
+}
+
+/// Why the templates cannot be used, with file and line.
+#[derive(Debug, thiserror::Error)]
+pub enum TemplateError {
+    /// A template is wrong.
+    #[error("EMAIL_TEMPLATES_DIR: {}, line {line}: {reason}", file.display())]
+    Wrong {
+        file: PathBuf,
+        /// The line; 0 if unknown.
+        line: usize,
+        /// What is wrong.
+        reason: String,
+    },
+    /// An unknown file name, most likely a typing error.
+    #[error("EMAIL_TEMPLATES_DIR: {} is no template; the names are: {}", .0.display(), names())]
+    Unknown(PathBuf),
+    /// A file cannot be read.
+    #[error("EMAIL_TEMPLATES_DIR: {} cannot be read: {reason}", file.display())]
+    Unreadable {
+        /// The file or the directory.
+        file: PathBuf,
+        /// Why.
+        reason: String,
+    },
+}
+
+fn names() -> String {
+    let kinds = MailKind::ALL.map(MailKind::as_str).join(", ");
+    format!(
+        "{kinds}, each with .subject.txt, .txt or .html, and {FRAME}; with es. in front a file is for Spanish only"
+    )
+}
+
+/// The branding of a tenant's mails.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MailBranding {
+    /// The tenant's display name.
+    pub app: HeaderLine,
+    /// Address of the logo, if it uses https.
+    pub logo_url: Option<String>,
+    /// The colour of buttons.
+    pub color: Color,
+    /// Where people get help.
+    pub support_url: Option<String>,
+}
+
+impl MailBranding {
+    /// The branding of a tenant called `name`.
+    pub fn new(name: &str, branding: Option<&Branding>) -> Self {
+        let app = branding.and_then(|branding| branding.display_name.as_deref());
+        let color = branding.and_then(|branding| Color::parse(branding.primary_color.as_deref()?));
+        let logo = branding.and_then(|branding| branding.logo_url.as_deref());
+        Self {
+            app: HeaderLine::new(app.unwrap_or(name)),
+            logo_url: logo.filter(|url| url.starts_with("https://")).map(str::to_owned),
+            color: color.unwrap_or(COLOR),
+            support_url: branding.and_then(|branding| branding.support_url.clone()),
+        }
+    }
+}
+
+/// The values of one mail. Each kind of mail has some of them.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct MailValues {
+    /// The reader's language.
+    pub language: Language,
+    /// The person's given name.
+    pub name: Option<HeaderLine>,
+    pub link: Option<String>,
+    /// How long the link is valid.
+    pub valid_for: Option<Duration>,
+    /// When it happened.
+    pub at: Option<Timestamp>,
+    /// The client's address.
+    pub ip: Option<String>,
+    /// The client's user agent.
+    pub user_agent: Option<HeaderLine>,
+    /// The code to type.
+    pub code: Option<String>,
+    /// The name of an identity provider.
+    pub provider: Option<HeaderLine>,
+}
+
+impl MailValues {
+    /// Every value, made up.
+    pub fn example() -> Self {
+        Self {
+            language: Language::ENGLISH,
+            name: Some(HeaderLine::new("Ann")),
+            link: Some("https://id.example.com/reset?token=t".to_owned()),
+            valid_for: Some(Duration::from_secs(3600)),
+            at: Some(Timestamp::from_secs(1_800_000_000)),
+            ip: Some("192.0.2.1".to_owned()),
+            user_agent: Some(HeaderLine::new("Browser")),
+            code: Some("ABCD-EFGH".to_owned()),
+            provider: Some(HeaderLine::new("GitHub")),
+        }
+    }
+}
+
+/// Hides the link, which can change a password.
+impl std::fmt::Debug for MailValues {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Words").field("valid_for", &self.valid_for).finish_non_exhaustive()
+    }
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub struct RenderedMail {
+    pub subject: HeaderLine,
+    pub text: String,
+    /// The same as HTML.
+    pub html: String,
+}
+
+/// Hides the content, which may have a link that can change a password.
+impl std::fmt::Debug for RenderedMail {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Rendered").field("subject", &self.subject).finish_non_exhaustive()
+    }
+}
+
+/// The loaded templates.
+#[derive(Debug)]
+pub struct Templates {
+    environment: Environment<'static>,
+    /// The names of the operator's files.
+    own: Vec<String>,
+}
+
+impl Templates {
+    /// Loads the built-in templates and replaces those that `directory` contains.
+    ///
+    /// # Errors
+    /// [`TemplateError`], which names file and line.
+    pub fn load(directory: Option<&Path>) -> Result<Self, TemplateError> {
+        let overrides = directory.map(read).transpose()?.unwrap_or_default();
+        let mut environment = Environment::new();
+        environment.set_undefined_behavior(UndefinedBehavior::Strict);
+        environment.set_auto_escape_callback(|name| {
+            if name.ends_with(".html") { AutoEscape::Html } else { AutoEscape::None }
+        });
+        let own = overrides.keys().cloned().collect();
+        let mut sources: BTreeMap<_, _> =
+            built_in().map(|(name, source)| (name, source.to_owned())).collect();
+        sources.extend(overrides);
+        for (name, source) in sources {
+            environment
+                .add_template_owned(name.clone(), source)
+                .map_err(|error| wrong(directory, &name, &error))?;
+        }
+        let templates = Self { environment, own };
+        templates.try_all(directory)?;
+        Ok(templates)
+    }
+
+    /// Renders every template with and without its optional values.
+    fn try_all(&self, directory: Option<&Path>) -> Result<(), TemplateError> {
+        let full = MailValues::example();
+        let look = MailBranding {
+            logo_url: Some("https://example.com/l.png".to_owned()),
+            ..MailBranding::new("Acme", None)
+        };
+        for (kind, language) in
+            MailKind::ALL.into_iter().flat_map(|kind| Language::all().map(move |of| (kind, of)))
+        {
+            for (look, words) in [
+                (&look, MailValues { language, ..full.clone() }),
+                (&MailBranding::new("Acme", None), MailValues { language, name: None, ..full.clone() }),
+            ] {
+                self.render(kind, look, &words)
+                    .map_err(|error| wrong(directory, error.name().unwrap_or(kind.as_str()), &error))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Renders a mail.
+    ///
+    /// # Errors
+    /// An error of a custom template with unusual values.
+    pub fn render(
+        &self,
+        kind: MailKind,
+        look: &MailBranding,
+        words: &MailValues,
+    ) -> Result<RenderedMail, minijinja::Error> {
+        let language = self.language_for(kind, words.language);
+        let render = |name: &str, values: &Value| {
+            let translated = self.environment.get_template(&format!("{}.{name}", language.tag()));
+            translated.or_else(|_| self.environment.get_template(name))?.render(values)
+        };
+        let (kind, plain) = (kind.as_str(), values_of(kind, language, look, words));
+        let subject = HeaderLine::new(&render(&format!("{kind}.subject.txt"), &plain)?);
+        let text = render(&format!("{kind}.txt"), &plain)?;
+        // minijinja would escape slashes too. Links are easier to read and check without that.
+        let link = words.link.as_deref().map(|link| Value::from_safe_string(escaped(link)));
+        let content = render(&format!("{kind}.html"), &context! { link, ..plain.clone() })?;
+        let (content, logo_url) = (Value::from_safe_string(content), look.logo_url.as_deref());
+        // An operator's colours may not suit a dark ground.
+        let dark = !self.own.iter().any(|name| name.ends_with(&format!("{kind}.html")));
+        let html =
+            render(FRAME, &context! { content, dark, logo_url, subject => subject.as_str(), ..plain })?;
+        Ok(RenderedMail { subject, text, html })
+    }
+
+    /// A file without a language is for all readers. Values in words and the other parts then stay English, so that one
+    /// mail does not mix languages.
+    fn language_for(&self, kind: MailKind, reader: Language) -> Language {
+        let has = |start: String| self.own.iter().any(|name| name.starts_with(&start));
+        let lacks = |name: &str| has(format!("{name}.")) && !has(format!("{}.{name}.", reader.tag()));
+        let is_translated = has(format!("{}.{}.", reader.tag(), kind.as_str()));
+        let is_fixed = lacks(kind.as_str()) || lacks("frame") && !is_translated;
+        if is_fixed { Language::ENGLISH } else { reader }
+    }
+}
+
+/// What the templates of a mail can show.
+fn values_of(kind: MailKind, language: Language, look: &MailBranding, words: &MailValues) -> Value {
+    let [name, agent, provider] =
+        [&words.name, &words.user_agent, &words.provider].map(|line| line.as_ref().map(HeaderLine::as_str));
+    let valid_for = words.valid_for.map(|life| texts::duration(language, life));
+    let time = words.at.map(|at| texts::moment(language, at));
+    let device = agent.map(|agent| texts::device(language, Some(agent)));
+    let places = [
+        ("app", Some(look.app.as_str())),
+        ("name", name),
+        ("valid_for", valid_for.as_deref()),
+        ("provider", provider),
+    ]
+    .map(|(place, value)| (place, value.unwrap_or_default()));
+    let fill = |name: &str| texts::fill(language, name, &places);
+    let of_kind = |part: &str| fill(&format!("mail_{}_{part}", kind.as_str()));
+    let facts = [("mail_time", &time), ("mail_device", &device), ("mail_ip", &words.ip)];
+    let facts = facts.into_iter().filter_map(|(label, fact)| Some(vec![fill(label), fact.clone()?]));
+    context! {
+        lang => language.tag(),
+        t => language.texts(),
+        subject => of_kind("subject"),
+        hello => fill(if name.is_some() { "mail_hello_name" } else { "mail_hello" }),
+        text => of_kind("text"),
+        facts => facts.collect::<Vec<_>>(),
+        action => of_kind("action"),
+        button_text => of_kind("button"),
+        note => of_kind("note"),
+        signature => fill("mail_signature"),
+        support_url => look.support_url.as_deref(),
+        app => look.app.as_str(),
+        link => words.link.as_deref(),
+        at => words.at.map(|at| at.to_string()),
+        ip => words.ip.as_deref(),
+        user_agent => agent.map(|agent| agent.chars().take(MAX_USER_AGENT).collect::<String>()),
+        code => words.code.as_deref(),
+        button => button(look.color),
+        name,
+        provider,
+        valid_for,
+        time,
+        device,
+    }
+}
+
+fn button(color: Color) -> String {
+    let ground = color.as_button_on(Color::WHITE);
+    format!(
+        "display:inline-block;padding:12px 20px;border-radius:6px;text-decoration:none;color:{};background-color:{ground}",
+        ground.text()
+    )
+}
+
+/// Escapes for text and double-quoted attributes of HTML.
+fn escaped(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '&' => out.push_str("&amp;"),
+            '<' => out.push_str("&lt;"),
+            '>' => out.push_str("&gt;"),
+            '"' => out.push_str("&quot;"),
+            '\'' => out.push_str("&#39;"),
+            c => out.push(c),
+        }
+    }
+    out
+}
+
+fn wrong(directory: Option<&Path>, name: &str, error: &minijinja::Error) -> TemplateError {
+    let file = directory.map_or_else(|| PathBuf::from(name), |directory| directory.join(name));
+    let reason = match error.detail() {
+        Some(detail) => format!("{}: {detail}", error.kind()),
+        None => error.kind().to_string(),
+    };
+    TemplateError::Wrong { file, line: error.line().unwrap_or(0), reason }
+}
+
+/// The templates in a directory by file name. Hidden files are ignored; unknown names are refused.
+fn read(directory: &Path) -> Result<BTreeMap<String, String>, TemplateError> {
+    let failed = |file: &Path| {
+        let file = file.to_owned();
+        move |error: std::io::Error| TemplateError::Unreadable { file, reason: error.to_string() }
+    };
+    let mut found = BTreeMap::new();
+    for entry in std::fs::read_dir(directory).map_err(failed(directory))? {
+        let path = entry.map_err(failed(directory))?.path();
+        let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+        if name.starts_with('.') {
+            continue;
+        }
+        let translated =
+            Language::all().find_map(|language| name.strip_prefix(language.tag())?.strip_prefix('.'));
+        if !built_in().any(|(known, _)| known == translated.unwrap_or(&name)) {
+            return Err(TemplateError::Unknown(path));
+        }
+        let text = text_file::read(&path, MAX_TEMPLATE)
+            .map_err(|error| TemplateError::Unreadable { file: path, reason: error.to_string() })?;
+        found.insert(name, text);
+    }
+    Ok(found)
+}
+
+#[cfg(test)]
+mod tests;

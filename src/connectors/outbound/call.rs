@@ -1,0 +1,231 @@
+//! An outgoing HTTP call: one DNS look-up, one connection, one answer of limited length.
+
+use std::error::Error as StdError;
+use std::fmt;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hellojohn_crypto::secret::SecretString;
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
+use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderValue};
+use reqwest::redirect::Policy;
+use reqwest::{Client, RequestBuilder};
+use url::form_urlencoded::byte_serialize;
+use url::{Host, Url};
+
+use super::{AllowedAddresses, ForbiddenAddress};
+
+/// Limit for connecting.
+const CONNECT: Duration = Duration::from_secs(5);
+/// Limit for a call, from the look-up to the last byte of the answer.
+const WHOLE: Duration = Duration::from_secs(10);
+/// Most bytes of an answer that are read.
+const MAX_ANSWER: usize = 256 * 1024;
+
+/// Why a call has no answer. Contains nothing that the call sent.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum OutboundError {
+    /// The URL cannot be called.
+    #[error("{0}")]
+    Unusable(String),
+    /// The URL leads to a forbidden address.
+    #[error(transparent)]
+    Forbidden(#[from] ForbiddenAddress),
+    /// No server answered correctly.
+    #[error("it cannot be reached: {0}")]
+    Unreachable(String),
+    /// The answer is too long.
+    #[error("its answer is longer than {MAX_ANSWER} bytes")]
+    TooLong,
+}
+
+/// An answer with any status, redirects included.
+#[derive(Debug, Clone)]
+pub struct OutboundResponse {
+    pub status: u16,
+    pub body: Vec<u8>,
+}
+
+/// Makes calls. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct OutboundClient {
+    reach: Arc<AllowedAddresses>,
+    /// Or why there is none. A machine without certificate authorities can still serve people.
+    client: Result<Client, String>,
+}
+
+impl OutboundClient {
+    /// Makes calls to addresses that `reach` allows.
+    pub fn new(reach: AllowedAddresses) -> Self {
+        // Fails only if the process has a provider already, which is fine.
+        drop(rustls::crypto::ring::default_provider().install_default());
+        let reach = Arc::new(reach);
+        let client = Client::builder()
+            .dns_resolver(Arc::new(Guard(Arc::clone(&reach))))
+            .redirect(Policy::none())
+            .no_proxy()
+            .referer(false)
+            .connect_timeout(CONNECT)
+            .timeout(WHOLE)
+            // A connection that was idle may be dead, and some calls cannot be repeated.
+            .pool_max_idle_per_host(0)
+            .user_agent(concat!("hellojohn/", env!("CARGO_PKG_VERSION")))
+            .build();
+        Self { reach, client: client.map_err(|error| told(&error)) }
+    }
+
+    /// A GET of `url`.
+    ///
+    /// # Errors
+    /// `Unusable` and `ForbiddenAddress`, if the URL alone shows it.
+    pub fn get(&self, url: &str) -> Result<OutboundCall, OutboundError> {
+        let (client, url) = self.admit(url)?;
+        Ok(OutboundCall(client.get(url)))
+    }
+
+    /// A POST of a form to `url`.
+    pub fn post(&self, url: &str, form: &[(&str, &str)]) -> Result<OutboundCall, OutboundError> {
+        let (client, url) = self.admit(url)?;
+        Ok(OutboundCall(client.post(url).form(form)))
+    }
+
+    /// A POST of any text to `url`.
+    pub fn post_text(
+        &self,
+        url: &str,
+        media_type: &'static str,
+        body: String,
+    ) -> Result<OutboundCall, OutboundError> {
+        let (client, url) = self.admit(url)?;
+        Ok(OutboundCall(client.post(url).header(CONTENT_TYPE, media_type).body(body)))
+    }
+
+    /// The addresses of `host` that may be called, for a protocol other than HTTP. The caller connects to these and to no
+    /// other.
+    ///
+    /// # Errors
+    /// `Forbidden` if there are none; `Unreachable` if the name cannot be looked up.
+    pub async fn addresses_of(&self, host: &str, port: u16) -> Result<Vec<SocketAddr>, OutboundError> {
+        let found = tokio::net::lookup_host((host, port)).await;
+        let found = found.map_err(|error| OutboundError::Unreachable(error.to_string()))?;
+        let host = match host.parse() {
+            Ok(IpAddr::V4(ip)) => Host::Ipv4(ip),
+            Ok(IpAddr::V6(ip)) => Host::Ipv6(ip),
+            Err(_) => Host::Domain(host),
+        };
+        Ok(self.reach.allowed(&host, found)?)
+    }
+
+    fn admit(&self, url: &str) -> Result<(&Client, Url), OutboundError> {
+        let unusable = |why: &str| OutboundError::Unusable(format!("the address {why}"));
+        let url = Url::parse(url).map_err(|error| unusable(&format!("is none: {error}")))?;
+        let host = url.host().ok_or_else(|| unusable("names no host"))?;
+        match url.scheme() {
+            "https" => {}
+            "http" if AllowedAddresses::is_own_machine(&host) => {}
+            _ => return Err(unusable("is not https")),
+        }
+        // An IP address needs no look-up, so the guard would not see it.
+        let written = match host {
+            Host::Ipv4(ip) => Some(IpAddr::V4(ip)),
+            Host::Ipv6(ip) => Some(IpAddr::V6(ip)),
+            Host::Domain(_) => None,
+        };
+        self.reach.allowed(&host, written.map(|ip| SocketAddr::new(ip, 0)))?;
+        let client = self.client.as_ref().map_err(|why| OutboundError::Unusable(why.clone()))?;
+        Ok((client, url))
+    }
+}
+
+/// A call that is about to be made.
+pub struct OutboundCall(RequestBuilder);
+
+impl fmt::Debug for OutboundCall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Call").finish_non_exhaustive()
+    }
+}
+
+impl OutboundCall {
+    /// Sets the `Accept` header.
+    #[must_use]
+    pub fn accept(self, media_type: &'static str) -> Self {
+        Self(self.0.header(ACCEPT, HeaderValue::from_static(media_type)))
+    }
+
+    /// Adds a bearer token (RFC 6750 §2.1).
+    #[must_use]
+    pub fn bearer(self, token: &SecretString) -> Self {
+        Self(self.0.bearer_auth(token.expose()))
+    }
+
+    /// Adds client id and secret as OAuth requires (RFC 6749 §2.3.1).
+    #[must_use]
+    pub fn basic(self, name: &str, secret: &SecretString) -> Self {
+        let encoded = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
+        Self(self.0.basic_auth(encoded(name), Some(encoded(secret.expose()))))
+    }
+
+    /// Adds name and password as they are (RFC 7617).
+    #[must_use]
+    pub fn plain_basic(self, name: &str, password: &SecretString) -> Self {
+        Self(self.0.basic_auth(name, Some(password.expose())))
+    }
+
+    /// Makes the call once, within 10 s.
+    ///
+    /// # Errors
+    /// [`OutboundError`]. Any status counts as an answer.
+    pub async fn send(self) -> Result<OutboundResponse, OutboundError> {
+        let mut response = self.0.send().await.map_err(|error| judged(&error))?;
+        let mut body = Vec::new();
+        while let Some(part) = response.chunk().await.map_err(|error| judged(&error))? {
+            if body.len() + part.len() > MAX_ANSWER {
+                return Err(OutboundError::TooLong);
+            }
+            body.extend_from_slice(&part);
+        }
+        Ok(OutboundResponse { status: response.status().as_u16(), body })
+    }
+}
+
+/// Resolves names and returns only allowed addresses. The connection goes to these and to no other.
+#[derive(Debug)]
+struct Guard(Arc<AllowedAddresses>);
+
+impl Resolve for Guard {
+    fn resolve(&self, name: Name) -> Resolving {
+        let reach = Arc::clone(&self.0);
+        Box::pin(async move {
+            let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
+            let allowed = reach.allowed(&Host::Domain(name.as_str()), found)?;
+            Ok(Box::new(allowed.into_iter()) as Addrs)
+        })
+    }
+}
+
+fn judged(error: &reqwest::Error) -> OutboundError {
+    let mut cause = error.source();
+    while let Some(error) = cause {
+        if let Some(forbidden) = error.downcast_ref::<ForbiddenAddress>() {
+            return OutboundError::Forbidden(forbidden.clone());
+        }
+        cause = error.source();
+    }
+    OutboundError::Unreachable(told(error))
+}
+
+/// The causes in one line. The error itself contains the URL, whose query may be secret.
+fn told(error: &reqwest::Error) -> String {
+    if error.is_timeout() {
+        return format!("no answer within {} s", WHOLE.as_secs());
+    }
+    let mut causes = Vec::new();
+    let mut cause = error.source();
+    while let Some(error) = cause {
+        causes.push(error.to_string());
+        cause = error.source();
+    }
+    if causes.is_empty() { "the call broke off".to_owned() } else { causes.join(": ") }
+}

@@ -1,0 +1,250 @@
+//! One connection to a directory, and the searches and binds on it.
+
+use std::collections::BTreeSet;
+use std::panic::AssertUnwindSafe;
+use std::sync::{Arc, LazyLock};
+
+use futures::FutureExt as _;
+use hellojohn_config::value::net::Network;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::pem_blocks::pem_blocks;
+use ldap3::adapters::{Adapter, EntriesOnly, PagedResults};
+use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, LdapError, Scope, SearchEntry, StdStream};
+use rustls::pki_types::CertificateDer;
+use rustls::{ClientConfig, RootCertStore};
+use tokio::net::TcpStream;
+use url::Url;
+
+use super::entry::first_text;
+use super::{DirectoryAccess, DirectoryError, DirectoryPerson, DirectoryResult, DirectoryVerdict, filter};
+
+/// Result codes (RFC 4511 appendix A).
+const REFERRAL: u32 = 10;
+const NO_SUCH_OBJECT: u32 = 32;
+const INVALID_CREDENTIALS: u32 = 49;
+const BUSY: u32 = 51;
+const UNAVAILABLE: u32 = 52;
+
+/// Entries of a page; Active Directory cuts an answer at 1,000.
+const PAGE: i32 = 500;
+/// Most entries of one search.
+const MAX_ENTRIES: usize = 10_000;
+/// Deepest nesting of groups.
+const MAX_DEPTH: usize = 16;
+
+/// A connection that is bound as the account that searches.
+pub(super) struct DirectoryConnection<'a> {
+    ldap: Ldap,
+    access: &'a DirectoryAccess,
+}
+
+/// The address of a directory, if it is one.
+pub fn parse_server(server: &str) -> Option<Url> {
+    let is_bare =
+        |url: &Url| url.username().is_empty() && url.password().is_none() && matches!(url.path(), "" | "/");
+    let has_host = |url: &Url| url.host_str().is_some_and(|host| !host.is_empty());
+    Url::parse(server)
+        .ok()
+        .filter(|url| matches!(url.scheme(), "ldap" | "ldaps") && has_host(url) && is_bare(url))
+}
+
+/// The certificates in `ca`, if it has any and all can be read.
+pub fn trusted_roots(ca: &str) -> Option<RootCertStore> {
+    let mut roots = RootCertStore::empty();
+    pem_blocks(ca)?.into_iter().try_for_each(|der| roots.add(CertificateDer::from(der)).ok())?;
+    Some(roots)
+}
+
+/// Connects, binds, and asks the question. The connection ends with this future.
+pub(super) async fn converse<'a, T, F>(
+    access: &'a DirectoryAccess,
+    networks: &[Network],
+    question: impl FnOnce(DirectoryConnection<'a>) -> F,
+) -> DirectoryResult<T>
+where
+    F: Future<Output = DirectoryResult<T>>,
+{
+    let talk = async {
+        let (driver, ldap) = connect(access, networks).await?;
+        let asked = async {
+            let mut connection = DirectoryConnection { ldap, access };
+            connection.bind_for_searches().await?;
+            question(connection).await
+        };
+        // When the connection ends, the operation that waits for it fails.
+        let driven = driver.drive().then(|_| std::future::pending());
+        tokio::select! {
+            answer = asked => answer,
+            never = driven => never,
+        }
+    };
+    // The library panics at messages that are not LDAP.
+    let answer = AssertUnwindSafe(talk).catch_unwind().await;
+    answer.unwrap_or_else(|_| Err(DirectoryError::Unreachable("its answer is not LDAP".to_owned())))
+}
+
+async fn connect(access: &DirectoryAccess, networks: &[Network]) -> DirectoryResult<(LdapConnAsync, Ldap)> {
+    static MACHINE: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+        Arc::new(roots)
+    });
+    let unusable = |why: &str| DirectoryError::Unusable(why.to_owned());
+    let unreachable = |error: std::io::Error| DirectoryError::Unreachable(error.to_string());
+    let url = parse_server(&access.settings.server).ok_or_else(|| unusable("server is no LDAP address"))?;
+    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    let port = url.port().unwrap_or(if url.scheme() == "ldaps" { 636 } else { 389 });
+    let found = tokio::net::lookup_host((host, port)).await.map_err(unreachable)?;
+    let allowed: Vec<_> =
+        found.filter(|address| networks.iter().any(|network| network.contains(address.ip()))).collect();
+    if allowed.is_empty() {
+        return Err(unusable(&format!(
+            "{host} lies in no network of SERVER_DIRECTORY_NETWORKS; ask the operator to add it"
+        )));
+    }
+    // A domain's name leads to all of its controllers. The first that answers is asked.
+    let (stream, _) = futures::future::select_ok(
+        allowed.into_iter().take(8).map(|address| TcpStream::connect(address).boxed()),
+    )
+    .await
+    .map_err(unreachable)?;
+    stream.set_nodelay(true).map_err(unreachable)?;
+    let roots = match &access.settings.ca {
+        Some(ca) => Arc::new(trusted_roots(ca).ok_or_else(|| unusable("ca has no certificate"))?),
+        None => Arc::clone(&MACHINE),
+    };
+    let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .map_err(|error| unusable(&error.to_string()))?;
+    let settings = LdapConnSettings::new()
+        .set_starttls(true)
+        .set_config(Arc::new(tls.with_root_certificates(roots).with_no_client_auth()))
+        .set_std_stream(StdStream::Tcp(stream.into_std().map_err(unreachable)?));
+    LdapConnAsync::from_url_with_settings(settings, &url).await.map_err(|error| match error.to_string() {
+        why if why.contains("certificate") => unusable(&format!(
+            "{why}; set ca to its authority, and check that it has {host} as a subject alternative name"
+        )),
+        _ => failed("StartTLS", error),
+    })
+}
+
+fn failed(step: &str, error: LdapError) -> DirectoryError {
+    let LdapError::LdapResult { result } = error else {
+        return DirectoryError::Unreachable(error.to_string());
+    };
+    let why = match result.rc {
+        BUSY | UNAVAILABLE => return DirectoryError::Unreachable(format!("{step}: result {}", result.rc)),
+        REFERRAL => "it refers to another server; name that one, or a global catalog".to_owned(),
+        NO_SUCH_OBJECT => "the base does not exist, or bindDn may not read it".to_owned(),
+        INVALID_CREDENTIALS => "bindDn or bindPassword is wrong".to_owned(),
+        code => format!("result {code}"),
+    };
+    DirectoryError::Unusable(format!("{step}: {why}"))
+}
+
+impl DirectoryConnection<'_> {
+    async fn bind_for_searches(&mut self) -> DirectoryResult<()> {
+        let DirectoryAccess { settings, bind_password, .. } = self.access;
+        let password = bind_password.as_ref().map_or("", SecretString::expose);
+        if settings.bind_dn.is_some() && password.is_empty() {
+            return Err(DirectoryError::Unusable("bindDn needs bindPassword".to_owned()));
+        }
+        let bound = self.ldap.simple_bind(settings.bind_dn.as_deref().unwrap_or_default(), password).await;
+        bound.and_then(ldap3::LdapResult::success).map(drop).map_err(|error| failed("bind", error))
+    }
+
+    /// Why the directory refuses the password, if it does. After a right one the connection can search again.
+    pub(super) async fn bind_as(
+        &mut self,
+        dn: &str,
+        password: &SecretString,
+    ) -> DirectoryResult<Option<DirectoryVerdict>> {
+        let result =
+            self.ldap.simple_bind(dn, password.expose()).await.map_err(|error| failed("bind", error))?;
+        // Active Directory has the reason in its text.
+        let says = |codes: [&str; 2]| codes.iter().any(|code| result.text.contains(code));
+        Ok(Some(match result.rc {
+            0 => return self.bind_for_searches().await.map(|()| None),
+            BUSY | UNAVAILABLE | REFERRAL => return Err(failed("bind", LdapError::LdapResult { result })),
+            INVALID_CREDENTIALS if says(["data 533", "data 701"]) => DirectoryVerdict::Disabled,
+            INVALID_CREDENTIALS if says(["data 532", "data 773"]) => DirectoryVerdict::PasswordExpired,
+            _ => DirectoryVerdict::Wrong("wrong_password"),
+        }))
+    }
+
+    /// The one person with the first of the names that anybody has. Two with one name are nobody.
+    pub(super) async fn find_person(&mut self, names: &[String]) -> DirectoryResult<Option<DirectoryPerson>> {
+        for name in names {
+            let mut found = self.people(&filter::people_named(&self.access.settings, name)).await?;
+            if !found.is_empty() {
+                return Ok(found.pop().filter(|_| found.is_empty()));
+            }
+        }
+        Ok(None)
+    }
+
+    pub(super) async fn find_entries(&mut self, entry_ids: &[&str]) -> DirectoryResult<Vec<DirectoryPerson>> {
+        self.people(&filter::people_among(&self.access.settings, entry_ids)).await
+    }
+
+    async fn people(&mut self, filter: &str) -> DirectoryResult<Vec<DirectoryPerson>> {
+        let base = filter::base(&self.access.settings, self.access.settings.user_search_base.as_ref());
+        let entries = self.search(&base, filter, DirectoryPerson::attributes()).await?;
+        let people: Option<_> =
+            entries.iter().filter(|entry| !entry.dn.is_empty()).map(DirectoryPerson::of).collect();
+        people.ok_or_else(|| {
+            DirectoryError::Unusable("bindDn may read neither objectGUID nor entryUUID".to_owned())
+        })
+    }
+
+    /// Reads the person's groups, level by level. A part of them would take roles away, so too many are an error.
+    pub(super) async fn add_groups(&mut self, person: &mut DirectoryPerson) -> DirectoryResult<()> {
+        let settings = &self.access.settings;
+        if settings.group_roles.is_empty() {
+            return Ok(());
+        }
+        let base = filter::base(settings, settings.group_search_base.as_ref());
+        let in_chain = person.is_of_active_directory() && settings.group_search_filter.is_none();
+        let name = person.login_name.clone().unwrap_or_else(|| person.dn.clone());
+        let (mut members, mut seen) = (vec![person.dn.clone()], BTreeSet::new());
+        for _ in 0..MAX_DEPTH {
+            let found = self
+                .search(&base, &filter::groups_with(settings, &members, &name, in_chain), vec!["cn"])
+                .await?;
+            let new: Vec<_> = found.into_iter().filter(|group| seen.insert(group.dn.clone())).collect();
+            // Whoever names a group must not pass it off as the DN of another.
+            let name_of = |group| first_text(group, "cn").filter(|name| !name.contains('='));
+            person
+                .groups
+                .extend(new.iter().flat_map(|group| [Some(group.dn.clone()), name_of(group)]).flatten());
+            members = new.into_iter().map(|group| group.dn).collect();
+            if in_chain || members.is_empty() {
+                return Ok(());
+            }
+        }
+        Err(DirectoryError::Unusable(format!("groups are nested deeper than {MAX_DEPTH}")))
+    }
+
+    async fn search(
+        &mut self,
+        base: &str,
+        filter: &str,
+        attributes: Vec<&'static str>,
+    ) -> DirectoryResult<Vec<SearchEntry>> {
+        let failed = |error| failed("search", error);
+        let adapters: Vec<Box<dyn Adapter<_, _>>> =
+            vec![Box::new(EntriesOnly::new()), Box::new(PagedResults::new(PAGE))];
+        let search = self.ldap.streaming_search_with(adapters, base, Scope::Subtree, filter, attributes);
+        let (mut stream, mut entries) = (search.await.map_err(failed)?, Vec::new());
+        while let Some(entry) = stream.next().await.map_err(failed)? {
+            if entries.len() == MAX_ENTRIES {
+                return Err(DirectoryError::Unusable(format!(
+                    "a search finds more than {MAX_ENTRIES} entries"
+                )));
+            }
+            entries.push(SearchEntry::construct(entry));
+        }
+        stream.finish().await.success().map_err(failed)?;
+        Ok(entries)
+    }
+}

@@ -1,0 +1,188 @@
+//! LDAP directories and Active Directory (RFC 4511).
+//!
+//! Each question has a connection of its own, always with TLS, so nothing stays broken after an outage. A directory that
+//! does not answer is not asked for a while, and only so many questions wait for one. Referrals are never followed.
+
+mod connection;
+mod entry;
+pub mod filter;
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+pub use connection::{parse_server, trusted_roots};
+pub use entry::DirectoryPerson;
+use hellojohn_config::value::net::Network;
+use hellojohn_control::Slug;
+use hellojohn_control::documents::Directory;
+use hellojohn_crypto::secret::SecretString;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+
+use self::connection::DirectoryConnection;
+
+/// Limit for a login, from the look-up of the host to the last group.
+const LOGIN_LIMIT: Duration = Duration::from_secs(5);
+/// Limit for a question about a batch of people.
+const BATCH_LIMIT: Duration = Duration::from_secs(20);
+/// How long a directory is not asked after it has not answered.
+const PAUSE: Duration = Duration::from_secs(5);
+/// Open connections of this node to one directory.
+const AT_ONCE: usize = 16;
+
+/// A tenant's directory, with its secret opened.
+#[derive(Debug, Clone)]
+pub struct DirectoryAccess {
+    pub tenant: Slug,
+    pub name: String,
+    pub settings: Directory,
+    pub bind_password: Option<SecretString>,
+}
+
+/// Why a directory has not said yes or no. It never means that somebody is gone.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum DirectoryError {
+    #[error("the directory cannot be reached: {0}")]
+    Unreachable(String),
+    /// The settings are wrong, here or there.
+    #[error("{0}")]
+    Unusable(String),
+}
+
+/// What a directory says of a name and a password.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum DirectoryVerdict {
+    Accepted(DirectoryPerson),
+    /// The reason is for the audit.
+    Wrong(&'static str),
+    /// The password is right, and the account is disabled or has expired.
+    Disabled,
+    /// The password is right, and must be changed first.
+    PasswordExpired,
+}
+
+type DirectoryResult<T> = Result<T, DirectoryError>;
+
+/// Asks directories.
+#[derive(Debug)]
+pub struct DirectoryClient {
+    /// `SERVER_DIRECTORY_NETWORKS`.
+    networks: Vec<Network>,
+    gates: Mutex<HashMap<(Slug, String), Arc<DirectoryGate>>>,
+}
+
+#[derive(Debug)]
+struct DirectoryGate {
+    connections: Semaphore,
+    /// The server that has not answered, until when it is not asked, and why.
+    paused: Mutex<Option<(String, Instant, DirectoryError)>>,
+}
+
+impl DirectoryClient {
+    /// Connects to these networks only.
+    pub fn new(networks: Vec<Network>) -> Self {
+        Self { networks, gates: Mutex::default() }
+    }
+
+    /// Checks the password of the person with the first of `names` that somebody has.
+    pub async fn check_password(
+        &self,
+        access: &DirectoryAccess,
+        names: &[String],
+        password: &SecretString,
+    ) -> DirectoryResult<DirectoryVerdict> {
+        // A bind with an empty password succeeds, as nobody (RFC 4513 §5.1.2).
+        if password.expose().is_empty() || password.expose().contains('\0') {
+            return Ok(DirectoryVerdict::Wrong("empty_password"));
+        }
+        if !names.iter().all(|name| filter::is_name(name)) {
+            return Ok(DirectoryVerdict::Wrong("invalid_name"));
+        }
+        self.ask(access, LOGIN_LIMIT, |mut connection| async move {
+            let Some(mut person) = connection.find_person(names).await? else {
+                return Ok(DirectoryVerdict::Wrong("unknown_user"));
+            };
+            if let Some(refusal) = connection.bind_as(&person.dn, password).await? {
+                return Ok(refusal);
+            }
+            if person.is_disabled {
+                return Ok(DirectoryVerdict::Disabled);
+            }
+            connection.add_groups(&mut person).await?;
+            Ok(DirectoryVerdict::Accepted(person))
+        })
+        .await
+    }
+
+    /// Those of these entries that are not disabled.
+    pub async fn look_up(
+        &self,
+        access: &DirectoryAccess,
+        entry_ids: &[&str],
+        with_groups: bool,
+    ) -> DirectoryResult<Vec<DirectoryPerson>> {
+        self.ask(access, BATCH_LIMIT, |mut connection| async move {
+            let mut people = connection.find_entries(entry_ids).await?;
+            people.retain(|person| !person.is_disabled);
+            for person in people.iter_mut().filter(|_| with_groups) {
+                connection.add_groups(person).await?;
+            }
+            Ok(people)
+        })
+        .await
+    }
+
+    /// Tests the settings, and finds a person without their password.
+    pub async fn probe(
+        &self,
+        access: &DirectoryAccess,
+        name: Option<&str>,
+    ) -> DirectoryResult<Option<DirectoryPerson>> {
+        self.ask(access, LOGIN_LIMIT, |mut connection| async move {
+            let mut person = connection.find_person(&[name.unwrap_or("hellojohn-test").to_owned()]).await?;
+            if let Some(person) = &mut person {
+                connection.add_groups(person).await?;
+            }
+            Ok(person)
+        })
+        .await
+    }
+
+    async fn ask<'a, T, F>(
+        &self,
+        access: &'a DirectoryAccess,
+        limit: Duration,
+        question: impl FnOnce(DirectoryConnection<'a>) -> F,
+    ) -> DirectoryResult<T>
+    where
+        F: Future<Output = DirectoryResult<T>>,
+    {
+        let (gate, server) = (self.gate(access), &access.settings.server);
+        let paused = || gate.paused.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((.., why)) =
+            paused().clone().filter(|(which, until, _)| which == server && Instant::now() < *until)
+        {
+            return Err(why);
+        }
+        let Ok(Ok(_turn)) = tokio::time::timeout(LOGIN_LIMIT, gate.connections.acquire()).await else {
+            return Err(DirectoryError::Unreachable(format!("{AT_ONCE} questions wait for it already")));
+        };
+        let asked = Box::pin(connection::converse(access, &self.networks, question));
+        let answer = tokio::time::timeout(limit, asked).await;
+        let answer = answer
+            .unwrap_or_else(|_| Err(DirectoryError::Unreachable(format!("no answer within {limit:?}"))));
+        // A slow batch says nothing about logins.
+        if let (Err(error @ DirectoryError::Unreachable(_)), LOGIN_LIMIT) = (&answer, limit) {
+            *paused() = Some((server.clone(), Instant::now() + PAUSE, error.clone()));
+        }
+        answer
+    }
+
+    fn gate(&self, access: &DirectoryAccess) -> Arc<DirectoryGate> {
+        let mut gates = self.gates.lock().unwrap_or_else(PoisonError::into_inner);
+        let new =
+            || Arc::new(DirectoryGate { connections: Semaphore::new(AT_ONCE), paused: Mutex::default() });
+        Arc::clone(gates.entry((access.tenant.clone(), access.name.clone())).or_insert_with(new))
+    }
+}

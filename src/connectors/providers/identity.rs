@@ -1,0 +1,132 @@
+//! What a provider says of a person, and whether its word on their address counts.
+
+use hellojohn_control::Timestamp;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::saml_subject::SamlSubject;
+use serde_json::{Map, Value};
+
+use super::{Provider, lists};
+
+/// A person's account at a provider.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ProviderIdentity {
+    /// The issuer of `subject`.
+    pub issuer: String,
+    /// The person's identifier there. It never changes and is never given to somebody else.
+    pub subject: String,
+    pub address: ProviderAddress,
+    /// The domain that the account belongs to.
+    pub domain: Option<String>,
+    /// OpenID Connect Core §5.1.
+    pub given_name: Option<String>,
+    /// OpenID Connect Core §5.1.
+    pub family_name: Option<String>,
+    /// OpenID Connect Core §5.1.
+    pub picture: Option<String>,
+    /// OpenID Connect Core §5.1.
+    pub locale: Option<String>,
+    /// When the person logged in there, if the provider says so (OpenID Connect Core §2).
+    pub auth_time: Option<Timestamp>,
+    /// The roles that the person's groups give, if the provider tells groups.
+    pub roles: Option<Vec<Role>>,
+    /// How a SAML provider names the login in a logout.
+    pub saml_session: Option<SamlSubject>,
+}
+
+/// A person's e-mail address at a provider.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum ProviderAddress {
+    /// The provider tells none.
+    #[default]
+    Missing,
+    /// Anybody may have typed it there. The text says why, for the log.
+    Unconfirmed(String, &'static str),
+    /// The provider has verified it, or an administrator vouches for its domain.
+    Confirmed(String),
+}
+
+impl ProviderAddress {
+    /// Judges an address by the provider's settings and by what it says in `email_verified`.
+    pub(super) fn judge(provider: &Provider, email: Option<String>, verified: Option<bool>) -> Self {
+        let Some(email) = email.filter(|email| !email.is_empty()) else { return Self::Missing };
+        let (settings, domain) = (&provider.settings, domain_of(&email));
+        let why = match verified {
+            _ if !settings.organizations.is_empty() => {
+                "an issuer of several organisations confirms no address"
+            }
+            _ if lists(&settings.trusted_email_domains, domain) => return Self::Confirmed(email),
+            _ if !settings.trusted_email_domains.is_empty() => "its domain is not in trustedEmailDomains",
+            Some(true) => return Self::Confirmed(email),
+            Some(false) => "email_verified is false",
+            None => "the provider sends no email_verified; trustedEmailDomains can stand in",
+        };
+        Self::Unconfirmed(email, why)
+    }
+
+    pub fn confirmed(&self) -> Option<&str> {
+        match self {
+            Self::Confirmed(email) => Some(email),
+            Self::Missing | Self::Unconfirmed(..) => None,
+        }
+    }
+
+    /// The domain of a confirmed address.
+    pub(super) fn domain(&self) -> Option<String> {
+        self.confirmed().map(|email| domain_of(email).to_owned())
+    }
+}
+
+fn domain_of(email: &str) -> &str {
+    email.rsplit_once('@').map_or("", |(_, domain)| domain)
+}
+
+impl ProviderIdentity {
+    /// Reads the claims of OpenID Connect Core §5.1.
+    pub(super) fn of_claims(provider: &Provider, claims: &Map<String, Value>) -> Self {
+        let text = |name: &str| claims.get(name).and_then(Value::as_str).map(str::to_owned);
+        // Some issuers send the boolean as a string.
+        let verified = claims.get("email_verified").map(|verified| verified == true || verified == "true");
+        let address = ProviderAddress::judge(provider, text("email"), verified);
+        let family_name = text("family_name");
+        Self {
+            issuer: text("iss").unwrap_or_default(),
+            subject: text("sub").unwrap_or_default(),
+            domain: address.domain(),
+            address,
+            given_name: text("given_name").or_else(|| given_name_in(&text("name")?, family_name.as_deref())),
+            family_name,
+            picture: text("picture"),
+            locale: text("locale"),
+            auth_time: claims.get("auth_time").and_then(seconds).map(Timestamp::from_secs),
+            ..Self::default()
+        }
+    }
+}
+
+/// A NumericDate in whole seconds; it may have a fraction (RFC 7519 §2).
+#[expect(
+    clippy::cast_possible_truncation,
+    reason = "a fraction of a second is no matter, and what is too large becomes the largest"
+)]
+fn seconds(value: &Value) -> Option<i64> {
+    value.as_f64().map(|seconds| seconds as i64)
+}
+
+/// What is left of a full name without the family name at its end.
+fn given_name_in(name: &str, family_name: Option<&str>) -> Option<String> {
+    let rest =
+        family_name.map_or(Some(name), |family_name| name.strip_suffix(family_name)?.strip_suffix(' '));
+    rest.map(str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_given_name_is_taken_from_the_full_name() {
+        assert_eq!(given_name_in("Ann Lee", Some("Lee")).as_deref(), Some("Ann"));
+        assert_eq!(given_name_in("Ann Lee", None).as_deref(), Some("Ann Lee"));
+        assert_eq!((given_name_in("Lee", Some("Lee")), given_name_in("Lee Ann", Some("Lee"))), (None, None));
+    }
+}

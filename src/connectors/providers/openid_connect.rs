@@ -1,0 +1,141 @@
+//! OpenID Connect as a relying party (OpenID Connect Core §3.1): redeems the code and validates the ID token.
+
+use std::time::Duration;
+
+use hellojohn_crypto::jwt::{ExpectedIdToken, ExternalTokenError, verify_external_id_token};
+use hellojohn_crypto::secret::SecretString;
+use serde_json::{Map, Value};
+use tokio::time::timeout;
+
+use super::issuer_documents::IssuerMetadata;
+use super::token_request::SecretPlace;
+use super::{
+    KindDefaults, Parameters, Provider, ProviderClient, ProviderError, ProviderIdentity, ProviderRequest,
+    ProviderResponse, ProviderResult,
+};
+
+pub(super) const SCOPES: &[&str] = &["openid", "email", "profile"];
+pub(super) const DEFAULTS: KindDefaults = KindDefaults { name: "oidc", issuer: "", scopes: SCOPES };
+
+/// Limit for userinfo when the login can go on without it.
+const OPTIONAL: Duration = Duration::from_secs(3);
+
+type Claims = Map<String, Value>;
+
+pub(super) fn parameters<'a>(metadata: &IssuerMetadata, request: &ProviderRequest<'a>) -> Parameters<'a> {
+    // Many issuers refuse `select_account`. At all of them a new login lets people choose.
+    let prompt = match (request.new_login, request.choose_account) {
+        (false, true) if metadata.offers_accounts() => Some("select_account"),
+        (false, false) => None,
+        _ => Some("login"),
+    };
+    vec![
+        ("nonce", Some(request.nonce)),
+        ("login_hint", request.login_hint),
+        ("prompt", prompt),
+        ("max_age", request.max_age),
+    ]
+}
+
+impl ProviderClient {
+    pub(super) async fn identify_oidc(
+        &self,
+        provider: &Provider,
+        response: &ProviderResponse<'_>,
+    ) -> ProviderResult<ProviderIdentity> {
+        Ok(ProviderIdentity::of_claims(provider, &self.verified_claims(provider, response).await?))
+    }
+
+    /// Redeems the code. Returns the claims of the ID token and of userinfo.
+    pub(super) async fn verified_claims(
+        &self,
+        provider: &Provider,
+        response: &ProviderResponse<'_>,
+    ) -> ProviderResult<Claims> {
+        let (settings, metadata) = (&provider.settings, self.metadata(provider).await?);
+        let issuers = metadata.issuers(provider);
+        let issuers: Vec<&str> = issuers.iter().map(String::as_str).collect();
+        // Checked before the code is sent anywhere, because it may belong to another issuer (RFC 9207 §2.4).
+        match response.iss {
+            Some(iss) if issuers.contains(&iss) => {}
+            None if !metadata.authorization_response_iss_parameter_supported => {}
+            Some(_) | None => {
+                return Err(ProviderError::invalid_answer("callback", "the response is from another issuer"));
+            }
+        }
+        let methods = metadata.token_endpoint_auth_methods_supported.as_deref();
+        let basic =
+            methods.is_none_or(|methods| methods.iter().any(|method| method == "client_secret_basic"));
+        let endpoint = settings.token_endpoint.as_ref().unwrap_or(&metadata.token_endpoint);
+        let place = if basic { SecretPlace::Header } else { SecretPlace::Form };
+        let tokens = self.redeem(provider, (endpoint, place), response).await?;
+        let no_id_token = || {
+            ProviderError::invalid_answer("tokens", "no ID token; a plain OAuth 2 server is of kind oauth2")
+        };
+        let expect = ExpectedIdToken {
+            issuers: &issuers,
+            client_id: &settings.client_id,
+            nonce: response.nonce,
+            require_nonce: settings.require_nonce,
+        };
+        let mut claims = self.claims(&metadata, &expect, &tokens.id_token.ok_or_else(no_id_token)?).await?;
+        let userinfo = settings.userinfo_endpoint.as_ref().or(metadata.userinfo_endpoint.as_ref());
+        if let Some((endpoint, token)) = userinfo.zip(tokens.access_token.as_ref()) {
+            self.complete(&mut claims, endpoint, token).await?;
+        }
+        Ok(claims)
+    }
+
+    /// The claims of the ID token. If no known key fits, the keys are fetched again once: issuers also replace a key
+    /// without giving it a new `kid`.
+    async fn claims(
+        &self,
+        metadata: &IssuerMetadata,
+        expect: &ExpectedIdToken<'_>,
+        token: &SecretString,
+    ) -> ProviderResult<Claims> {
+        let keys = self.keys(metadata, None).await?;
+        let read = match verify_external_id_token(token.expose(), &keys, expect, self.clock.now()) {
+            Err(ExternalTokenError::UnknownKey | ExternalTokenError::Signature) => {
+                let keys = self.keys(metadata, Some(&keys)).await?;
+                verify_external_id_token(token.expose(), &keys, expect, self.clock.now())
+            }
+            read => read,
+        };
+        read.map_err(|error| ProviderError::invalid_answer("ID token", error))
+    }
+
+    /// Adds what the ID token lacks. In the code flow any of it may stand in userinfo alone (OpenID Connect Core §5.4).
+    async fn complete(
+        &self,
+        claims: &mut Claims,
+        endpoint: &str,
+        token: &SecretString,
+    ) -> ProviderResult<()> {
+        let has = |name| claims.contains_key(name);
+        let mut more = if !has("email") {
+            self.userinfo(endpoint, token).await?
+        } else if has("email_verified") && (has("name") || has("given_name")) {
+            return Ok(());
+        } else if let Ok(Ok(more)) = timeout(OPTIONAL, self.userinfo(endpoint, token)).await {
+            more
+        } else {
+            return Ok(());
+        };
+        // OpenID Connect Core §5.3.2: otherwise the claims may be another person's.
+        if more.get("sub") != claims.get("sub") {
+            let foreign = ProviderError::invalid_answer("userinfo", "the claims belong to another person");
+            return if has("email") { Ok(()) } else { Err(foreign) };
+        }
+        // `email_verified` is about the address beside it.
+        if has("email") && more.get("email") != claims.get("email") {
+            more.remove("email_verified");
+        } else if !has("email") && more.contains_key("email_verified") {
+            claims.remove("email_verified");
+        }
+        for (name, value) in more {
+            claims.entry(name).or_insert(value);
+        }
+        Ok(())
+    }
+}

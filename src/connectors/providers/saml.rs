@@ -1,0 +1,95 @@
+//! What the assertion of a SAML provider says of a person.
+
+use hellojohn_control::Timestamp;
+use hellojohn_control::documents::SamlProvider;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::saml_subject::SamlSubject;
+use serde::{Deserialize, Serialize};
+
+use super::{KindDefaults, Provider, ProviderAddress, ProviderIdentity};
+use crate::saml::response::VerifiedAssertion;
+use crate::saml::{SamlError, SamlResult};
+
+pub(super) const DEFAULTS: KindDefaults = KindDefaults { name: "saml", issuer: "", scopes: &[] };
+
+/// The last parts of the usual names: those of LDAP, of Microsoft's claims, and of Okta and Google.
+const EMAIL: [&str; 4] = ["email", "mail", "emailaddress", "urn:oid:0.9.2342.19200300.100.1.3"];
+const GIVEN_NAME: [&str; 4] = ["givenname", "firstname", "first_name", "urn:oid:2.5.4.42"];
+const FAMILY_NAME: [&str; 5] = ["sn", "surname", "lastname", "last_name", "urn:oid:2.5.4.4"];
+const GROUPS: [&str; 6] = ["groups", "group", "memberof", "ismemberof", "roles", "role"];
+
+/// A verified login, small enough to travel sealed in an address.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SamlLogin {
+    entity_id: String,
+    pub subject: String,
+    pub email: Option<String>,
+    given_name: Option<String>,
+    family_name: Option<String>,
+    pub roles: Vec<Role>,
+    auth_time: Option<Timestamp>,
+    session: SamlSubject,
+}
+
+impl SamlLogin {
+    /// Reads the attributes that the settings name.
+    pub fn of(settings: &SamlProvider, entity_id: &str, assertion: VerifiedAssertion) -> SamlResult<Self> {
+        let VerifiedAssertion { subject: session, auth_time, attributes } = assertion;
+        let values = |named: &Option<String>, usual: &[&str]| {
+            let ends_with = |usual: &&str| {
+                let mut all = attributes.iter();
+                all.find(|(name, _)| {
+                    name.rsplit('/').next().is_some_and(|last| last.eq_ignore_ascii_case(usual))
+                })
+            };
+            let found = named.as_ref().map_or_else(
+                || usual.iter().find_map(ends_with).map(|(_, values)| values),
+                |name| attributes.get(name),
+            );
+            found.map(Vec::as_slice).unwrap_or_default()
+        };
+        let first = |named, usual| {
+            values(named, usual).first().filter(|value| (1..=255).contains(&value.len())).cloned()
+        };
+        let name = &session.name_id;
+        let is_transient =
+            name.attributes.iter().any(|(key, value)| key == "Format" && value.ends_with(":transient"));
+        let subject = match &settings.subject_attribute {
+            Some(_) => first(&settings.subject_attribute, &[]),
+            None => Some(name.value.clone()).filter(|value| !is_transient && value.len() <= 255),
+        };
+        let no_id = || {
+            SamlError::new(
+                "it has no permanent id of up to 255 bytes: choose a persistent NameID there, or set subjectAttribute",
+            )
+        };
+        Ok(Self {
+            entity_id: entity_id.to_owned(),
+            subject: subject.ok_or_else(no_id)?,
+            email: first(&settings.email_attribute, &EMAIL)
+                .or_else(|| Some(name.value.clone()).filter(|value| value.contains('@'))),
+            given_name: first(&settings.given_name_attribute, &GIVEN_NAME),
+            family_name: first(&settings.family_name_attribute, &FAMILY_NAME),
+            roles: Role::of_groups(&settings.group_roles, values(&settings.groups_attribute, &GROUPS)),
+            auth_time,
+            session,
+        })
+    }
+
+    pub fn into_identity(self, provider: &Provider) -> ProviderIdentity {
+        let address = ProviderAddress::judge(provider, self.email, None);
+        ProviderIdentity {
+            // Anybody can write any entity id into their metadata, also the issuer of another provider.
+            issuer: format!("saml:{}:{}", provider.name, self.entity_id),
+            subject: self.subject,
+            domain: address.domain(),
+            address,
+            given_name: self.given_name,
+            family_name: self.family_name,
+            auth_time: self.auth_time,
+            roles: Some(self.roles),
+            saml_session: Some(self.session),
+            ..ProviderIdentity::default()
+        }
+    }
+}

@@ -1,0 +1,172 @@
+//! Verifies the answer of an identity provider (SAML Profiles §4.1.4.3).
+
+use std::collections::BTreeMap;
+
+use hellojohn_control::Timestamp;
+use hellojohn_crypto::x509::CertifiedKey;
+use hellojohn_domain::saml_subject::SamlSubject;
+
+use super::binding::SamlMessage;
+use super::encryption::decrypt;
+use super::metadata::SamlPeer;
+use super::signature::{algorithm_of, verified};
+use super::xml::{Xml, XmlNode};
+use super::{ASSERTION, BEARER, PROTOCOL, SKEW, STATUS, SamlError, SamlResult, XMLENC, require};
+
+/// What an answer must fit.
+#[derive(Debug, Clone, Copy)]
+pub struct ExpectedResponse<'a> {
+    pub provider: &'a SamlPeer,
+    /// Our entity id.
+    pub audience: &'a str,
+    /// Where it has arrived.
+    pub recipient: &'a str,
+    /// The id of our request.
+    pub request: &'a str,
+    /// Our keys, for an encrypted assertion.
+    pub keys: &'a [CertifiedKey],
+    pub now: Timestamp,
+}
+
+/// What a provider has signed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct VerifiedAssertion {
+    pub subject: SamlSubject,
+    pub auth_time: Option<Timestamp>,
+    /// The values of each attribute, by its name and by its friendly name.
+    pub attributes: BTreeMap<String, Vec<String>>,
+}
+
+impl SamlMessage {
+    /// The id of the request that it claims to answer.
+    pub fn in_response_to(&self) -> Option<String> {
+        Xml::parse(&self.text).ok()?.root().attribute("InResponseTo").map(str::to_owned)
+    }
+
+    /// The one assertion of a response.
+    pub fn assertion(&self, expected: &ExpectedResponse<'_>) -> SamlResult<VerifiedAssertion> {
+        let sent = Xml::parse(&self.text)?;
+        let mut methods = sent.root().below(XMLENC, "EncryptionMethod");
+        // Whoever learns why altered CBC blocks are refused can decrypt them (XML Encryption 1.1 §6.1.1).
+        if methods.any(|method| {
+            matches!(algorithm_of(method).rsplit('#').next(), Some("aes128-cbc" | "aes256-cbc"))
+        }) {
+            let why = "the assertion in AES-CBC is refused; to learn why, have it encrypted with AES-GCM or not at all";
+            return Self::verify(&sent, expected).map_err(|_| SamlError::new(why));
+        }
+        Self::verify(&sent, expected)
+    }
+
+    fn verify(sent: &Xml, expected: &ExpectedResponse<'_>) -> SamlResult<VerifiedAssertion> {
+        let trusted = expected.provider.certificates();
+        require(sent.root().is(PROTOCOL, "Response"), "it is no Response")?;
+        check_status(sent.root())?;
+        require(count_assertions(sent.root()) == 1, "a response must have exactly one assertion")?;
+        let signed_response = verified(sent.root(), &trusted)?;
+        let response = signed_response.as_ref().unwrap_or(sent).root();
+        let destination = response.attribute("Destination").unwrap_or(expected.recipient);
+        differs("Destination", destination, expected.recipient)?;
+        let decrypted = match response.optional(ASSERTION, "EncryptedAssertion")? {
+            Some(encrypted) => {
+                // The text may use prefixes that are declared around it, which the canonical form has dropped.
+                let namespaces = sent.root().one(ASSERTION, "EncryptedAssertion")?.namespaces();
+                let text = decrypt(encrypted, expected.keys)?;
+                let text = text
+                    .strip_prefix("<?xml")
+                    .and_then(|rest| rest.split_once("?>"))
+                    .map_or(&*text, |(_, rest)| rest);
+                Some(Xml::parse(&format!("<decrypted{namespaces}>{text}</decrypted>"))?)
+            }
+            None => None,
+        };
+        let parent = decrypted.as_ref().map_or(response, Xml::root);
+        require(count_assertions(parent) == 1, "a response must have exactly one assertion")?;
+        let assertion = parent.one(ASSERTION, "Assertion")?;
+        if signed_response.is_some() {
+            return read_assertion(assertion, expected);
+        }
+        let signed = verified(assertion, &trusted)?
+            .ok_or_else(|| SamlError::new("neither response nor assertion is signed"))?;
+        read_assertion(signed.root(), expected)
+    }
+}
+
+fn count_assertions(node: XmlNode<'_>) -> usize {
+    node.below(ASSERTION, "Assertion").chain(node.below(ASSERTION, "EncryptedAssertion")).count()
+}
+
+fn check_status(response: XmlNode<'_>) -> SamlResult<()> {
+    let status = response.one(PROTOCOL, "Status")?;
+    let codes: Vec<&str> = status
+        .below(PROTOCOL, "StatusCode")
+        .filter_map(|code| code.attribute("Value")?.strip_prefix(STATUS))
+        .collect();
+    require(
+        codes.first() == Some(&"Success"),
+        &format!("the provider refused: {} {}", codes.join(" "), status.text()),
+    )
+}
+
+fn differs(name: &str, sent: &str, expected: &str) -> SamlResult<()> {
+    require(sent == expected, &format!("{name} must be {expected}, and is {sent:?}"))
+}
+
+/// Checks `NotBefore` and `NotOnOrAfter`.
+fn check_times(node: XmlNode<'_>, now: Timestamp) -> SamlResult<()> {
+    require(
+        node.time("NotBefore")?.is_none_or(|start| start <= now.plus(SKEW)),
+        "it is not valid yet; compare the clocks",
+    )?;
+    require(
+        node.time("NotOnOrAfter")?.is_none_or(|end| now < end.plus(SKEW)),
+        "it has expired; compare the clocks",
+    )
+}
+
+fn read_assertion(assertion: XmlNode<'_>, expected: &ExpectedResponse<'_>) -> SamlResult<VerifiedAssertion> {
+    differs("Issuer", &assertion.one(ASSERTION, "Issuer")?.text(), &expected.provider.entity_id)?;
+    let conditions = assertion.one(ASSERTION, "Conditions")?;
+    check_times(conditions, expected.now)?;
+    let restrictions: Vec<_> = conditions.all(ASSERTION, "AudienceRestriction").collect();
+    let has_us = |restriction: &XmlNode<'_>| {
+        restriction.all(ASSERTION, "Audience").any(|one| one.text() == expected.audience)
+    };
+    let is_for_us = !restrictions.is_empty() && restrictions.iter().all(has_us);
+    require(is_for_us, &format!("Audience must be {}, and is {:?}", expected.audience, conditions.text()))?;
+
+    let subject = assertion.one(ASSERTION, "Subject")?;
+    let bearers =
+        subject.all(ASSERTION, "SubjectConfirmation").filter(|one| one.attribute("Method") == Some(BEARER));
+    let confirmed = bearers.map(|bearer| check_bearer(bearer, expected)).reduce(Result::or);
+    confirmed.unwrap_or_else(|| Err(SamlError::new("the subject has no bearer confirmation")))?;
+
+    let statement = assertion
+        .all(ASSERTION, "AuthnStatement")
+        .next()
+        .ok_or_else(|| SamlError::new("it has no AuthnStatement"))?;
+    let session_index =
+        statement.attribute("SessionIndex").filter(|index| index.len() <= 512).map(str::to_owned);
+    let mut attributes: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for attribute in assertion
+        .all(ASSERTION, "AttributeStatement")
+        .flat_map(|statement| statement.all(ASSERTION, "Attribute"))
+    {
+        let (name, friendly) = (attribute.attribute("Name"), attribute.attribute("FriendlyName"));
+        for name in name.into_iter().chain(friendly.filter(|friendly| Some(*friendly) != name)) {
+            attributes
+                .entry(name.to_owned())
+                .or_default()
+                .extend(attribute.all(ASSERTION, "AttributeValue").map(XmlNode::text));
+        }
+    }
+    let subject = SamlSubject { name_id: subject.name_id()?, session_index };
+    Ok(VerifiedAssertion { subject, auth_time: statement.time("AuthnInstant")?, attributes })
+}
+
+fn check_bearer(bearer: XmlNode<'_>, expected: &ExpectedResponse<'_>) -> SamlResult<()> {
+    let data = bearer.one(ASSERTION, "SubjectConfirmationData")?;
+    differs("Recipient", data.attribute("Recipient").unwrap_or_default(), expected.recipient)?;
+    require(data.attribute("InResponseTo") == Some(expected.request), "InResponseTo is not our request")?;
+    require(data.attribute("NotOnOrAfter").is_some(), "the confirmation has no NotOnOrAfter")?;
+    check_times(data, expected.now)
+}

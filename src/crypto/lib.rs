@@ -1,0 +1,28 @@
+//! Passwords, sealed values, signatures, tokens and types for secrets.
+//!
+//! All cryptography of the product is here. The crate gets configuration, clock and random source from its callers.
+//! It puts no secret into errors, `Debug` output or metric labels.
+
+pub mod address_code;
+mod aead;
+pub mod cookie_tokens;
+pub mod hash_pool;
+pub mod jwt;
+pub mod keys;
+pub mod opaque_token;
+pub mod password;
+pub mod pkce;
+pub mod recovery_code;
+pub mod sealed;
+pub mod sealed_answer;
+pub mod sealed_state;
+pub mod sealed_successor;
+pub mod secret;
+pub mod signed_timestamp;
+pub mod signer;
+pub mod subject_key;
+pub mod totp;
+pub mod webauthn;
+pub mod x509;
+
+pub use aead::CipherFailure;

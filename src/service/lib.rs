@@ -1,0 +1,35 @@
+//! The use cases. Decisions are made here, without HTTP, SQL or openraft.
+//!
+//! A service answers with [`Error`], and the HTTP crate translates it.
+
+pub mod account_fields;
+mod admin_rights;
+pub mod audit;
+pub mod authenticator;
+pub mod break_glass;
+pub mod catalogue;
+pub mod code;
+pub mod console;
+pub mod delivery;
+pub mod error;
+pub mod explain;
+pub mod health;
+mod implied_tenant;
+pub mod json;
+pub mod limits;
+pub mod login;
+pub mod oauth;
+pub mod own_account;
+pub mod people;
+pub mod principal;
+pub mod saml;
+pub mod tokens;
+pub mod user_store;
+pub mod usernames;
+pub mod write_context;
+
+pub use admin_rights::{AdminRights, AdminTask};
+pub use code::Code;
+pub use error::{Error, FieldError, Payload, RateLimit, Result};
+pub use principal::{Authorizer, LeaderGate, Principal};
+pub use write_context::{IdempotencyKey, WriteCondition, WriteContext};

@@ -1,0 +1,271 @@
+//! Turns a row of CSV, or a record that another system has exported, into an account in our form.
+
+use std::collections::BTreeSet;
+
+use hellojohn_control::Timestamp;
+use hellojohn_crypto::password::FirebaseProject;
+use hellojohn_domain::exported_values::{ZERO_DATE, flag, status, time};
+use hellojohn_domain::user::UserStatus;
+use serde_json::{Map, Value};
+use uuid::Uuid;
+
+use super::LineProblem;
+use super::keycloak;
+
+/// Our members, each with the names that it has elsewhere: in lower case, letters and digits only, the best first.
+const MEMBERS: [(&str, &[&str]); 11] = [
+    ("email", &["email", "useremail", "emailaddress", "primaryemail", "mail"]),
+    ("id", &["sub", "id", "localid", "userid"]),
+    ("email_verified", &["emailverified", "emailconfirmed"]),
+    (
+        "password_hash",
+        &["passwordhash", "encryptedpassword", "userpass", "passworddigest", "userpassword", "password"],
+    ),
+    ("given_name", &["givenname", "firstname"]),
+    ("family_name", &["familyname", "lastname", "surname"]),
+    ("picture", &["picture", "photourl", "avatarurl"]),
+    ("locale", &["locale", "preferredlanguage"]),
+    ("custom", &["custom"]),
+    ("status", &["status", "accountstatus"]),
+    ("created_at", &["createdat", "createdtimestamp", "userregistered", "datejoined", "created"]),
+];
+
+/// Members that only an export of Firebase, Keycloak, Auth0, Supabase or WordPress has. A record of JSON without one is
+/// in our form, and goes to the server as it is.
+const MARKS: [&str; 8] = [
+    "localId",
+    "credentials",
+    "createdTimestamp",
+    "_id",
+    "user_id",
+    "encrypted_password",
+    "user_pass",
+    "user_email",
+];
+
+/// `--map email=login`.
+#[derive(Debug, Clone)]
+pub struct ColumnChoice {
+    member: String,
+    column: String,
+}
+
+impl ColumnChoice {
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let (member, column) = text.split_once('=').ok_or("write MEMBER=COLUMN, as in email=login")?;
+        if !member.starts_with("custom.") && MEMBERS.iter().all(|(known, _)| *known != member) {
+            return Err(format!(
+                "the members are {} and custom.NAME",
+                MEMBERS.map(|(known, _)| known).join(", ")
+            ));
+        }
+        let is_hash = MEMBERS
+            .iter()
+            .any(|(known, names)| *known == "password_hash" && names.contains(&simplified(column).as_str()));
+        if is_hash && member != "password_hash" {
+            return Err("a column of passwords can only be password_hash".to_owned());
+        }
+        Ok(Self { member: member.to_owned(), column: column.to_owned() })
+    }
+}
+
+/// Which column is which member.
+#[derive(Debug)]
+pub struct Columns {
+    choices: Vec<ColumnChoice>,
+    firebase: Option<FirebaseProject>,
+    now: Timestamp,
+    /// Names of the first columns that had a value and are no member, for the operator.
+    pub left_out: BTreeSet<String>,
+}
+
+/// The cells of a record that have a value and were not used yet.
+struct Cells(Map<String, Value>);
+
+impl Cells {
+    fn get(&self, name: &str) -> Option<&Value> {
+        self.0.iter().find_map(|(key, value)| (simplified(key) == name).then_some(value))
+    }
+
+    /// Whether one of these cells fits. Takes them all.
+    fn any(&mut self, names: &[&str], fits: impl Fn(&Value) -> bool) -> bool {
+        names.iter().filter_map(|name| self.take(&[name])).filter(fits).count() > 0
+    }
+
+    fn take(&mut self, names: &[&str]) -> Option<Value> {
+        let found = names.iter().find_map(|name| self.0.keys().find(|key| simplified(key) == *name))?.clone();
+        self.0.remove(&found)
+    }
+}
+
+fn simplified(name: &str) -> String {
+    name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+impl Columns {
+    pub fn new(choices: Vec<ColumnChoice>, firebase: Option<FirebaseProject>, now: Timestamp) -> Self {
+        Self { choices, firebase, now, left_out: BTreeSet::new() }
+    }
+
+    /// # Errors
+    /// What is wrong with the line. It repeats none of it, because a line that is no header may have a password.
+    pub(super) fn check_header(&self, header: &[String]) -> Result<(), String> {
+        let has = |name: &str| header.iter().any(|column| simplified(column) == simplified(name));
+        if let Some(choice) = self.choices.iter().find(|choice| !has(&choice.column)) {
+            return Err(format!("has no column {}, which --map names", choice.column));
+        }
+        let [(_, names_of_email), ..] = MEMBERS;
+        if self.choices.iter().any(|choice| choice.member == "email")
+            || names_of_email.iter().any(|name| has(name))
+        {
+            return Ok(());
+        }
+        Err("is neither JSON nor a header of CSV with a column email; --map email=COLUMN names another column".to_owned())
+    }
+
+    pub(super) fn account_of(&mut self, record: Value, is_row: bool) -> Result<Value, LineProblem> {
+        let is_foreign =
+            is_row || !self.choices.is_empty() || MARKS.iter().any(|mark| record.get(mark).is_some());
+        let mut cells = match record {
+            Value::Object(record) if is_foreign => Cells(record),
+            ours => return Ok(ours),
+        };
+        cells.0.retain(|_, value| !value.is_null() && value != "");
+        let (mut account, mut custom) = (Map::new(), Map::new());
+        for ColumnChoice { member, column } in &self.choices {
+            let name = simplified(column);
+            match member.strip_prefix("custom.") {
+                // A copy, because the column may also say whether the account is open.
+                Some(attribute) => {
+                    custom.extend(cells.get(&name).map(|value| (attribute.to_owned(), value.clone())));
+                }
+                None => account.extend(cells.take(&[&name]).map(|value| (member.clone(), value))),
+            }
+        }
+        let is_firebase = cells.0.contains_key("localId");
+        for (member, names) in MEMBERS {
+            // JSON has no header against which a chosen name was checked, so the usual names stand in for it.
+            let is_chosen = is_row && self.choices.iter().any(|choice| choice.member == member);
+            if !is_chosen && !account.contains_key(member) {
+                account.extend(cells.take(names).map(|value| (member.to_owned(), value)));
+            }
+        }
+        // Applications may still know the person by an id that cannot be ours.
+        if account.get("id").is_some_and(|id| id.as_str().is_none_or(|id| Uuid::parse_str(id).is_err())) {
+            let id = account.remove("id").unwrap_or_default();
+            custom.insert("former_id".to_owned(), id.get("$oid").cloned().unwrap_or(id));
+        }
+        derive_members(&mut cells, &mut account, self.now);
+        if let Some(hash) = self.hash_of(&mut cells, &account, is_firebase)? {
+            account.insert("password_hash".to_owned(), hash.into());
+        }
+        if !custom.is_empty() {
+            let given = account.remove("custom").unwrap_or_else(|| Map::new().into());
+            let given = given.as_str().and_then(|text| serde_json::from_str(text).ok()).unwrap_or(given);
+            // What is no object goes on as it is, and the server refuses it.
+            let merged = given.as_object().cloned().map(|given| given.into_iter().chain(custom).collect());
+            account.insert("custom".to_owned(), merged.map_or(given, Value::Object));
+        }
+        let is_unused =
+            |name: &String| self.choices.iter().all(|choice| simplified(&choice.column) != simplified(name));
+        let room = 64_usize.saturating_sub(self.left_out.len());
+        self.left_out.extend(cells.0.into_iter().map(|(name, _)| name).filter(is_unused).take(room));
+        Ok(account.into())
+    }
+
+    /// The hash of a system that exports it in several parts.
+    fn hash_of(
+        &self,
+        cells: &mut Cells,
+        account: &Map<String, Value>,
+        is_firebase: bool,
+    ) -> Result<Option<String>, LineProblem> {
+        let unusable = |message| LineProblem {
+            field: "password_hash".to_owned(),
+            ..LineProblem::of_line("invalid_hash", message)
+        };
+        if let Some(credentials) = cells.take(&["credentials"]) {
+            return keycloak::password_hash(&credentials).map_err(unusable);
+        }
+        let hash = account.get("password_hash").and_then(Value::as_str);
+        let Some(hash) = hash.filter(|_| is_firebase || self.firebase.is_some()) else { return Ok(None) };
+        let project =
+            self.firebase.as_ref().ok_or_else(|| unusable("is Firebase's, and needs --firebase-config"))?;
+        let salt = cells.take(&["salt", "passwordsalt"]);
+        let stored = salt.as_ref().and_then(Value::as_str).and_then(|salt| project.stored_form(hash, salt));
+        stored
+            .map(Some)
+            .ok_or_else(|| unusable("has no salt, or does not fit the signer key of --firebase-config"))
+    }
+}
+
+/// Members that other systems say in another way.
+fn derive_members(cells: &mut Cells, account: &mut Map<String, Value>, now: Timestamp) {
+    if !account.contains_key("given_name") && !account.contains_key("family_name") {
+        // Auth0 has the address there when it knows no name.
+        let name = cells
+            .take(&["name", "displayname", "fullname"])
+            .filter(|name| Some(name) != account.get("email"));
+        account.extend(name.map(|name| ("given_name".to_owned(), name)));
+    }
+    if cells.any(&["emailconfirmedat", "emailverifiedat"], |at| time(at).is_some()) {
+        account.entry("email_verified").or_insert(true.into());
+    }
+    // A value that cannot be read closes the account: that is easier to mend than the opposite.
+    let is_date = |at: &Value| !at.as_str().is_some_and(|text| text.starts_with(ZERO_DATE));
+    // WordPress has a number in `user_status` that it never uses.
+    let is_closed =
+        |said: &Value| said.as_str().and_then(status).is_some_and(|said| said != UserStatus::Active);
+    let is_off = cells
+        .any(&["enabled", "isenabled", "accountenabled", "active", "isactive"], |on| flag(on) != Some(true))
+        | cells.any(&["disabled", "isdisabled", "blocked", "banned", "suspended"], |off| {
+            flag(off) != Some(false)
+        })
+        | cells
+            .any(&["banneduntil", "lockoutend"], |end| is_date(end) && time(end).is_none_or(|end| end > now))
+        | cells.any(&["deletedat", "lockedat"], is_date)
+        | cells.any(&["userstatus"], is_closed);
+    if is_off {
+        account.insert("status".to_owned(), "disabled".into());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn account(choices: &[&str], mut row: Value) -> Value {
+        row["email"] = json!("ann@example.com");
+        let choices = choices.iter().map(|choice| ColumnChoice::parse(choice).unwrap()).collect();
+        Columns::new(choices, None, Timestamp::from_secs(1_800_000_000)).account_of(row, true).unwrap()
+    }
+
+    #[test]
+    fn whoever_could_not_log_in_there_cannot_here() {
+        for (row, is_closed) in [
+            (json!({"accountEnabled": "False"}), true),
+            (json!({"disabled": "false", "blocked": "true"}), true),
+            (json!({"UserStatus": "ARCHIVED"}), true),
+            (json!({"banned_until": "2100-01-01"}), true),
+            (
+                json!({"banned_until": "2020-01-01", "deleted_at": "0000-00-00 00:00:00", "user_status": "0"}),
+                false,
+            ),
+        ] {
+            assert_eq!(account(&[], row.clone())["status"] == "disabled", is_closed, "{row}");
+        }
+        let kept = account(&["custom.was=enabled"], json!({"enabled": "no"}));
+        assert_eq!((&kept["status"], &kept["custom"]["was"]), (&json!("disabled"), &json!("no")));
+    }
+
+    #[test]
+    fn only_a_real_time_confirms_an_address() {
+        for (at, confirmed) in
+            [("2019-05-01 09:00:00", json!(true)), ("0000-00-00 00:00:00", json!(null)), ("NaT", json!(null))]
+        {
+            assert_eq!(account(&[], json!({"email_verified_at": at}))["email_verified"], confirmed, "{at}");
+        }
+    }
+}

@@ -1,0 +1,241 @@
+//! Reads a file of people record by record: JSON Lines, other JSON, or CSV with a header. Its beginning tells which.
+
+use std::fmt;
+use std::io::{self, BufRead, Read as _};
+
+use hellojohn_config::text_file::{self, TextFileError};
+use serde_json::{Map, Value};
+
+use super::LineProblem;
+use super::columns::Columns;
+use super::json_records::JsonRecords;
+use super::lines::{InputLine, Lines, MAX_LINE};
+use crate::json;
+
+/// What spreadsheets put between cells.
+const DELIMITERS: [u8; 4] = *b"|\t;,";
+/// What databases write for a cell without a value.
+const NULLS: [&str; 3] = ["\\N", "NULL", "null"];
+
+/// Most bytes that are read for one row. After a quote that is never closed, the rest of the file would be one.
+const MOST_FOR_A_ROW: u64 = 1 << 20;
+
+type Source = Box<dyn BufRead>;
+type CsvReader = csv::Reader<io::Take<Source>>;
+
+/// One person of the file.
+pub struct UserRecord {
+    /// Its line; its place where several stand in one line.
+    pub number: u64,
+    /// Where the next one begins.
+    pub end: u64,
+    pub user: Result<Value, LineProblem>,
+}
+
+/// Password hashes pass through here.
+impl fmt::Debug for UserRecord {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("UserRecord").finish_non_exhaustive()
+    }
+}
+
+enum RecordFormat {
+    JsonLines(Lines<Source>),
+    Json(JsonRecords<Source>),
+    /// With the names in its header, and the number of lines before that.
+    Csv(Box<CsvReader>, Vec<String>, u64),
+}
+
+pub struct UserRecords {
+    format: RecordFormat,
+    pub columns: Columns,
+    last: u64,
+}
+
+/// Password hashes pass through here.
+impl fmt::Debug for UserRecords {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("UserRecords").finish_non_exhaustive()
+    }
+}
+
+impl UserRecords {
+    /// # Errors
+    /// The file cannot be read, or is something else.
+    pub fn open(source: Source, columns: Columns) -> Result<Self, TextFileError> {
+        let (mut source, mut head) = (text_file::as_utf8(source)?, Vec::new());
+        source.by_ref().take(4 * MAX_LINE as u64).read_to_end(&mut head)?;
+        let text = String::from_utf8_lossy(&head).into_owned();
+        let mut lines = text.lines().filter(|line| !line.trim().is_empty());
+        let (first, second) = (lines.next().unwrap_or("{}"), lines.next().unwrap_or_default());
+        let is_person = |line: &str| {
+            serde_json::from_str::<Map<String, Value>>(line).is_ok_and(|one| !one.contains_key("users"))
+        };
+        let source: Source = Box::new(io::Cursor::new(head).chain(source));
+        let format = match first.trim_start().bytes().next() {
+            // An array may have one object a line, too. In JSON Lines the first line may be the damaged one.
+            Some(b'[') => RecordFormat::Json(JsonRecords::new(source)),
+            _ if is_person(first) || (is_person(second) && !first.contains("\"users\"")) => {
+                RecordFormat::JsonLines(Lines::new(source))
+            }
+            Some(b'{') => RecordFormat::Json(JsonRecords::new(source)),
+            _ => csv_format(source, first, &columns)?,
+        };
+        Ok(Self { format, columns, last: 0 })
+    }
+
+    pub fn next(&mut self) -> io::Result<Option<UserRecord>> {
+        let record = match &mut self.format {
+            RecordFormat::JsonLines(lines) => lines.next()?.map(of_json),
+            RecordFormat::Json(records) => records.next()?.map(of_json),
+            RecordFormat::Csv(reader, header, before) => next_row(reader, header, *before)?,
+        };
+        let Some(UserRecord { number, end, user }) = record else { return Ok(None) };
+        self.last = number.max(self.last + 1);
+        let is_row = matches!(self.format, RecordFormat::Csv(..));
+        Ok(Some(UserRecord {
+            number: self.last,
+            end,
+            user: user.and_then(|user| self.columns.account_of(user, is_row)),
+        }))
+    }
+}
+
+fn of_json(InputLine { number, text, end }: InputLine) -> UserRecord {
+    let user = match text {
+        None => Err(too_long()),
+        Some(text) if std::str::from_utf8(&text).is_err() => Err(not_utf8()),
+        Some(text) => {
+            json::parse(&text).map_err(|error| LineProblem::of_line("malformed_json", error.public_text()))
+        }
+    };
+    UserRecord { number, end, user }
+}
+
+fn csv_format(mut source: Source, first_line: &str, columns: &Columns) -> io::Result<RecordFormat> {
+    let first_line = first_line.split('\r').next().unwrap_or_default();
+    // Excel's way to name the delimiter.
+    let is_named = first_line.trim_start_matches('"').starts_with("sep=");
+    if is_named {
+        source.skip_until(b'\n')?;
+    }
+    let count = |delimiter: &u8| first_line.bytes().filter(|byte| byte == delimiter).count();
+    let delimiter = DELIMITERS.into_iter().max_by_key(count).unwrap_or(b',');
+    let mut reader = csv::ReaderBuilder::new()
+        .delimiter(delimiter)
+        .flexible(true)
+        .from_reader(source.take(MOST_FOR_A_ROW));
+    let name = |cell: &[u8]| String::from_utf8_lossy(cell).trim().to_owned();
+    let header: Vec<String> = reader.byte_headers()?.iter().map(name).collect();
+    columns
+        .check_header(&header)
+        .map_err(|why| io::Error::new(io::ErrorKind::InvalidData, format!("line 1 {why}")))?;
+    Ok(RecordFormat::Csv(Box::new(reader), header, is_named.into()))
+}
+
+fn next_row(reader: &mut CsvReader, header: &[String], before: u64) -> io::Result<Option<UserRecord>> {
+    let mut row = csv::ByteRecord::new();
+    // Spreadsheets write rows of empty cells at the end.
+    while row.as_slice().trim_ascii().is_empty() {
+        reader.get_mut().set_limit(MOST_FOR_A_ROW);
+        if !reader.read_byte_record(&mut row)? {
+            return Ok(None);
+        }
+    }
+    // After CRLF the reader is still at the end of the line before; the caller counts on from the last record.
+    let number = before + row.position().map_or(0, csv::Position::line).max(2);
+    if reader.get_ref().limit() == 0 {
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            format!("line {number} does not end; look for a missing quote"),
+        ));
+    }
+    Ok(Some(UserRecord { number, end: reader.position().byte(), user: of_row(header, &row) }))
+}
+
+fn of_row(header: &[String], row: &csv::ByteRecord) -> Result<Value, LineProblem> {
+    if row.as_slice().len() > MAX_LINE {
+        return Err(too_long());
+    }
+    if row.len() != header.len() {
+        let message =
+            format!("has {} cells and the header {}; look for a missing quote", row.len(), header.len());
+        return Err(LineProblem::of_line("malformed_csv", &message));
+    }
+    let mut members = Map::new();
+    for (name, cell) in header.iter().zip(row) {
+        let cell = std::str::from_utf8(cell).map_err(|_| not_utf8())?.trim();
+        members.insert(name.clone(), if NULLS.contains(&cell) { Value::Null } else { cell.into() });
+    }
+    Ok(members.into())
+}
+
+fn too_long() -> LineProblem {
+    LineProblem::of_line("line_too_long", &format!("has more than {MAX_LINE} bytes"))
+}
+
+fn not_utf8() -> LineProblem {
+    LineProblem::of_line("not_utf8", "is not UTF-8; save the file as UTF-8, or convert it with iconv")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// A line, and its account or the code of its problem.
+    type ReadRecord = (u64, Result<Value, String>);
+
+    fn read(file: impl AsRef<[u8]>) -> Result<Vec<ReadRecord>, String> {
+        let source = Box::new(io::Cursor::new(file.as_ref().to_vec()));
+        let mut records = UserRecords::open(
+            source,
+            Columns::new(Vec::new(), None, hellojohn_control::Timestamp::default()),
+        )
+        .map_err(|error| error.to_string())?;
+        let next = || {
+            records.next().unwrap().map(|record| (record.number, record.user.map_err(|problem| problem.code)))
+        };
+        Ok(std::iter::from_fn(next).collect())
+    }
+
+    #[test]
+    fn the_same_people_come_out_of_every_way_to_save_them() {
+        let people = [
+            json!({"email": "ann@example.com", "family_name": "Müller"}),
+            json!({"email": "bob@example.com", "family_name": "Hara, Jr."}),
+        ];
+        let csv = "E-Mail,Last Name\nann@example.com,Müller\nbob@example.com,\"Hara, Jr.\"\n";
+        let semicolons = "email;last_name\r\nann@example.com; Müller\r\nbob@example.com;Hara, Jr.\r\n;\r\n";
+        let lines = format!("{}\n{}", people[0], people[1]);
+        let utf16 =
+            |text: &str| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for file in [
+            csv.into(),
+            csv.replace('\n', "\r").into(),
+            format!("\u{feff}sep=;\r\n{semicolons}").into(),
+            utf16(&semicolons.replace(';', "\t")),
+            utf16(&lines),
+            lines.replace('\n', "\r").into(),
+            format!("{:#}", json!(people)).into(),
+            json!({"users": people}).to_string().into_bytes(),
+        ] {
+            let found: Vec<Value> = read(&file).unwrap().into_iter().map(|(_, user)| user.unwrap()).collect();
+            assert_eq!(found, people, "{}", String::from_utf8_lossy(&file));
+        }
+    }
+
+    #[test]
+    fn a_bad_row_is_named_by_its_line_and_another_kind_of_file_at_once() {
+        let rows =
+            read(b"email,name\r\na@example.com,M\xfcller\r\nb@example.com,B,C\r\nc@example.com,C").unwrap();
+        let rows: Vec<_> =
+            rows.iter().map(|(line, user)| (*line, user.as_ref().err().map(String::as_str))).collect();
+        assert_eq!(rows, [(2, Some("not_utf8")), (3, Some("malformed_csv")), (4, None)]);
+        for other in ["ann@example.com,secret\n", "<users/>", "INSERT INTO users VALUES (1);"] {
+            let error = read(other).unwrap_err();
+            assert!(error.starts_with("line 1 is neither JSON nor") && !error.contains("secret"), "{error}");
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! The user plane in PostgreSQL, and the counters of rate limits in memory or in Redis.
+//!
+//! Contains every statement on a user database. Must never decide what a request means or touch the control plane.
+//! Every statement on a person's data must name the tenant.
+
+mod circuit_breaker;
+mod connect;
+mod connection_pool;
+pub mod database;
+pub mod dsn;
+mod dsn_parts;
+pub mod error;
+pub mod limiter;
+pub mod migrate;
+pub mod pg;
+pub mod pools;
+mod readiness;
+pub mod requirements;
+mod tenant_generation;
+pub mod unit_of_work;
+
+pub use database::Database;
+pub use dsn::{Dsn, InvalidDsn};
+pub use error::{Outage, StoreError};
+pub use migrate::{MigrationError, MigrationState};
+pub use pools::{PoolSettings, Pools};
+pub use tenant_generation::TenantGeneration;
+pub use unit_of_work::UnitOfWork;

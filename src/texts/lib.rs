@@ -1,0 +1,75 @@
+//! What people read on pages and in mails. A language is one file here, and its tag in `FILES`.
+
+mod formats;
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+pub use formats::{ago, day, device, duration, list, moment};
+
+macro_rules! files {
+    ($($tag:literal),+) => { &[$(($tag, include_str!(concat!($tag, ".properties")))),+] };
+}
+
+/// Tag and content of each language's file. English comes first.
+const FILES: &[(&str, &str)] = files!["en", "es"];
+
+/// Texts by name.
+pub type Texts = BTreeMap<&'static str, &'static str>;
+
+static TEXTS: LazyLock<Vec<Texts>> =
+    LazyLock::new(|| FILES.iter().map(|(_, file)| lines(file).collect()).collect());
+
+/// A language of pages and mails.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Language(usize);
+
+impl Language {
+    /// The language of readers of whom nothing is known.
+    pub const ENGLISH: Self = Self(0);
+
+    /// Every language.
+    pub fn all() -> impl Iterator<Item = Self> {
+        (0..FILES.len()).map(Self)
+    }
+
+    /// The language of a tag such as `es-AR` or `en_US`, if there are texts in it.
+    pub fn parse(tag: &str) -> Option<Self> {
+        let primary = tag.split(['-', '_']).next()?;
+        Self::all().find(|language| language.tag().eq_ignore_ascii_case(primary))
+    }
+
+    /// Its tag (RFC 5646).
+    pub fn tag(self) -> &'static str {
+        FILES[self.0].0
+    }
+
+    /// All its texts.
+    pub fn texts(self) -> &'static Texts {
+        &TEXTS[self.0]
+    }
+}
+
+/// One text; empty if the name is unknown.
+pub fn text(language: Language, name: &str) -> &'static str {
+    language.texts().get(name).copied().unwrap_or_default()
+}
+
+/// A text with values in its `{places}`. Braces in a value stay as they are.
+pub fn fill(language: Language, name: &str, values: &[(&str, &str)]) -> String {
+    let mut parts = text(language, name).split('{');
+    let mut filled = parts.next().unwrap_or_default().to_owned();
+    for (place, rest) in parts.filter_map(|part| part.split_once('}')) {
+        filled.push_str(values.iter().find(|(name, _)| *name == place).map_or("", |(_, value)| value));
+        filled.push_str(rest);
+    }
+    filled
+}
+
+/// The lines `name = text` of a file.
+fn lines(file: &str) -> impl Iterator<Item = (&str, &str)> {
+    file.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once(" = "))
+}
+
+#[cfg(test)]
+mod tests;
