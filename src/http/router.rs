@@ -3,6 +3,8 @@
 //! [`Surface::route`] is the only way to serve a handler. It declares method, path, plane and audience. Tests compare
 //! [`Surface::routes`] with the OpenAPI description.
 
+mod boxed_handler;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
@@ -13,6 +15,7 @@ use axum::routing::{MethodRouter, Route, any};
 use hellojohn_service::Code;
 use tower::{layer::layer_fn, service_fn};
 
+pub(crate) use self::boxed_handler::BoxedHandler;
 use crate::edge::Edge;
 use crate::error::ApiError;
 use crate::middleware::conventions;
@@ -77,7 +80,7 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
         T: 'static,
     {
         let spec = RouteSpec { verb, path, plane, auth };
-        self.routes.push((spec, MethodRouter::new().on(verb.filter(), handler)));
+        self.routes.push((spec, MethodRouter::new().on(verb.filter(), BoxedHandler::new(handler))));
         self
     }
 
@@ -108,7 +111,7 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
     /// Answers paths without a route by `handler`, which wraps [`not_found`].
     #[must_use]
     pub(crate) fn or_missing<H: Handler<T, S>, T: 'static>(self, handler: H) -> Self {
-        Self { missing: Some(any(handler)), ..self }
+        Self { missing: Some(any(BoxedHandler::new(handler))), ..self }
     }
 
     /// The declarations, for tests and for OpenAPI.

@@ -8,25 +8,26 @@ use axum::response::Response;
 
 use super::error::tenant_of_error;
 use super::repeated_form::answer_once;
+use crate::router::BoxedHandler;
 use crate::state::AppState;
 use crate::{ApiError, Surface, Verb, oauth2};
 
 /// The handler of a page. Its errors name their tenant, for the design of the error page.
-#[derive(Debug, Clone)]
-pub(super) struct PageHandler<H> {
-    handler: H,
+#[derive(Clone)]
+pub(super) struct PageHandler {
+    handler: BoxedHandler<AppState>,
     /// Whether the same form twice gets the same answer.
     answers_once: bool,
 }
 
-impl<H> PageHandler<H> {
+impl PageHandler {
     /// A handler that answers each request anew.
-    pub(super) fn plain(handler: H) -> Self {
-        Self { handler, answers_once: false }
+    pub(super) fn plain<H: Handler<T, AppState>, T>(handler: H) -> Self {
+        Self { handler: BoxedHandler::new(handler), answers_once: false }
     }
 }
 
-impl<H: Handler<T, AppState>, T: 'static> Handler<T, AppState> for PageHandler<H> {
+impl Handler<(), AppState> for PageHandler {
     type Future = Pin<Box<dyn Future<Output = Response> + Send>>;
 
     fn call(self, request: Request, state: AppState) -> Self::Future {
@@ -59,7 +60,7 @@ impl Surface<AppState> {
         T: 'static,
         U: 'static,
     {
-        let submit = PageHandler { handler: submit, answers_once: true };
+        let submit = PageHandler { handler: BoxedHandler::new(submit), answers_once: true };
         self.public(Verb::Get, paths, PageHandler::plain(show)).public(Verb::Post, paths, submit)
     }
 }
