@@ -11,7 +11,7 @@ use hellojohn_config::cluster::{RaftTls, Security};
 use hellojohn_config::value::pem::Pem;
 use hellojohn_config::{Config, Secret};
 use hellojohn_control::Timestamp;
-use hellojohn_http::successor;
+use hellojohn_http::server::successor;
 
 use super::tls::ServerTls;
 

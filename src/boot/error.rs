@@ -6,7 +6,7 @@ use hellojohn_crypto::CipherFailure;
 use hellojohn_crypto::hash_pool;
 use hellojohn_crypto::password::HashParamsError;
 use hellojohn_crypto::sealed::MasterKeyError;
-use hellojohn_http::router::RouteError;
+use hellojohn_http::server::router::RouteError;
 use hellojohn_service::limits::UnusableLimits;
 use hellojohn_store::InvalidDsn;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt as _};
 use hellojohn_cluster::{ControlPlane, ForwardError, ForwardHandler, RpcFailure};
-use hellojohn_http::forward::{ForwardedRequests, Forwarder, NotForwarded};
+use hellojohn_http::server::forward::{ForwardedRequests, Forwarder, NotForwarded};
 use tokio::runtime::Handle;
 
 /// The way to the leader.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use hellojohn_cluster::ControlPlane;
 use hellojohn_config::cluster::NodeName;
 use hellojohn_config::{Config, ConfigErrors};
-use hellojohn_http::error::leader::LeaderRedirects;
+use hellojohn_http::server::error::leader::LeaderRedirects;
 
 use super::raft;
 

@@ -1,13 +1,12 @@
 //! Every route of the public listener, so that tests can compare them with the OpenAPI description; and the console.
 
+use hellojohn_http::api::{admin, auth, health, me, mfa, oauth2, openapi, scim, session, social, well_known};
+use hellojohn_http::console::own_admin_ui::{self, OwnAdminUi};
 use hellojohn_http::console::{self, ConsoleState};
-use hellojohn_http::own_admin_ui::{self, OwnAdminUi};
-use hellojohn_http::response_cache::ListenerService;
-use hellojohn_http::router::RouteError;
-use hellojohn_http::state::AppState;
-use hellojohn_http::{
-    Surface, admin, auth, health, me, mfa, oauth2, openapi, pages, scim, session, social, well_known,
-};
+use hellojohn_http::server::response_cache::ListenerService;
+use hellojohn_http::server::router::RouteError;
+use hellojohn_http::server::state::AppState;
+use hellojohn_http::{Surface, pages};
 
 use super::Services;
 

@@ -25,7 +25,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("axum", &["src/http/", "src/boot/"]),
     ("redis", &["src/store/limiter/"]),
     ("lettre", &["src/connectors/mail/"]),
-    ("minijinja", &["src/connectors/mail/", "src/http/pages/", "src/http/console/", "src/http/openapi/"]),
+    ("minijinja", &["src/connectors/mail/", "src/http/pages/", "src/http/console/", "src/http/api/openapi/"]),
 ];
 
 /// Names that a part of the tree must not use.
@@ -119,7 +119,8 @@ fn writers_of_projected_files(source: &SourceFile) -> Option<String> {
 
 /// A `WriteContext` proves that the leader gate let the request through, so only the gate makes one.
 fn makers_of_write_contexts(source: &SourceFile) -> Option<String> {
-    let allowed = ["src/http/route.rs", "src/service/write_context.rs"].contains(&source.path.as_str());
+    let allowed =
+        ["src/http/server/route.rs", "src/service/write_context.rs"].contains(&source.path.as_str());
     (source.uses_suffix("WriteContext::after_gate") && !allowed)
         .then(|| format!("{}: only the leader gate makes a WriteContext", source.path))
 }
@@ -189,7 +190,7 @@ fn workspace() -> Vec<SourceFile> {
 #[test]
 fn the_layers_hold() {
     let sources = workspace();
-    assert!(sources.iter().any(|s| s.path == "src/http/route.rs" && s.uses("axum::routing::Route")));
+    assert!(sources.iter().any(|s| s.path == "src/http/server/route.rs" && s.uses("axum::routing::Route")));
     let found: Vec<String> = violations(&sources).into_iter().collect();
     assert!(found.is_empty(), "\n{}\n", found.join("\n"));
 }

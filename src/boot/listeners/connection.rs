@@ -9,8 +9,8 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::http::{HeaderValue, Request, Version, header};
-use hellojohn_http::edge::Connection;
-use hellojohn_http::response_cache::ListenerService;
+use hellojohn_http::server::edge::Connection;
+use hellojohn_http::server::response_cache::ListenerService;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};

@@ -14,7 +14,7 @@ use std::time::Duration;
 use connection::Serving;
 use hellojohn_config::HttpConfig;
 use hellojohn_config::value::net::ListenAddr;
-use hellojohn_http::response_cache::ListenerService;
+use hellojohn_http::server::response_cache::ListenerService;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use hyper_util::server::conn::auto;
 use socket2::{Domain, Protocol, Socket, Type};

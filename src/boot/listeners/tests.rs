@@ -7,7 +7,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use hellojohn_config::Secret;
 use hellojohn_config::value::net::Host;
-use hellojohn_http::edge::Connection;
+use hellojohn_http::server::edge::Connection;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};

@@ -13,12 +13,12 @@ use serde_json::Value;
 use tower::ServiceExt as _;
 
 use super::visit::{Cookie, VisitParts, with_query};
-use crate::edge::Connection;
-use crate::error::{problem, status_of};
-use crate::extract::{ClientInfo, conditions};
-use crate::middleware::render::log;
-use crate::read_view::APPLIED_INDEX;
-use crate::request_id;
+use crate::server::edge::Connection;
+use crate::server::error::{problem, status_of};
+use crate::server::extract::{ClientInfo, conditions};
+use crate::server::middleware::render::log;
+use crate::server::read_view::APPLIED_INDEX;
+use crate::server::request_id;
 
 /// Largest answer of the API that is read.
 const MAX_ANSWER: usize = 16 * 1024 * 1024;

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_service::{Code, Error};
 use url::form_urlencoded;
 
-use crate::extract::body;
+use crate::server::extract::body;
 
 /// The fields. That of a file has its content in base64url, so that a later form can carry it in a hidden field.
 pub(super) async fn fields(parts: &Parts, body: Body) -> Result<Vec<(String, String)>, Error> {

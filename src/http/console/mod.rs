@@ -21,6 +21,7 @@ mod import;
 mod login;
 mod look;
 mod node_report;
+pub mod own_admin_ui;
 mod people;
 mod render;
 mod scopes;
@@ -40,8 +41,8 @@ pub use node_report::with_node_report;
 
 use self::api::Problem;
 use self::visit::{Audience, Visit};
-use crate::same_origin::OwnOrigins;
-use crate::state::AppState;
+use crate::server::same_origin::OwnOrigins;
+use crate::server::state::AppState;
 use crate::{Auth, Plane, Surface, Verb};
 
 /// The state of the console's routes. Cheap to clone.

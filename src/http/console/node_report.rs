@@ -9,9 +9,9 @@ use hellojohn_service::console::{LeaderChange, Minute};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::forward::{ask_node, ask_readiness};
-use crate::health::readiness;
-use crate::state::AppState;
+use crate::api::health::readiness;
+use crate::server::forward::{ask_node, ask_readiness};
+use crate::server::state::AppState;
 
 /// Served on the connections between nodes only.
 const PATH: &str = "/peer/report";

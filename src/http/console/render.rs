@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 use super::Shown;
 use super::api::{Problem, segment};
 use super::visit::VisitParts;
-use crate::error::ApiError;
 use crate::pages::hash_for_policy;
 use crate::pages::language::RequestLanguage as _;
+use crate::server::error::ApiError;
 
 const STYLE: &str = include_str!("templates/style.css");
 const SCRIPT: &str = include_str!("templates/console.js");

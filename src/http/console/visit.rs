@@ -20,11 +20,11 @@ use url::form_urlencoded;
 
 use super::api::Problem;
 use super::{ConsoleState, Shown, form};
-use crate::cookies::value_of;
-use crate::extract::{ClientInfo, Extracted};
 use crate::pages::language::RequestLanguage as _;
-use crate::redirect::redirect;
-use crate::state::AppState;
+use crate::server::cookies::value_of;
+use crate::server::extract::{ClientInfo, Extracted};
+use crate::server::redirect::redirect;
+use crate::server::state::AppState;
 
 /// How long reads wait for the visitor's last write. After that every working node has it.
 const INDEX_LIFE: Duration = Duration::from_secs(30);

@@ -18,8 +18,9 @@ use super::csrf::{allow_same_origin_referrer, check_answer_form};
 use super::form_post::post_back;
 use super::html_page::HtmlPage;
 use super::page_request::PageRequest;
-use crate::extract::Extracted;
-use crate::{ApiResult, oauth2};
+use crate::ApiResult;
+use crate::api::oauth2;
+use crate::server::extract::Extracted;
 
 pub(super) async fn show(
     Extracted(requester): Extracted<Requester>,

@@ -9,10 +9,11 @@ use hellojohn_service::{Code, Error};
 use url::form_urlencoded::Serializer;
 
 use super::page_request::PageRequest;
-use crate::extract::Extracted;
-use crate::redirect::redirect;
-use crate::state::AppState;
-use crate::{ApiResult, oauth2};
+use crate::ApiResult;
+use crate::api::oauth2;
+use crate::server::extract::Extracted;
+use crate::server::redirect::redirect;
+use crate::server::state::AppState;
 
 pub(super) async fn hand_over(
     State(state): State<AppState>,

@@ -11,7 +11,7 @@ use hellojohn_service::oauth::{OAuthService, Params};
 use hellojohn_service::{Code, Result};
 
 use super::page_request::PageRequest;
-use crate::cookies::{self, CookieRules};
+use crate::server::cookies::{self, CookieRules};
 
 /// The form cookie of a browser without a session.
 const COOKIE: &str = "hj_form";

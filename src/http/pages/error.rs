@@ -16,10 +16,11 @@ use minijinja::context;
 use super::html_page::{HtmlPage, MESSAGE, alert_text, set_retry_after};
 use super::language::RequestLanguage as _;
 use super::page_request::tenant_in_path;
-use crate::error::status_of;
-use crate::extract::PathTenant;
-use crate::relative_address::relative_address;
-use crate::{ApiResult, oauth2};
+use crate::ApiResult;
+use crate::api::oauth2;
+use crate::server::error::status_of;
+use crate::server::extract::PathTenant;
+use crate::server::relative_address::relative_address;
 
 /// The codes that `/error` explains.
 const NAMED: [&str; 3] = ["access_denied", "invalid_request", "temporarily_unavailable"];

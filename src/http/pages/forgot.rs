@@ -11,7 +11,7 @@ use minijinja::{Value, context};
 
 use super::form_page::{FormPage, form_error};
 use crate::ApiResult;
-use crate::extract::Extracted;
+use crate::server::extract::Extracted;
 
 pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -> ApiResult<Response> {
     if !accounts.sends_links(desk.tenant.slug()) {

@@ -19,9 +19,9 @@ use super::html_page::{HtmlPage, alert_text, set_retry_after};
 use super::last_way;
 use super::page_request::PageRequest;
 use super::return_cookie::keep_return;
-use crate::cookies;
-use crate::social::start_path;
-use crate::state::AppState;
+use crate::api::social::start_path;
+use crate::server::cookies;
+use crate::server::state::AppState;
 use crate::{ApiError, ApiResult};
 
 /// A request for a page, with the page's tenant.

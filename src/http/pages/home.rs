@@ -7,7 +7,7 @@ use super::html_page::HtmlPage;
 use super::page_request::PageRequest;
 use super::redirect;
 use crate::ApiResult;
-use crate::extract::PathTenant;
+use crate::server::extract::PathTenant;
 
 pub(super) async fn show(PathTenant(below): PathTenant, visit: PageRequest) -> ApiResult<Response> {
     if below.is_some() || visit.find_tenant().is_ok() || visit.last_tenant().is_some() {

@@ -5,7 +5,7 @@ use axum::http::{HeaderMap, HeaderValue, Uri, header};
 use hellojohn_texts::Language;
 use url::form_urlencoded;
 
-use crate::cookies::value_of;
+use crate::server::cookies::value_of;
 
 /// Longest accepted `ui_locales`, in bytes.
 pub(super) const MAX_LOCALES: usize = 128;

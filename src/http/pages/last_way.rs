@@ -8,7 +8,7 @@ use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_service::Result;
 
 use super::form_page::FormPage;
-use crate::cookies;
+use crate::server::cookies;
 
 const COOKIE: &str = "hj_way";
 const LIFE: Duration = Duration::from_secs(180 * 24 * 60 * 60);

@@ -19,7 +19,7 @@ use super::return_cookie::{keep_return, kept_return};
 use super::social_return::named_error;
 use super::{last_way, pending_login_cookie, redirect};
 use crate::ApiResult;
-use crate::extract::Extracted;
+use crate::server::extract::Extracted;
 
 pub(super) async fn show(
     State(accounts): State<LoginService>,
@@ -191,7 +191,7 @@ pub(super) async fn stay(
 /// Continues after the right password: to the target, or to the second factor.
 ///
 /// # Errors
-/// `internal`, as [`crate::cookies::CookieRules::set`].
+/// `internal`, as [`crate::server::cookies::CookieRules::set`].
 pub(super) fn continue_login(desk: &FormPage, reached: LoginOutcome) -> Result<Response> {
     match reached {
         LoginOutcome::Session(NewSession::Browser(start)) => go_to_target(desk, &start),
@@ -211,7 +211,7 @@ fn go_to_second_factor(desk: &FormPage, first: &MfaRequired) -> Result<Response>
 /// Sets the session cookie and sends the browser to its target.
 ///
 /// # Errors
-/// `internal`, as [`crate::cookies::CookieRules::set`].
+/// `internal`, as [`crate::server::cookies::CookieRules::set`].
 pub(super) fn go_to_target(desk: &FormPage, start: &NewBrowserSession) -> Result<Response> {
     let mut response = lead_on(desk)?;
     let cookie = desk.request.rules.add_session(&desk.request.headers, &start.token)?;

@@ -15,9 +15,10 @@ use super::html_page::HtmlPage;
 use super::language::RequestLanguage as _;
 use super::page_request::PageRequest;
 use super::redirect;
-use crate::extract::{Extracted, PathTenant};
-use crate::same_origin::is_cross_site;
-use crate::{ApiError, ApiResult, oauth2};
+use crate::api::oauth2;
+use crate::server::extract::{Extracted, PathTenant};
+use crate::server::same_origin::is_cross_site;
+use crate::{ApiError, ApiResult};
 
 /// Request parameters that the form repeats.
 const KEPT: [&str; 3] = ["post_logout_redirect_uri", "state", "ui_locales"];

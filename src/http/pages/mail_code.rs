@@ -12,7 +12,7 @@ use minijinja::{Value, context};
 use super::form_page::{FormPage, form_error};
 use super::{login, redirect};
 use crate::ApiResult;
-use crate::extract::Extracted;
+use crate::server::extract::Extracted;
 
 const PAGE: &str = "code";
 

@@ -19,7 +19,7 @@ use super::form_page::{FormPage, form_error};
 use super::html_page::HtmlPage;
 use super::{login, pending_login_cookie};
 use crate::ApiResult;
-use crate::extract::Extracted;
+use crate::server::extract::Extracted;
 
 pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -> ApiResult<Response> {
     if pending_login_cookie::read(&desk).is_some() {

@@ -50,10 +50,10 @@ pub(crate) use social_return::{
 };
 
 use self::page_route::PageHandler;
-use crate::error::area_of;
-use crate::redirect::redirect;
-use crate::router::{not_found, tenant_paths};
-use crate::state::AppState;
+use crate::server::error::area_of;
+use crate::server::redirect::redirect;
+use crate::server::router::{not_found, tenant_paths};
+use crate::server::state::AppState;
 use crate::{Auth, Plane, Surface, Verb};
 
 /// First path segments of the pages, at the root and below `/t/{slug}`.

@@ -22,11 +22,12 @@ use super::html_page::HtmlPage;
 use super::language::MAX_LOCALES;
 use super::language::RequestLanguage as _;
 use super::return_cookie::kept_return;
-use crate::cookies::CookieRules;
-use crate::extract::PathTenant;
-use crate::relative_address::relative_address;
-use crate::state::AppState;
-use crate::{ApiError, ApiResult, oauth2};
+use crate::api::oauth2;
+use crate::server::cookies::CookieRules;
+use crate::server::extract::PathTenant;
+use crate::server::relative_address::relative_address;
+use crate::server::state::AppState;
+use crate::{ApiError, ApiResult};
 
 /// Longest accepted address in `login_hint`, in bytes.
 const MAX_HINT: usize = 320;

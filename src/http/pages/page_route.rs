@@ -8,9 +8,10 @@ use axum::response::Response;
 
 use super::error::tenant_of_error;
 use super::repeated_form::answer_once;
-use crate::router::BoxedHandler;
-use crate::state::AppState;
-use crate::{ApiError, Surface, Verb, oauth2};
+use crate::api::oauth2;
+use crate::server::router::BoxedHandler;
+use crate::server::state::AppState;
+use crate::{ApiError, Surface, Verb};
 
 /// The handler of a page. Its errors name their tenant, for the design of the error page.
 #[derive(Clone)]

@@ -10,7 +10,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::Result;
 
 use super::form_page::FormPage;
-use crate::cookies::held_in;
+use crate::server::cookies::held_in;
 
 const COOKIE: &str = "hj_half";
 /// As long as a login may wait for its second factor.
@@ -24,7 +24,7 @@ pub(super) fn read(desk: &FormPage) -> Option<SecretString> {
 /// The header that adds a waiting login.
 ///
 /// # Errors
-/// `internal`, as [`crate::cookies::CookieRules::set`].
+/// `internal`, as [`crate::server::cookies::CookieRules::set`].
 pub(super) fn add(desk: &FormPage, token: &OpaqueToken) -> Result<HeaderValue> {
     keep(desk, &held(desk).with(token))
 }

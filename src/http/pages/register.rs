@@ -15,7 +15,7 @@ use super::form_page::{FormPage, form_error};
 use super::login;
 use super::password_rules::{describe_password_errors, describe_password_rules};
 use crate::ApiResult;
-use crate::extract::Extracted;
+use crate::server::extract::Extracted;
 
 pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -> ApiResult<Response> {
     client_of(&desk)?;

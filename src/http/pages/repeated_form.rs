@@ -18,11 +18,12 @@ use zeroize::Zeroizing;
 use super::csrf::{check_answer_form, check_form, form_cookie_name};
 use super::mailed_link::parse_token;
 use super::page_request::{PageRequest, tenant_in_path};
-use crate::cookies::value_of;
-use crate::error::area_of;
-use crate::extract::body;
-use crate::state::AppState;
-use crate::{ApiError, oauth2};
+use crate::ApiError;
+use crate::api::oauth2;
+use crate::server::cookies::value_of;
+use crate::server::error::area_of;
+use crate::server::extract::body;
+use crate::server::state::AppState;
 
 /// The handler of a form.
 pub(super) type FormHandler =

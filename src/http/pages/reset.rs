@@ -18,7 +18,7 @@ use super::page_request::PageRequest;
 use super::password_rules::{describe_password_errors, describe_password_rules};
 use super::{login, required_field};
 use crate::ApiResult;
-use crate::extract::{Extracted, PathTenant, Query};
+use crate::server::extract::{Extracted, PathTenant, Query};
 
 /// The page that mails a new link.
 const NEW: &str = "forgot";

@@ -11,7 +11,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_service::Result;
 
-use crate::cookies::{CookieRules, value_of};
+use crate::server::cookies::{CookieRules, value_of};
 
 const COOKIE: &str = "hj_return";
 /// Applications forget an unfinished login after about this time.
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     fn sent_back(target: &str) -> Option<String> {
-        let rules = CookieRules::from_config(&crate::testing::config_with(&[]));
+        let rules = CookieRules::from_config(&crate::server::testing::config_with(&[]));
         let (acme, local) = (Slug::parse("acme").unwrap(), Slug::parse("local").unwrap());
         let set = keep_return(&rules, &acme, target.parse().ok().as_ref()).unwrap();
         let pair = set.to_str().unwrap().split(';').next().unwrap().to_owned();
@@ -78,7 +78,7 @@ mod tests {
 
         #[test]
         fn any_cookie_is_read_or_ignored(value in "[!-~]{0,40}") {
-            let rules = CookieRules::from_config(&crate::testing::config_with(&[]));
+            let rules = CookieRules::from_config(&crate::server::testing::config_with(&[]));
             let cookie = HeaderValue::from_str(&format!("{COOKIE}={value}")).unwrap();
             if let Some(target) = kept_return(&rules, &HeaderMap::from_iter([(SENT, cookie)]), None) {
                 prop_assert!(target.as_str().starts_with('/'));

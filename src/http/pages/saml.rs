@@ -20,9 +20,10 @@ use super::html_page::{HtmlPage, MESSAGE};
 use super::page_request::PageRequest;
 use super::page_route::PageHandler;
 use super::redirect;
-use crate::extract::{Extracted, body};
-use crate::state::AppState;
-use crate::{ApiError, ApiResult, Auth, Plane, Surface, Verb, oauth2};
+use crate::api::oauth2;
+use crate::server::extract::{Extracted, body};
+use crate::server::state::AppState;
+use crate::{ApiError, ApiResult, Auth, Plane, Surface, Verb};
 
 /// The routes.
 pub(super) fn surface() -> Surface<AppState> {

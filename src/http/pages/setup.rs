@@ -19,10 +19,12 @@ use url::form_urlencoded;
 
 use super::form_page::FormPage;
 use super::html_page::HtmlPage;
-use crate::edge::Connection;
-use crate::extract::{Extracted, body};
-use crate::state::AppState;
-use crate::{ApiResult, admin, request_id};
+use crate::ApiResult;
+use crate::api::admin;
+use crate::server::edge::Connection;
+use crate::server::extract::{Extracted, body};
+use crate::server::request_id;
+use crate::server::state::AppState;
 
 /// Largest tenant that is read.
 const MAX_ANSWER: usize = 16 * 1024 * 1024;

@@ -19,11 +19,11 @@ use super::language::RequestLanguage as _;
 use super::page_request::PageRequest;
 use super::return_cookie::{keep_return, kept_return};
 use super::{ErrorPlace, error_page, login, redirect};
-use crate::cookies::CookieRules;
-use crate::error::status_of;
-use crate::middleware::render::log as log_refusal;
-use crate::oauth2;
-use crate::relative_address::relative_address;
+use crate::api::oauth2;
+use crate::server::cookies::CookieRules;
+use crate::server::error::status_of;
+use crate::server::middleware::render::log as log_refusal;
+use crate::server::relative_address::relative_address;
 
 /// The login page's parameter that names an error.
 const PROBLEM: &str = "problem";

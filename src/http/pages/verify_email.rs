@@ -14,7 +14,7 @@ use super::mailed_link::{self, MailedLinkQuery, invalid_link_page};
 use super::page_request::PageRequest;
 use super::required_field;
 use crate::ApiResult;
-use crate::extract::{Extracted, PathTenant, Query};
+use crate::server::extract::{Extracted, PathTenant, Query};
 
 /// The page that mails a new link.
 const NEW: &str = "account";

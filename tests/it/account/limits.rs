@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::Request;
-use hellojohn_http::edge::Connection;
+use hellojohn_http::server::edge::Connection;
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::json;
 

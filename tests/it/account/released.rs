@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::process::Command;
 
 use hellojohn_control::{ClientId, Timestamp};
-use hellojohn_http::edge::Connection;
+use hellojohn_http::server::edge::Connection;
 use hellojohn_service::IdempotencyKey;
 use hellojohn_store::MigrationState;
 use serde_json::{Value, json};

@@ -22,7 +22,7 @@ use hellojohn_crypto::signer::KeyOpener;
 use hellojohn_domain::clock::{Clock, ManualClock};
 use hellojohn_domain::password_policy::Blacklist;
 use hellojohn_domain::rng::OsRng;
-use hellojohn_http::state::AppState;
+use hellojohn_http::server::state::AppState;
 use hellojohn_raft::{KeyFingerprints, Node, NodeMode, NodeSettings, NowFn, RaftTimers};
 use hellojohn_service::catalogue::TenantInput;
 use hellojohn_service::oauth::OAuthService;

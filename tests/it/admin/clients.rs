@@ -1,6 +1,6 @@
 //! Clients of a tenant.
 
-use hellojohn_http::middleware::cors::Access;
+use hellojohn_http::server::middleware::cors::Access;
 use serde_json::{Value, json};
 
 use crate::harness::node::{TestNode, send};

@@ -5,7 +5,7 @@ use axum::http::Request;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hellojohn::boot::surface;
-use hellojohn_http::edge::Connection;
+use hellojohn_http::server::edge::Connection;
 use http_body_util::BodyExt as _;
 use serde_json::{Value, json};
 use tower::ServiceExt as _;

@@ -12,7 +12,7 @@ fn planted_violations_are_found() {
     for (path, text) in [
         // Homes.
         ("src/service/put_client.rs", "use hellojohn_raft::Node;"),
-        ("src/http/health.rs", "fn f(n: &hellojohn_raft::Node) {}"),
+        ("src/http/api/health.rs", "fn f(n: &hellojohn_raft::Node) {}"),
         ("src/cluster/port.rs", "use openraft::Raft;"),
         ("raft/src/node.rs", "use sled::Db;"),
         ("raft/src/snapshot/mod.rs", "use {sled as s, std::fs};"),
@@ -30,7 +30,7 @@ fn planted_violations_are_found() {
         ("raft/src/node.rs", "std::fs::write(root.join(\"tenants\").join(slug), bytes)"),
         ("src/cli/keys.rs", "File::create(format!(\"keys/{slug}/x\"))"),
         // The gate.
-        ("src/http/admin/put.rs", "let w = WriteContext::after_gate(p, r, i, c);"),
+        ("src/http/api/admin/put.rs", "let w = WriteContext::after_gate(p, r, i, c);"),
         ("src/jobs/sweep.rs", "crate::service::WriteContext::after_gate(p, r, i, c)"),
     ] {
         assert_eq!(found(&[(path, text)]).len(), 1, "{path}: {text}: {:?}", found(&[(path, text)]));
@@ -74,7 +74,7 @@ fn what_only_looks_like_a_violation_is_none() {
         ("src/service/login.rs", "fn f<'a>(x: &'a str) {} use hellojohn_store::Error;"),
         ("src/service/login.rs", "use super::axum_free::x; use crate::code::Code;"),
         ("src/service/login.rs", "#[cfg(test)]\nmod tests {\n    use axum::Edge;\n}"),
-        ("src/http/router/tests.rs", "use sqlx::Everything;"),
+        ("src/http/server/router/tests.rs", "use sqlx::Everything;"),
         ("src/boot/assemble.rs", "use hellojohn_raft::Node;"),
         ("raft/src/log/store.rs", "use sled::{Db, Tree};"),
         ("raft/src/projection/writer.rs", "std::fs::write(root.join(\"tenants\"), bytes)"),

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex};
 
-use hellojohn_http::openapi::OpenApiDocument;
+use hellojohn_http::api::openapi::OpenApiDocument;
 use jsonschema::{Draft, Validator};
 use serde_json::{Map, Value, json};
 

@@ -35,5 +35,5 @@ fn is_left_out(path: &str) -> bool {
         ["account", _] | ["t", _, "account", _] | ["t", _, "login", "console"] => true,
         _ => false,
     };
-    is_page || hellojohn_http::error::oauth::speaks_at(path)
+    is_page || hellojohn_http::server::error::oauth::speaks_at(path)
 }

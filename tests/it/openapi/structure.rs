@@ -38,7 +38,7 @@ fn the_routes_and_the_operations_are_the_same() {
     let mut faults = Vec::new();
     for (name, route) in &routes {
         let Some(operation) = described.get(name) else {
-            faults.push(format!("{name} is not described: add it to a file of src/http/openapi"));
+            faults.push(format!("{name} is not described: add it to a file of src/http/api/openapi"));
             continue;
         };
         if audience(operation) != Some(if route.auth.administers() { Auth::Admin } else { route.auth }) {

@@ -20,7 +20,7 @@ use crate::pages::form_page::{FormError, locked};
 use crate::pages::html_page::{HtmlPage, alert_text, set_retry_after};
 use crate::pages::page_request::PageRequest;
 use crate::pages::redirect;
-use crate::state::AppState;
+use crate::server::state::AppState;
 
 /// A page of a person's account.
 #[derive(Debug)]

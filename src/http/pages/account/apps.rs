@@ -13,8 +13,8 @@ use minijinja::{Value, context};
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
 use crate::ApiResult;
-use crate::extract::Extracted;
 use crate::pages::consent::describe_scopes;
+use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_apps";
 /// Most applications on the page.

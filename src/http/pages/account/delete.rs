@@ -12,7 +12,7 @@ use super::account_page::{AccountPage, account_error};
 use super::logged_out_page;
 use super::security::{asks_for_code, parse_proof};
 use crate::ApiResult;
-use crate::extract::Extracted;
+use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_delete";
 

@@ -14,10 +14,10 @@ use minijinja::{Value, context};
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
 use crate::ApiResult;
-use crate::extract::Extracted;
 use crate::pages::html_page::HtmlPage;
 use crate::pages::redirect;
-use crate::state::AppState;
+use crate::server::extract::Extracted;
+use crate::server::state::AppState;
 
 const PAGE: &str = "account_email";
 /// After how many seconds the page looks again.

@@ -27,10 +27,10 @@ use hellojohn_texts::text;
 use minijinja::{Value, context};
 
 use self::account_page::{AccountPage, HOME, account_error};
-use crate::extract::Extracted;
 use crate::pages::html_page::HtmlPage;
-use crate::router::tenant_paths;
-use crate::state::AppState;
+use crate::server::extract::Extracted;
+use crate::server::router::tenant_paths;
+use crate::server::state::AppState;
 use crate::{ApiResult, Surface};
 
 /// The routes.

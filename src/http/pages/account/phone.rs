@@ -14,7 +14,7 @@ use super::account_page::{AccountPage, factor_error};
 use super::nothing_to_do;
 use super::security::codes_values;
 use crate::ApiResult;
-use crate::extract::Extracted;
+use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_phone";
 

@@ -13,8 +13,8 @@ use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, account_error};
 use crate::ApiResult;
-use crate::extract::Extracted;
 use crate::pages::keep_language;
+use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_profile";
 /// Field names, as in the API, with the text for an invalid value.

@@ -13,10 +13,11 @@ use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, factor_error};
 use super::nothing_to_do;
-use crate::extract::Extracted;
+use crate::ApiResult;
+use crate::api::social;
 use crate::pages::html_page::HtmlPage;
 use crate::pages::redirect;
-use crate::{ApiResult, social};
+use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_providers";
 

@@ -20,8 +20,8 @@ use url::{Url, form_urlencoded};
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
 use crate::ApiResult;
-use crate::extract::Extracted;
-use crate::mfa::QrImage;
+use crate::api::mfa::QrImage;
+use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_security";
 /// The forms on the page.

@@ -13,7 +13,7 @@ use minijinja::{Value, context};
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
 use crate::ApiResult;
-use crate::extract::Extracted;
+use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_sessions";
 /// Most sessions on the page. All others can still be ended at once.

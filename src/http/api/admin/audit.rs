@@ -1,0 +1,148 @@
+//! GET /v1/admin/audit: security events, newest first. User plane: every node answers.
+
+use axum::Json;
+use axum::extract::State;
+use axum::response::{IntoResponse as _, Response};
+use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::audit::SYSTEM;
+use hellojohn_service::audit::{AuditSearch, TenantName};
+use hellojohn_service::user_store::UserStores;
+use hellojohn_service::{Code, Error};
+use hellojohn_store::pg::audit::{AuditQuery, AuditRow};
+use serde::de::IntoDeserializer as _;
+use serde::{Deserialize as _, Serialize};
+
+use super::READ;
+use crate::server::extract::{Caller, Page, PathParam as _, Query};
+use crate::server::state::AppState;
+use crate::{ApiResult, Plane, Surface, Verb};
+
+/// Longest text to look for, in bytes: as long as an actor.
+const MAX_TEXT: usize = 512;
+/// Most characters of an unknown parameter's name that are repeated.
+const MAX_NAME: usize = 64;
+
+/// The route.
+pub fn surface() -> Surface<AppState> {
+    Surface::new().route(Verb::Get, "/v1/admin/audit", Plane::User, READ, list)
+}
+
+#[derive(Serialize)]
+struct AuditItem {
+    id: uuid::Uuid,
+    at: Timestamp,
+    tenant_id: String,
+    action: String,
+    outcome: String,
+    reason: Option<String>,
+    actor: Option<String>,
+    target: Option<String>,
+    client_id: Option<String>,
+    request_id: String,
+    ip: Option<String>,
+    user_agent: Option<String>,
+    /// Number of a write of the control plane.
+    seq: Option<i64>,
+    /// Hash over this write and the hash of the one before, in hex.
+    hash: Option<String>,
+    #[serde(skip)]
+    place: String,
+}
+
+impl From<AuditRow> for AuditItem {
+    fn from(event: AuditRow) -> Self {
+        Self {
+            place: event.cursor().to_string(),
+            id: event.id,
+            at: event.timestamp(),
+            tenant_id: event.tenant,
+            action: event.action,
+            outcome: event.outcome,
+            reason: event.reason,
+            actor: event.actor,
+            target: event.target,
+            client_id: event.client_id,
+            request_id: event.request_id,
+            ip: event.ip,
+            user_agent: event.user_agent,
+            seq: event.chain_seq,
+            hash: event.chain_hash.map(|hash| data_encoding::HEXLOWER.encode(&hash)),
+        }
+    }
+}
+
+async fn list(
+    State(stores): State<UserStores>,
+    Caller(caller): Caller,
+    Query(parameters): Query<Vec<(String, String)>>,
+    page: Page,
+) -> ApiResult<Response> {
+    let after = page.after(str::parse)?;
+    let events = stores.events(&caller.rights, search(&parameters)?, after, page.limit + 1).await?;
+    let items = events.into_iter().map(AuditItem::from).collect();
+    Ok(Json(page.answer(items, |item: &AuditItem| &item.place)).into_response())
+}
+
+/// An empty value counts as absent.
+fn search(parameters: &[(String, String)]) -> Result<AuditSearch, Error> {
+    let mut search = AuditSearch::default();
+    let AuditQuery { actor, action, target, outcome, from, to } = &mut search.query;
+    for (name, value) in parameters.iter().filter(|(_, value)| !value.is_empty()) {
+        match name.as_str() {
+            // `Page` reads these.
+            "limit" | "cursor" => {}
+            "tenant_id" | "tenantId" => once(name, &mut search.tenant, tenant(value)?)?,
+            "actor" => once(name, actor, text(name, value)?)?,
+            "action" => once(name, action, text(name, value)?)?,
+            "target" => once(name, target, text(name, value)?)?,
+            "outcome" => once(name, outcome, ended(value)?)?,
+            "from" => once(name, from, moment(name, value)?)?,
+            "to" => once(name, to, moment(name, value)?)?,
+            unknown => return Err(bad(format!("{} is not a parameter of this list", shown(unknown)))),
+        }
+    }
+    Ok(search)
+}
+
+fn once<T>(name: &str, field: &mut Option<T>, value: T) -> Result<(), Error> {
+    match field.replace(value) {
+        None => Ok(()),
+        Some(_) => Err(bad(format!("{name} is given twice"))),
+    }
+}
+
+fn tenant(value: &str) -> Result<TenantName, Error> {
+    if value == SYSTEM {
+        return Ok(TenantName::System);
+    }
+    Ok(TenantName::Tenant(Slug::parse_input(value)?))
+}
+
+pub(super) fn text(name: &str, value: &str) -> Result<String, Error> {
+    if value.len() > MAX_TEXT || value.chars().any(char::is_control) {
+        return Err(bad(format!("{name} must be at most {MAX_TEXT} bytes without control characters")));
+    }
+    Ok(value.to_owned())
+}
+
+fn ended(value: &str) -> Result<&'static str, Error> {
+    match value {
+        "ok" => Ok("ok"),
+        "refused" => Ok("refused"),
+        _ => Err(bad("outcome must be ok or refused")),
+    }
+}
+
+fn moment(name: &str, value: &str) -> Result<Timestamp, Error> {
+    let read: Result<Timestamp, serde::de::value::Error> =
+        Timestamp::deserialize(value.to_owned().into_deserializer());
+    read.map_err(|_| bad(format!("{name} {} (RFC 3339), with + written as %2B", Timestamp::FORM)))
+}
+
+fn shown(name: &str) -> String {
+    name.chars().filter(char::is_ascii_graphic).take(MAX_NAME).collect()
+}
+
+fn bad(detail: impl Into<std::borrow::Cow<'static, str>>) -> Error {
+    Error::bad_input(Code::InvalidParameter, detail)
+}

@@ -1,0 +1,134 @@
+//! Writes to the control plane with their differences, and their revert.
+
+use std::net::IpAddr;
+
+use axum::extract::State;
+use hellojohn_control::audit::{AuditRecord, ChangedMember, DocumentFate};
+use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::audit::SYSTEM;
+use hellojohn_domain::change_id::{ChangeId, InvalidChangeId};
+use hellojohn_service::catalogue::{CatalogueService, RevertObstacle};
+use hellojohn_service::user_store::UserStores;
+use hellojohn_service::{Code, WriteContext};
+use hellojohn_store::pg::control_audit::ChangeQuery;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::answer::AdminAnswer;
+use super::audit::text;
+use crate::ApiResult;
+use crate::server::extract::{Caller, Extracted, Page, PageOf, PathParam, Query, Segment};
+use crate::server::read_view::ReadView;
+
+#[derive(Debug, Serialize)]
+pub(super) struct ShownChange {
+    id: String,
+    at: Timestamp,
+    tenant_id: String,
+    action: String,
+    target: Option<String>,
+    actor: String,
+    ip: Option<IpAddr>,
+    request_id: String,
+    document: Option<DocumentFate>,
+    members: Vec<ShownMember>,
+    no_revert: Option<RevertObstacle>,
+}
+
+#[derive(Debug, Serialize)]
+struct ShownMember {
+    member: String,
+    before: Value,
+    after: Value,
+    secret: bool,
+}
+
+impl From<AuditRecord> for ShownChange {
+    fn from(record: AuditRecord) -> Self {
+        let shown = |ChangedMember { path, before, after, secret }| ShownMember {
+            member: path.join("."),
+            before,
+            after,
+            secret,
+        };
+        Self {
+            id: ChangeId::of(&record).to_string(),
+            no_revert: RevertObstacle::check(&record).err(),
+            at: record.at,
+            tenant_id: record.tenant.as_ref().map_or(SYSTEM, Slug::as_str).to_owned(),
+            action: record.action,
+            target: record.target,
+            actor: record.actor,
+            ip: record.ip,
+            request_id: record.request_id,
+            document: record.difference.as_ref().map(|difference| difference.document),
+            members: record
+                .difference
+                .into_iter()
+                .flat_map(|difference| difference.members)
+                .map(shown)
+                .collect(),
+        }
+    }
+}
+
+impl PathParam for ChangeId {
+    const NAME: &'static str = "change_id";
+    const CODE: Code = Code::InvalidParameter;
+    fn parse(text: &str) -> Result<Self, String> {
+        text.parse().map_err(|error: InvalidChangeId| error.to_string())
+    }
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct ChangeFilter {
+    #[serde(alias = "tenantId")]
+    tenant_id: String,
+    target: String,
+    action: String,
+}
+
+pub(super) async fn list(
+    ReadView(view): ReadView,
+    State(control): State<CatalogueService>,
+    State(stores): State<UserStores>,
+    Caller(caller): Caller,
+    Query(filter): Query<ChangeFilter>,
+    page: Page,
+) -> ApiResult<AdminAnswer<PageOf<ShownChange>>> {
+    let given = |value: String| Some(value).filter(|value| !value.is_empty());
+    let query = ChangeQuery {
+        tenant: given(filter.tenant_id).map(|slug| Slug::parse_input(&slug)).transpose()?,
+        target: given(text("target", &filter.target)?),
+        action: given(text("action", &filter.action)?),
+        before: page.after(str::parse)?,
+        ..ChangeQuery::default()
+    };
+    let changes = control.changes(&caller.rights, query, page.limit + 1, &stores).await?;
+    let items = changes.into_iter().map(ShownChange::from).collect();
+    Ok(AdminAnswer::list(view.applied_index(), page.answer(items, |item: &ShownChange| &item.id)))
+}
+
+pub(super) async fn get(
+    ReadView(view): ReadView,
+    State(control): State<CatalogueService>,
+    State(stores): State<UserStores>,
+    Caller(caller): Caller,
+    Segment(id): Segment<ChangeId>,
+) -> ApiResult<AdminAnswer<ShownChange>> {
+    Ok(AdminAnswer::list(
+        view.applied_index(),
+        control.find_change(&caller.rights, id, &stores).await?.into(),
+    ))
+}
+
+pub(super) async fn revert(
+    State(control): State<CatalogueService>,
+    State(stores): State<UserStores>,
+    Segment(id): Segment<ChangeId>,
+    Extracted(context): Extracted<WriteContext>,
+) -> ApiResult<AdminAnswer<ShownChange>> {
+    let (change, index) = control.revert(&context, id, &stores).await?;
+    Ok(AdminAnswer::list(index, change.into()))
+}

@@ -1,0 +1,165 @@
+//! Clients of a tenant.
+
+use std::ops::Bound;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse as _, Response};
+use hellojohn_control::documents::Client;
+use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::catalogue::{CatalogueService, StoredClient};
+use hellojohn_service::user_store::UserStores;
+use hellojohn_service::{Code, Error, WriteCondition, WriteContext};
+use serde::Deserialize;
+
+use super::answer::{AdminAnswer, deletion_answer};
+use super::body::{self, Object};
+use super::shown::ShownClient;
+use crate::ApiResult;
+use crate::server::extract::{Caller, Extracted, JsonBody, OptionalJsonBody, Page, PageOf, Query, Segment};
+use crate::server::read_view::{ReadView, set_applied};
+
+/// Longest search text in characters.
+const MAX_SEARCH: usize = 200;
+
+#[derive(Debug, Deserialize)]
+pub(super) struct ClientFilter {
+    /// Part of the client_id or the name, in any case.
+    q: Option<String>,
+}
+
+/// The parameter `q` in lower case.
+pub(super) fn search_text(q: Option<String>) -> Result<String, Error> {
+    let q = q.unwrap_or_default();
+    if q.chars().count() > MAX_SEARCH {
+        return Err(Error::bad_input(
+            Code::InvalidParameter,
+            format!("q may have at most {MAX_SEARCH} characters"),
+        ));
+    }
+    Ok(q.to_lowercase())
+}
+
+pub(super) async fn list(
+    ReadView(view): ReadView,
+    Caller(caller): Caller,
+    Segment(slug): Segment<Slug>,
+    Query(search): Query<ClientFilter>,
+    page: Page,
+) -> ApiResult<AdminAnswer<PageOf<ShownClient>>> {
+    let entry = caller.rights.tenant(&view, &slug)?;
+    let q = search_text(search.q)?;
+    let matches = |client: &Client| {
+        client.client_id.as_str().to_lowercase().contains(&q) || client.name.to_lowercase().contains(&q)
+    };
+    let after = page.after(ClientId::parse)?;
+    let start = after.as_ref().map_or(Bound::Unbounded, Bound::Excluded);
+    let items: Vec<ShownClient> = entry
+        .clients
+        .range::<_, ClientId>((start, Bound::Unbounded))
+        .filter(|(_, client)| matches(client))
+        .take(page.limit + 1)
+        .map(|(_, client)| client.into())
+        .collect();
+    Ok(AdminAnswer::list(view.applied_index(), page.answer(items, |shown| shown.client.client_id.as_str())))
+}
+
+pub(super) async fn get(
+    ReadView(view): ReadView,
+    Caller(caller): Caller,
+    Segment(slug): Segment<Slug>,
+    Segment(client_id): Segment<ClientId>,
+) -> ApiResult<AdminAnswer<ShownClient>> {
+    let entry = caller.rights.tenant(&view, &slug)?;
+    let client = entry.clients.get(&client_id).ok_or_else(|| Error::new(Code::ClientNotFound))?;
+    Ok(AdminAnswer::at(view.applied_index(), client.revision, client.into()))
+}
+
+pub(super) async fn put(
+    State(control): State<CatalogueService>,
+    State(stores): State<UserStores>,
+    Segment(slug): Segment<Slug>,
+    Segment(client_id): Segment<ClientId>,
+    Extracted(context): Extracted<WriteContext>,
+    JsonBody(body): JsonBody<Object>,
+) -> ApiResult<AdminAnswer<ShownClient>> {
+    let (patch, secret) = body::client(body, &client_id)?;
+    Ok(shown(control.put_client(&context, &slug, &client_id, patch, secret, &stores).await?))
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct DeleteClientQuery {
+    /// Keep the client, and only revoke its tokens.
+    #[serde(default)]
+    soft: bool,
+}
+
+pub(super) async fn delete(
+    State(control): State<CatalogueService>,
+    State(stores): State<UserStores>,
+    Segment(slug): Segment<Slug>,
+    Segment(client_id): Segment<ClientId>,
+    Query(how): Query<DeleteClientQuery>,
+    Extracted(by): Extracted<Administrator>,
+    Extracted(context): Extracted<WriteContext>,
+) -> ApiResult<Response> {
+    if how.soft {
+        if context.idempotency.is_some() {
+            let detail = "?soft=true takes no Idempotency-Key; it may be repeated as it is";
+            return Err(Error::bad_input(Code::InvalidHeader, detail).into());
+        }
+        control.revoke_client_tokens(&by, &slug, &client_id, context.precondition, &stores).await?;
+        return Ok(revoked(&control));
+    }
+    Ok(deletion_answer(&control.delete_client(&context, &slug, &client_id, &stores).await?))
+}
+
+pub(super) async fn revoke(
+    State(control): State<CatalogueService>,
+    State(stores): State<UserStores>,
+    Segment(slug): Segment<Slug>,
+    Segment(client_id): Segment<ClientId>,
+    Extracted(by): Extracted<Administrator>,
+) -> ApiResult<Response> {
+    control.revoke_client_tokens(&by, &slug, &client_id, WriteCondition::None, &stores).await?;
+    Ok(revoked(&control))
+}
+
+fn revoked(control: &CatalogueService) -> Response {
+    let mut response = StatusCode::NO_CONTENT.into_response();
+    set_applied(response.headers_mut(), control.plane().view().applied_index());
+    response
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct NewSecret {
+    /// Seconds for which the old secrets still work.
+    #[serde(default, alias = "overlapSeconds")]
+    overlap_seconds: u32,
+    /// A secret that is brought along.
+    #[serde(default, alias = "clientSecret")]
+    client_secret: Option<SecretString>,
+}
+
+pub(super) async fn rotate_secret(
+    State(control): State<CatalogueService>,
+    Segment(slug): Segment<Slug>,
+    Segment(client_id): Segment<ClientId>,
+    Extracted(context): Extracted<WriteContext>,
+    OptionalJsonBody(body): OptionalJsonBody<NewSecret>,
+) -> ApiResult<AdminAnswer<ShownClient>> {
+    let NewSecret { overlap_seconds, client_secret } = body;
+    Ok(shown(
+        control.rotate_client_secret(&context, &slug, &client_id, overlap_seconds, client_secret).await?,
+    ))
+}
+
+fn shown(put: StoredClient) -> AdminAnswer<ShownClient> {
+    let new_secret = put.secret.map(|secret| secret.expose().to_owned());
+    let revision = put.client.revision;
+    let body = ShownClient { client: put.client, new_secret };
+    AdminAnswer::at(put.index, revision, body).created(put.created)
+}

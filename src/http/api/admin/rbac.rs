@@ -1,0 +1,90 @@
+//! Roles of people and permissions of roles. User plane: every node answers.
+
+use axum::Json;
+use axum::extract::State;
+use hellojohn_domain::role::{Permission, Role};
+use hellojohn_domain::user::UserId;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::{NameChanges, PeopleService};
+use serde::{Deserialize, Serialize};
+
+use super::tenant_or_own::TenantOrOwn;
+use super::{FIND_PEOPLE, MANAGE, READ};
+use crate::server::extract::{Extracted, JsonBody, Segment};
+use crate::server::state::AppState;
+use crate::{ApiResult, Plane, Surface, Verb};
+
+/// The routes.
+pub fn surface() -> Surface<AppState> {
+    const ROLES: &str = "/v1/admin/rbac/users/{user_id}/roles";
+    const PERMISSIONS: &str = "/v1/admin/rbac/roles/{role}/perms";
+    Surface::new()
+        .route(Verb::Get, ROLES, Plane::User, FIND_PEOPLE, roles)
+        .route(Verb::Post, ROLES, Plane::User, MANAGE, change_roles)
+        .route(Verb::Get, PERMISSIONS, Plane::User, READ, permissions)
+        .route(Verb::Post, PERMISSIONS, Plane::User, MANAGE, change_permissions)
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ChangeBody<T> {
+    #[serde(default = "Vec::new")]
+    add: Vec<T>,
+    #[serde(default = "Vec::new")]
+    remove: Vec<T>,
+}
+
+impl<T> From<ChangeBody<T>> for NameChanges<T> {
+    fn from(ChangeBody { add, remove }: ChangeBody<T>) -> Self {
+        Self { add, remove }
+    }
+}
+
+#[derive(Serialize)]
+struct RolesAnswer {
+    roles: Vec<Role>,
+}
+
+#[derive(Serialize)]
+struct PermissionsAnswer {
+    permissions: Vec<Permission>,
+}
+
+async fn roles(
+    State(people): State<PeopleService>,
+    Extracted(by): Extracted<Administrator>,
+    TenantOrOwn(tenant): TenantOrOwn,
+    Segment(id): Segment<UserId>,
+) -> ApiResult<Json<RolesAnswer>> {
+    Ok(Json(RolesAnswer { roles: people.roles_of_user(&by, &tenant, id).await? }))
+}
+
+async fn change_roles(
+    State(people): State<PeopleService>,
+    TenantOrOwn(tenant): TenantOrOwn,
+    Segment(id): Segment<UserId>,
+    Extracted(by): Extracted<Administrator>,
+    JsonBody(body): JsonBody<ChangeBody<Role>>,
+) -> ApiResult<Json<RolesAnswer>> {
+    Ok(Json(RolesAnswer { roles: people.change_roles(&by, &tenant, id, &body.into()).await? }))
+}
+
+async fn permissions(
+    State(people): State<PeopleService>,
+    Extracted(by): Extracted<Administrator>,
+    TenantOrOwn(tenant): TenantOrOwn,
+    Segment(role): Segment<Role>,
+) -> ApiResult<Json<PermissionsAnswer>> {
+    Ok(Json(PermissionsAnswer { permissions: people.permissions_of_role(&by, &tenant, &role).await? }))
+}
+
+async fn change_permissions(
+    State(people): State<PeopleService>,
+    TenantOrOwn(tenant): TenantOrOwn,
+    Segment(role): Segment<Role>,
+    Extracted(by): Extracted<Administrator>,
+    JsonBody(body): JsonBody<ChangeBody<Permission>>,
+) -> ApiResult<Json<PermissionsAnswer>> {
+    let permissions = people.change_permissions(&by, &tenant, &role, &body.into()).await?;
+    Ok(Json(PermissionsAnswer { permissions }))
+}

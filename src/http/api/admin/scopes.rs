@@ -1,0 +1,86 @@
+//! The scope catalogue of a tenant.
+
+use std::collections::BTreeMap;
+
+use axum::extract::State;
+use hellojohn_control::documents::{ClaimSource, Scope};
+use hellojohn_control::{ScopeName, ScopesMode, Slug};
+use hellojohn_service::WriteContext;
+use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::user_store::UserStores;
+use serde::{Deserialize, Serialize};
+
+use super::answer::AdminAnswer;
+use crate::ApiResult;
+use crate::server::extract::{Caller, Extracted, JsonBody, Query, Segment};
+use crate::server::read_view::ReadView;
+
+/// The catalogue, in answers.
+#[derive(Debug, Serialize)]
+pub(super) struct ScopesBody {
+    scopes: Vec<Scope>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct PutScopesBody {
+    scopes: Vec<ScopeInput>,
+}
+
+/// A scope in which no `claims` differs from an empty list.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ScopeInput {
+    name: ScopeName,
+    #[serde(default)]
+    description: String,
+    #[serde(default, deserialize_with = "list_not_null")]
+    claims: Option<Vec<String>>,
+    #[serde(default)]
+    claim_sources: BTreeMap<String, ClaimSource>,
+}
+
+fn list_not_null<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Vec<String>>, D::Error> {
+    Vec::deserialize(from).map(Some)
+}
+
+impl From<ScopeInput> for Scope {
+    fn from(ScopeInput { name, description, claims, claim_sources }: ScopeInput) -> Self {
+        Self {
+            claims: claims.unwrap_or_else(|| Scope::standard_claims(&name)),
+            name,
+            description,
+            claim_sources,
+        }
+    }
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct PutScopesQuery {
+    #[serde(default)]
+    mode: ScopesMode,
+}
+
+pub(super) async fn get(
+    ReadView(view): ReadView,
+    Caller(caller): Caller,
+    Segment(slug): Segment<Slug>,
+) -> ApiResult<AdminAnswer<ScopesBody>> {
+    let entry = caller.rights.tenant(&view, &slug)?;
+    let body = ScopesBody { scopes: entry.scopes.scopes.clone() };
+    Ok(AdminAnswer::at(view.applied_index(), entry.scopes.revision, body))
+}
+
+pub(super) async fn put(
+    State(control): State<CatalogueService>,
+    State(stores): State<UserStores>,
+    Segment(slug): Segment<Slug>,
+    Query(query): Query<PutScopesQuery>,
+    Extracted(context): Extracted<WriteContext>,
+    JsonBody(body): JsonBody<PutScopesBody>,
+) -> ApiResult<AdminAnswer<ScopesBody>> {
+    let scopes = body.scopes.into_iter().map(Scope::from).collect();
+    let (catalogue, index) = control.put_scopes(&context, &slug, scopes, query.mode, &stores).await?;
+    let body = ScopesBody { scopes: catalogue.scopes.clone() };
+    Ok(AdminAnswer::at(index, catalogue.revision, body))
+}

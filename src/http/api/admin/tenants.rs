@@ -1,0 +1,85 @@
+//! Tenants.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::response::Response;
+use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_service::WriteContext;
+use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::user_store::UserStores;
+use serde::Deserialize;
+
+use super::answer::{AdminAnswer, deletion_answer};
+use super::body::{self, Object};
+use super::clients::search_text;
+use super::shown::ShownTenant;
+use crate::ApiResult;
+use crate::server::extract::{Caller, Extracted, JsonBody, Page, PageOf, Query, Segment};
+use crate::server::read_view::ReadView;
+
+#[derive(Debug, Deserialize)]
+pub(super) struct TenantFilter {
+    /// Part of the slug or the name, in any case.
+    q: Option<String>,
+}
+
+pub(super) async fn list(
+    ReadView(view): ReadView,
+    Caller(caller): Caller,
+    Query(filter): Query<TenantFilter>,
+    page: Page,
+) -> ApiResult<AdminAnswer<PageOf<ShownTenant>>> {
+    let after = page.after(Slug::parse)?;
+    let (own, q) = (caller.rights.own_tenant(), search_text(filter.q)?);
+    let is_shown = |entry: &&Arc<TenantEntry>| {
+        let (slug, name) = (&entry.tenant.slug, &entry.tenant.name);
+        own.is_none_or(|own| own == slug) && (slug.as_str().contains(&q) || name.to_lowercase().contains(&q))
+    };
+    let found = view.tenants_after(after.as_ref()).filter(is_shown).take(page.limit + 1);
+    let items: Vec<ShownTenant> = found.map(|entry| ShownTenant(Arc::clone(&entry.tenant))).collect();
+    Ok(AdminAnswer::list(view.applied_index(), page.answer(items, |shown| shown.0.slug.as_str())))
+}
+
+pub(super) async fn get(
+    ReadView(view): ReadView,
+    Caller(caller): Caller,
+    Segment(slug): Segment<Slug>,
+) -> ApiResult<AdminAnswer<ShownTenant>> {
+    let entry = caller.rights.tenant(&view, &slug)?;
+    let tenant = Arc::clone(&entry.tenant);
+    Ok(AdminAnswer::at(view.applied_index(), tenant.revision, ShownTenant(tenant)))
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct PutTenantQuery {
+    force: Option<String>,
+}
+
+pub(super) async fn put(
+    State(control): State<CatalogueService>,
+    State(stores): State<UserStores>,
+    Segment(slug): Segment<Slug>,
+    Query(query): Query<PutTenantQuery>,
+    Extracted(context): Extracted<WriteContext>,
+    JsonBody(body): JsonBody<Object>,
+) -> ApiResult<AdminAnswer<ShownTenant>> {
+    let input = body::tenant(body, &slug)?;
+    if query.force.as_deref() != Some("1")
+        && let Some(dsn) = stores.new_dsn(&slug, &input)
+    {
+        control.check_tenant(&context.principal.rights, &slug, input.clone())?;
+        stores.check_new_dsn(&dsn).await?;
+    }
+    let (tenant, created, index) = control.put_tenant(&context, &slug, input, &stores).await?;
+    Ok(AdminAnswer::at(index, tenant.revision, ShownTenant(tenant)).created(created))
+}
+
+pub(super) async fn delete(
+    State(control): State<CatalogueService>,
+    State(stores): State<UserStores>,
+    Segment(slug): Segment<Slug>,
+    Extracted(context): Extracted<WriteContext>,
+) -> ApiResult<Response> {
+    Ok(deletion_answer(&control.delete_tenant(&context, &slug, &stores).await?))
+}

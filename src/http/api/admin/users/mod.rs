@@ -1,0 +1,131 @@
+//! The accounts of a tenant, for administrators. User plane: every node answers.
+
+mod create;
+mod edit;
+mod list;
+mod mfa;
+mod sessions;
+mod status;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse as _, Response};
+use hellojohn_control::Timestamp;
+use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::PeopleService;
+use serde::Serialize;
+use serde_json::{Map, Value};
+
+use super::{FIND_PEOPLE, HELP_PEOPLE, MANAGE};
+use crate::server::extract::{Extracted, QueryTenant, Segment};
+use crate::server::state::AppState;
+use crate::{ApiResult, Plane, Surface, Verb};
+
+/// The routes.
+pub fn surface() -> Surface<AppState> {
+    use Plane::User;
+    use Verb::{Delete, Get, Patch, Post};
+    const USERS: &str = "/v1/admin/users";
+    const USER: &str = "/v1/admin/users/{user_id}";
+    const SESSIONS: &str = "/v1/admin/users/{user_id}/sessions";
+    Surface::new()
+        .route(Get, USERS, User, FIND_PEOPLE, list::list)
+        .route(Post, USERS, User, MANAGE, create::create)
+        .route(Get, USER, User, FIND_PEOPLE, get)
+        .route(Patch, USER, User, MANAGE, edit::edit)
+        .route(Delete, USER, User, MANAGE, delete)
+        .route(Post, "/v1/admin/users/{user_id}/disable", User, MANAGE, status::disable)
+        .route(Post, "/v1/admin/users/{user_id}/enable", User, MANAGE, status::enable)
+        .route(Post, "/v1/admin/users/{user_id}/unlock", User, HELP_PEOPLE, status::unlock)
+        .route(Post, "/v1/admin/users/{user_id}/invite", User, HELP_PEOPLE, invite)
+        .route(Get, "/v1/admin/users/{user_id}/mfa", User, FIND_PEOPLE, mfa::get)
+        .route(Delete, "/v1/admin/users/{user_id}/mfa", User, HELP_PEOPLE, mfa::reset)
+        .route(Get, SESSIONS, User, FIND_PEOPLE, sessions::list)
+        .route(Delete, SESSIONS, User, HELP_PEOPLE, sessions::end_all)
+}
+
+/// An account, as an administrator may see it.
+#[derive(Debug, Serialize)]
+struct UserBody {
+    id: UserId,
+    email: String,
+    username: Option<String>,
+    email_verified: bool,
+    given_name: Option<String>,
+    family_name: Option<String>,
+    picture: Option<String>,
+    locale: Option<String>,
+    custom: Map<String, Value>,
+    status: UserStatus,
+    has_password: bool,
+    sys_admin: bool,
+    failed_logins: u32,
+    locked_until: Option<Timestamp>,
+    created_at: Timestamp,
+    updated_at: Timestamp,
+    last_login_at: Option<Timestamp>,
+}
+
+impl From<User> for UserBody {
+    fn from(user: User) -> Self {
+        Self {
+            id: user.id,
+            email: user.email.shown().to_owned(),
+            username: user.username,
+            email_verified: user.email_verified,
+            given_name: user.given_name,
+            family_name: user.family_name,
+            picture: user.picture,
+            locale: user.locale,
+            custom: user.custom,
+            status: user.status,
+            has_password: user.password_hash.is_some(),
+            sys_admin: user.sys_admin,
+            failed_logins: user.failed_logins,
+            locked_until: user.locked_until,
+            created_at: user.created_at,
+            updated_at: user.updated_at,
+            last_login_at: user.last_login_at,
+        }
+    }
+}
+
+#[derive(Serialize)]
+struct UserAnswer {
+    user: UserBody,
+}
+
+fn shown(user: User) -> Response {
+    Json(UserAnswer { user: user.into() }).into_response()
+}
+
+async fn get(
+    State(people): State<PeopleService>,
+    Extracted(by): Extracted<Administrator>,
+    QueryTenant(tenant): QueryTenant,
+    Segment(id): Segment<UserId>,
+) -> ApiResult<Response> {
+    Ok(shown(people.read_user(&by, &tenant, id).await?))
+}
+
+async fn invite(
+    State(people): State<PeopleService>,
+    QueryTenant(tenant): QueryTenant,
+    Segment(id): Segment<UserId>,
+    Extracted(by): Extracted<Administrator>,
+) -> ApiResult<StatusCode> {
+    people.invite_user(&by, &tenant, id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+async fn delete(
+    State(people): State<PeopleService>,
+    QueryTenant(tenant): QueryTenant,
+    Segment(id): Segment<UserId>,
+    Extracted(by): Extracted<Administrator>,
+) -> ApiResult<StatusCode> {
+    people.delete_user(&by, &tenant, id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

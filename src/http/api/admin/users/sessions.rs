@@ -1,0 +1,42 @@
+//! GET and DELETE /v1/admin/users/{user_id}/sessions.
+
+use axum::Json;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::PeopleService;
+use serde::Serialize;
+
+use crate::ApiResult;
+use crate::api::sessions::SessionBody;
+use crate::server::extract::{Extracted, Page, PathParam as _, QueryTenant, Segment};
+
+#[derive(Serialize)]
+struct Ended {
+    ended: u64,
+}
+
+pub(super) async fn list(
+    State(people): State<PeopleService>,
+    Extracted(by): Extracted<Administrator>,
+    QueryTenant(tenant): QueryTenant,
+    Segment(id): Segment<UserId>,
+    page: Page,
+) -> ApiResult<Response> {
+    let sessions =
+        people.list_sessions_of_user(&by, &tenant, id, page.after(FamilyId::parse)?, page.limit + 1).await?;
+    let items = sessions.into_iter().map(SessionBody::from).collect();
+    Ok(Json(page.answer(items, SessionBody::id)).into_response())
+}
+
+pub(super) async fn end_all(
+    State(people): State<PeopleService>,
+    QueryTenant(tenant): QueryTenant,
+    Segment(id): Segment<UserId>,
+    Extracted(by): Extracted<Administrator>,
+) -> ApiResult<Response> {
+    let ended = people.end_sessions_of_user(&by, &tenant, id).await?;
+    Ok(Json(Ended { ended }).into_response())
+}

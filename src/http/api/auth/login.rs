@@ -1,0 +1,49 @@
+//! POST /v1/auth/login.
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::Response;
+use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{Credentials, LoginService};
+use serde::Deserialize;
+
+use super::response::login_response;
+use crate::ApiResult;
+use crate::api::mfa::proof_of;
+use crate::server::cookies::{self, CookieRules};
+use crate::server::extract::{Extracted, JsonBody};
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct LoginBody {
+    #[serde(default, alias = "tenantId")]
+    tenant_id: Option<Slug>,
+    #[serde(alias = "clientId")]
+    client_id: ClientId,
+    email: String,
+    password: SecretString,
+    #[serde(default, alias = "mfaCode")]
+    mfa_code: Option<TotpCode>,
+    #[serde(default, alias = "recoveryCode")]
+    recovery_code: Option<RecoveryCode>,
+}
+
+pub(super) async fn login(
+    State(accounts): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
+    State(rules): State<CookieRules>,
+    headers: HeaderMap,
+    JsonBody(body): JsonBody<LoginBody>,
+) -> ApiResult<Response> {
+    let LoginBody { tenant_id, client_id, email, password, mfa_code, recovery_code } = body;
+    let proof = proof_of(mfa_code, recovery_code)?;
+    let device = cookies::value_of(&headers, cookies::DEVICE);
+    let tenant = accounts.tenant_meant(tenant_id, Some(&client_id), None)?;
+    let credentials = Credentials { tenant, email, password, proof, device };
+    let reached = accounts.log_in_for_tokens(&requester, &client_id, &credentials).await?;
+    Ok(login_response(&reached, &rules, &headers)?)
+}

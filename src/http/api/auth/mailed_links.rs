@@ -1,0 +1,155 @@
+//! Mailed links: POST /v1/auth/verify-email/start, GET /v1/auth/verify-email, POST /v1/auth/forgot, POST
+//! /v1/auth/reset.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LinkRequest, LoginService, PasswordReset};
+use hellojohn_service::{Code, Error, FieldError};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::accepted;
+use super::response::login_response;
+use crate::ApiResult;
+use crate::server::bearer::{BearerToken, bearer_of};
+use crate::server::cookies::CookieRules;
+use crate::server::extract::{Extracted, JsonBody, OptionalJsonBody, Query};
+use crate::server::redirect::redirect;
+use crate::server::relative_address::relative_address;
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct LinkRequestBody {
+    #[serde(default, alias = "tenantId")]
+    tenant_id: Option<Slug>,
+    #[serde(default, alias = "clientId")]
+    client_id: Option<ClientId>,
+    email: String,
+}
+
+impl LinkRequestBody {
+    fn into_request(self, accounts: &LoginService, headers: &HeaderMap) -> Result<LinkRequest, Error> {
+        let tenant = accounts.tenant_meant(
+            self.tenant_id,
+            self.client_id.as_ref(),
+            bearer_of(headers).ok().as_ref().map(BearerToken::expose),
+        )?;
+        Ok(LinkRequest { tenant, client_id: self.client_id, email: self.email })
+    }
+}
+
+/// The same fields, or none if a bearer token tells the person.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct VerificationBody {
+    #[serde(default, alias = "tenantId")]
+    tenant_id: Option<Slug>,
+    #[serde(default, alias = "clientId")]
+    client_id: Option<ClientId>,
+    #[serde(default)]
+    email: Option<String>,
+}
+
+pub(super) async fn start_verification(
+    State(accounts): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
+    headers: HeaderMap,
+    OptionalJsonBody(body): OptionalJsonBody<VerificationBody>,
+) -> ApiResult<Response> {
+    match body {
+        VerificationBody { tenant_id, client_id, email: Some(email) } => {
+            let asked = LinkRequestBody { tenant_id, client_id, email }.into_request(&accounts, &headers)?;
+            accounts.request_verification(&requester, &asked).await?;
+        }
+        VerificationBody { tenant_id: None, client_id: None, email: None }
+            if headers.contains_key(header::AUTHORIZATION) =>
+        {
+            let bearer = bearer_of(&headers)?;
+            accounts.request_verification_by_token(&requester, bearer.expose()).await?;
+        }
+        VerificationBody { tenant_id, client_id, email: None } => {
+            let fields = [("tenant_id", tenant_id.is_none() && client_id.is_none()), ("email", true)];
+            let missing = fields.into_iter().filter(|(_, missing)| *missing);
+            let missing = missing.map(|(field, _)| FieldError::new(field, "required", "is required"));
+            return Err(Error::invalid(missing.collect()).into());
+        }
+    }
+    Ok(accepted())
+}
+
+pub(super) async fn forgot(
+    State(accounts): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
+    headers: HeaderMap,
+    JsonBody(body): JsonBody<LinkRequestBody>,
+) -> ApiResult<Response> {
+    accounts.request_password_reset(&requester, &body.into_request(&accounts, &headers)?).await?;
+    Ok(accepted())
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct MailTokenQuery {
+    pub(crate) token: SecretString,
+}
+
+/// Confirms the address for programs that ask for JSON. Browsers are sent to a page with a button, because mail
+/// scanners open links before people do.
+pub(super) async fn verify_email(
+    State(accounts): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
+    uri: Uri,
+    headers: HeaderMap,
+    Query(MailTokenQuery { token }): Query<MailTokenQuery>,
+) -> ApiResult<Response> {
+    if wants_json(&headers) {
+        accounts.verify_email(&requester, &token).await?;
+        return Ok(Json(json!({"email_verified": true})).into_response());
+    }
+    // Only a well-formed token may go into the header. Its characters need no escaping in a URL.
+    let token = OpaqueToken::parse_of(TokenKind::Mail, token.expose())
+        .map_err(|_| Error::new(Code::InvalidMailToken))?;
+    let page = format!("/verify-email?token={}", token.expose());
+    Ok(redirect(&relative_address(uri.path(), &page))?)
+}
+
+/// Whether `Accept` names JSON and not HTML.
+fn wants_json(headers: &HeaderMap) -> bool {
+    let accepted = headers.get_all(header::ACCEPT).iter().filter_map(|value| value.to_str().ok());
+    let kinds: Vec<&str> = accepted
+        .flat_map(|value| value.split(','))
+        .map(|kind| kind.split(';').next().unwrap_or_default().trim())
+        .collect();
+    let names = |wanted: &str| kinds.iter().any(|kind| kind.eq_ignore_ascii_case(wanted));
+    names("application/json") && !names("text/html")
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ResetPasswordBody {
+    token: SecretString,
+    #[serde(alias = "newPassword")]
+    new_password: SecretString,
+    #[serde(default, alias = "clientId")]
+    client_id: Option<ClientId>,
+}
+
+pub(super) async fn reset(
+    State(accounts): State<LoginService>,
+    State(rules): State<CookieRules>,
+    Extracted(requester): Extracted<Requester>,
+    headers: HeaderMap,
+    JsonBody(body): JsonBody<ResetPasswordBody>,
+) -> ApiResult<Response> {
+    let ResetPasswordBody { token, new_password, client_id } = body;
+    let reset = PasswordReset { token, new_password, client_id, log_in: true };
+    Ok(match accounts.reset_password(&requester, &reset).await?.login {
+        Some(login) => login_response(&login, &rules, &headers)?,
+        None => StatusCode::NO_CONTENT.into_response(),
+    })
+}

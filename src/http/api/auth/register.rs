@@ -1,0 +1,63 @@
+//! POST /v1/auth/register.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{FirstSession, LoginService, NewSession, Registration, RegistrationOutcome};
+use serde::{Deserialize, Serialize};
+
+use super::response::{OwnAccountBody, TokensBody};
+use crate::ApiResult;
+use crate::server::extract::{Extracted, JsonBody};
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct RegisterBody {
+    #[serde(alias = "tenantId")]
+    tenant_id: Slug,
+    #[serde(alias = "clientId")]
+    client_id: ClientId,
+    email: String,
+    password: SecretString,
+    #[serde(default, alias = "givenName")]
+    given_name: Option<String>,
+    #[serde(default, alias = "familyName")]
+    family_name: Option<String>,
+}
+
+#[derive(Serialize)]
+struct RegisteredBody<'a> {
+    user: OwnAccountBody<'a>,
+    #[serde(flatten)]
+    tokens: Option<TokensBody<'a>>,
+}
+
+pub(super) async fn register(
+    State(accounts): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
+    JsonBody(body): JsonBody<RegisterBody>,
+) -> ApiResult<Response> {
+    let registration = Registration {
+        tenant: body.tenant_id,
+        client_id: body.client_id,
+        email: body.email,
+        password: body.password,
+        given_name: body.given_name,
+        family_name: body.family_name,
+        first_session: FirstSession::Tokens,
+    };
+    let registered = match accounts.register(&requester, &registration).await? {
+        RegistrationOutcome::Made(registered) => registered,
+        RegistrationOutcome::ToldByMail => return Ok(super::accepted()),
+    };
+    let tokens = match &registered.started {
+        Some(NewSession::Tokens(tokens)) => Some(TokensBody::from(tokens)),
+        Some(NewSession::Browser(_)) | None => None,
+    };
+    let answer = RegisteredBody { user: OwnAccountBody::from(&registered.user), tokens };
+    Ok((StatusCode::CREATED, Json(answer)).into_response())
+}

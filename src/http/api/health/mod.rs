@@ -1,0 +1,74 @@
+//! `/livez`, `/readyz` and `/metrics`.
+
+pub mod gauges;
+mod ready;
+pub mod state;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse as _, Response};
+use hellojohn_service::Code;
+pub(crate) use ready::readiness;
+use serde::Serialize;
+pub use state::HealthState;
+
+use crate::server::route::READYZ;
+use crate::server::state::AppState;
+use crate::{ApiResult, Auth, Plane, Surface, Verb};
+
+/// The routes of the public listener.
+pub fn surface() -> Surface<AppState> {
+    use Auth::Public;
+    use Plane::User;
+    Surface::new()
+        .route(Verb::Get, "/livez", User, Public, live)
+        .route(Verb::Get, READYZ, User, Public, ready::ready)
+        .route(Verb::Get, "/metrics", User, Public, public_metrics)
+        .route(Verb::Post, "/__dev/shutdown", User, Public, shut_down)
+}
+
+/// The routes of the listener at `METRICS_ADDR`.
+pub fn metrics_surface() -> Surface<HealthState> {
+    Surface::new().route(Verb::Get, "/livez", Plane::User, Auth::Public, live).route(
+        Verb::Get,
+        "/metrics",
+        Plane::User,
+        Auth::Public,
+        metrics,
+    )
+}
+
+#[derive(Debug, Serialize)]
+struct StatusBody {
+    status: &'static str,
+}
+
+/// 200 while the process runs. Nothing else is checked.
+async fn live() -> Json<StatusBody> {
+    Json(StatusBody { status: "ok" })
+}
+
+async fn public_metrics(State(state): State<HealthState>) -> ApiResult<Response> {
+    if state.metrics_elsewhere() { Err(Code::RouteNotFound.into()) } else { Ok(figures(&state).await) }
+}
+
+async fn metrics(State(state): State<HealthState>) -> Response {
+    figures(&state).await
+}
+
+async fn figures(state: &HealthState) -> Response {
+    gauges::publish(state.health()).await;
+    const TEXT: HeaderValue = HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
+    ([(header::CONTENT_TYPE, TEXT)], state.render_metrics()).into_response()
+}
+
+/// Stops the process like SIGINT. Without `ALLOW_DEV_SHUTDOWN` the answer is 404.
+async fn shut_down(State(state): State<HealthState>) -> ApiResult<(StatusCode, Json<StatusBody>)> {
+    let stop = state.dev_shutdown().ok_or(Code::RouteNotFound)?;
+    stop.cancel();
+    Ok((StatusCode::ACCEPTED, Json(StatusBody { status: "stopping" })))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,68 @@
+//! The state of the health routes.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use hellojohn_service::health::HealthService;
+use metrics_exporter_prometheus::PrometheusHandle;
+use tokio_util::sync::CancellationToken;
+
+use crate::server::error::leader::LeaderRedirects;
+
+/// The parts of a [`HealthState`].
+pub struct HealthParts {
+    /// Checks this node.
+    pub health: HealthService,
+    /// `LEADER_REDIRECTS`, by node.
+    pub leader_redirects: LeaderRedirects,
+    /// The recorder of the process.
+    pub metrics: PrometheusHandle,
+    /// Whether `/metrics` is served at `METRICS_ADDR` only.
+    pub metrics_elsewhere: bool,
+    /// Stops the process; only with `ALLOW_DEV_SHUTDOWN`.
+    pub dev_shutdown: Option<CancellationToken>,
+}
+
+/// The state of the health routes. Cheap to clone.
+#[derive(Clone)]
+pub struct HealthState(Arc<HealthParts>);
+
+impl fmt::Debug for HealthState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("HealthState").field("health", &self.0.health).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for HealthParts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("HealthParts").field("health", &self.health).finish_non_exhaustive()
+    }
+}
+
+impl HealthState {
+    /// The state of these parts.
+    pub fn new(parts: HealthParts) -> Self {
+        Self(Arc::new(parts))
+    }
+
+    pub(super) fn health(&self) -> &HealthService {
+        &self.0.health
+    }
+
+    pub(super) fn leader_redirects(&self) -> BTreeMap<String, String> {
+        self.0.leader_redirects.by_node()
+    }
+
+    pub(super) fn metrics_elsewhere(&self) -> bool {
+        self.0.metrics_elsewhere
+    }
+
+    pub(super) fn dev_shutdown(&self) -> Option<&CancellationToken> {
+        self.0.dev_shutdown.as_ref()
+    }
+
+    pub(crate) fn render_metrics(&self) -> String {
+        self.0.metrics.render()
+    }
+}

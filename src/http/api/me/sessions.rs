@@ -1,0 +1,45 @@
+//! GET /v1/me/sessions, DELETE /v1/me/sessions/{session_id}.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::LoginService;
+use hellojohn_service::own_account::OwnAccountService;
+
+use crate::ApiResult;
+use crate::api::sessions::SessionBody;
+use crate::server::cookies::CookieRules;
+use crate::server::extract::{Caller, Extracted, Page, PathParam as _, Segment};
+
+pub(super) async fn list(
+    State(accounts): State<LoginService>,
+    State(account): State<OwnAccountService>,
+    State(rules): State<CookieRules>,
+    Caller(principal): Caller,
+    headers: HeaderMap,
+    page: Page,
+) -> ApiResult<Response> {
+    let sessions =
+        account.list_own_sessions(&principal, page.after(FamilyId::parse)?, page.limit + 1).await?;
+    let current = principal.session_id.as_deref();
+    let held = rules.sessions_in(&headers);
+    let browser = match held.iter().find(|token| token.tenant().as_str() == principal.tenant) {
+        Some(token) => accounts.live_browser_session(token).await?.map(|session| session.id),
+        None => None,
+    };
+    let items = sessions.into_iter().map(|session| SessionBody::own(session, current, browser)).collect();
+    Ok(Json(page.answer(items, SessionBody::id)).into_response())
+}
+
+pub(super) async fn end(
+    State(account): State<OwnAccountService>,
+    Caller(principal): Caller,
+    Extracted(requester): Extracted<Requester>,
+    Segment(session): Segment<FamilyId>,
+) -> ApiResult<StatusCode> {
+    account.end_own_session(&requester, &principal, session).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

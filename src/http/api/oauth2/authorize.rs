@@ -1,0 +1,211 @@
+//! GET and POST /oauth2/authorize.
+
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, Uri, header};
+use axum::response::Response;
+use hellojohn_control::Slug;
+use hellojohn_control::documents::ResponseMode;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::LOA_TWO;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::{
+    AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentPrompt, LoginPrompt, OAuthService, Params,
+};
+use hellojohn_service::{Code, Error, Result};
+use hellojohn_texts::Language;
+use url::form_urlencoded;
+
+use super::parameters;
+use super::token::tenant_hint;
+use crate::pages::language::RequestLanguage as _;
+use crate::pages::{ErrorPlace, FormCookie, error_page, post_back, tenant_of_error};
+use crate::server::bearer::bearer_of;
+use crate::server::cookies::CookieRules;
+use crate::server::error::oauth::{described, error_of};
+use crate::server::extract::{Extracted, PathTenant};
+use crate::server::redirect::redirect;
+use crate::server::relative_address::relative_address;
+use crate::{ApiError, ApiResult};
+
+pub(super) async fn get(
+    State(oauth): State<OAuthService>,
+    State(rules): State<CookieRules>,
+    Extracted(requester): Extracted<Requester>,
+    PathTenant(path): PathTenant,
+    request: Request,
+) -> ApiResult<Response> {
+    let params = parameters::parse_query(request.uri().query());
+    answer(&oauth, &rules, &requester, (path, request.uri()), request.headers(), params).await
+}
+
+pub(super) async fn post(
+    State(oauth): State<OAuthService>,
+    State(rules): State<CookieRules>,
+    Extracted(requester): Extracted<Requester>,
+    PathTenant(path): PathTenant,
+    request: Request,
+) -> ApiResult<Response> {
+    let (uri, headers) = (request.uri().clone(), request.headers().clone());
+    let params = parameters::read_form(request).await.map(|(_, params)| params);
+    answer(&oauth, &rules, &requester, (path, &uri), &headers, params).await
+}
+
+async fn answer(
+    oauth: &OAuthService,
+    rules: &CookieRules,
+    requester: &Requester,
+    (path, uri): (Option<Slug>, &Uri),
+    headers: &HeaderMap,
+    params: Result<Params>,
+) -> ApiResult<Response> {
+    let ui_locales = params.as_ref().ok().and_then(|params| params.get("ui_locales"));
+    let reader = (!is_program(headers))
+        .then(|| Language::switched_to(uri).unwrap_or_else(|| Language::of(ui_locales, headers)));
+    let bound = FormCookie::of_browser(oauth, rules, headers);
+    let decided = async {
+        let params = params.as_ref().map_err(Clone::clone)?;
+        let bearer = bearer_of(headers).ok().map(|bearer| SecretString::from(bearer.expose()));
+        let (sessions, browser) = (&rules.sessions_in(headers), bound.cookie());
+        oauth
+            .authorize(&AuthorizeInput {
+                requester,
+                path: path.clone(),
+                params,
+                sessions,
+                browser,
+                bearer,
+                consent_answer: None,
+            })
+            .await
+    };
+    let refused = |error: ApiError| {
+        let client = params.as_ref().ok().and_then(|params| {
+            oauth.name_client(&tenant_hint(path.clone(), params), params.get("client_id"), params)
+        });
+        error.of_client(client)
+    };
+    match (decided.await, reader) {
+        (Ok(decision), reader) => {
+            let comes_back =
+                !matches!(decision, AuthorizeOutcome::Granted(_) | AuthorizeOutcome::Refused(..));
+            let mut response = outcome_response(decision, uri.path(), reader).map_err(refused)?;
+            if comes_back {
+                response.headers_mut().append(header::SET_COOKIE, bound.header(rules)?);
+            }
+            Ok(response)
+        }
+        // The redirect URI is not verified, so the error must not go there.
+        (Err(error), None) => Err(refused(error.into())),
+        (Err(error), Some(language)) => {
+            let hosted = tenant_of_error(oauth, uri.path(), params.as_ref().unwrap_or(&Params::default()));
+            let place =
+                ErrorPlace { language, path: uri.path(), query: uri.query(), hosted: hosted.as_ref() };
+            let page = error_page(place, &error);
+            Ok(refused(error.into()).told_by(page))
+        }
+    }
+}
+
+/// The answer to the client, with the error that it tells; otherwise the decision that needs a page.
+pub(crate) fn client_response(
+    decision: AuthorizeOutcome,
+) -> std::result::Result<(AuthorizationResponse, Option<ApiError>), AuthorizeOutcome> {
+    match decision {
+        AuthorizeOutcome::Granted(back) => Ok((back, None)),
+        AuthorizeOutcome::Refused(mut back, client, error) => {
+            let (_, name) = error_of(error.code());
+            back.params.splice(0..0, [("error", name.to_owned()), ("error_description", described(&error))]);
+            Ok((back, Some(ApiError::from(error).of_client(Some(client)))))
+        }
+        AuthorizeOutcome::LogIn(_) | AuthorizeOutcome::ConfirmAddress(_) | AuthorizeOutcome::Consent(_) => {
+            Err(decision)
+        }
+    }
+}
+
+/// The HTTP answer to a decision on a request for the path `from`. `reader` is the language of a person; programs have
+/// none and get JSON.
+pub(crate) fn outcome_response(
+    decision: AuthorizeOutcome,
+    from: &str,
+    reader: Option<Language>,
+) -> ApiResult<Response> {
+    let program = reader.is_none();
+    match decision {
+        AuthorizeOutcome::Refused(_, _, error)
+            if program && matches!(error.code(), Code::LoginRequired | Code::ConsentRequired) =>
+        {
+            Err(error.into())
+        }
+        AuthorizeOutcome::LogIn(_) if program => Err(ApiError::from(Code::LoginRequired)),
+        AuthorizeOutcome::ConfirmAddress(_) if program => Err(ApiError::from(Code::EmailUnverified)),
+        AuthorizeOutcome::Consent(_) if program => Err(ApiError::from(Code::ConsentRequired)),
+        AuthorizeOutcome::LogIn(page) => {
+            let name = if page.create { "register" } else { "login" };
+            Ok(redirect(&relative_address(from, &page_address(name, &page)))?)
+        }
+        AuthorizeOutcome::ConfirmAddress(page) => {
+            Ok(redirect(&relative_address(from, &page_address("account/email", &page)))?)
+        }
+        AuthorizeOutcome::Consent(page) => Ok(redirect(&relative_address(from, &consent_page(&page)))?),
+        answer => match client_response(answer) {
+            Ok((back, refused)) => {
+                let response = send_response(&back, reader.unwrap_or(Language::ENGLISH))?;
+                Ok(told(refused, response))
+            }
+            Err(_) => Err(Error::internal("a question was taken for an answer").into()),
+        },
+    }
+}
+
+/// The answer that tells an error, if there is one.
+pub(crate) fn told(refused: Option<ApiError>, response: Response) -> Response {
+    match refused {
+        Some(error) => error.told_by(response),
+        None => response,
+    }
+}
+
+/// Sends the answer to the client.
+fn send_response(back: &AuthorizationResponse, language: Language) -> Result<Response> {
+    match back.mode {
+        ResponseMode::Query => redirect(&back.location()),
+        ResponseMode::FormPost => post_back(back, language),
+    }
+}
+
+fn page_address(name: &str, page: &LoginPrompt) -> String {
+    let mut query = form_urlencoded::Serializer::new(String::new());
+    query.append_pair("tenant_id", page.tenant.as_str()).append_pair("client_id", page.client_id.as_str());
+    if let Some(hint) = &page.login_hint {
+        query.append_pair("login_hint", hint);
+    }
+    if let Some(locales) = &page.ui_locales {
+        query.append_pair("ui_locales", locales);
+    }
+    if page.two_factors {
+        query.append_pair("acr_values", LOA_TWO);
+    }
+    query.append_pair("return_to", page.return_to.as_str());
+    format!("{}/{name}?{}", tenant_prefix(page.below_tenant, &page.tenant), query.finish())
+}
+
+fn consent_page(page: &ConsentPrompt) -> String {
+    let mut query = form_urlencoded::Serializer::new(String::new());
+    if let Some(locales) = &page.ui_locales {
+        query.append_pair("ui_locales", locales);
+    }
+    query.append_pair("return_to", page.return_to.as_str());
+    format!("{}/consent?{}", tenant_prefix(page.below_tenant, &page.tenant), query.finish())
+}
+
+fn tenant_prefix(below: bool, tenant: &Slug) -> String {
+    if below { format!("/t/{tenant}") } else { String::new() }
+}
+
+/// Whether the caller accepts JSON and not HTML.
+fn is_program(headers: &HeaderMap) -> bool {
+    let accepted = headers.get_all(header::ACCEPT).iter().filter_map(|value| value.to_str().ok());
+    let accepted: String = accepted.collect::<Vec<_>>().join(",").to_ascii_lowercase();
+    accepted.contains("application/json") && !accepted.contains("text/html")
+}

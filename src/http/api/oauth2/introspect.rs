@@ -1,0 +1,36 @@
+//! POST /oauth2/introspect (RFC 7662).
+
+use axum::Json;
+use axum::extract::{Request, State};
+use hellojohn_service::oauth::{Introspection, IntrospectionCaller, OAuthService};
+use hellojohn_service::{Code, Error};
+
+use super::token::{error_of_client, tenant_hint};
+use super::{client_credentials, parameters};
+use crate::ApiResult;
+use crate::server::extract::PathTenant;
+
+pub(super) fn missing_token() -> Error {
+    let detail = "the parameter token is missing: send the token in the form";
+    Error::bad_input(Code::InvalidParameter, detail)
+}
+
+pub(super) async fn introspect(
+    State(oauth): State<OAuthService>,
+    PathTenant(path): PathTenant,
+    request: Request,
+) -> ApiResult<Json<Introspection>> {
+    let (headers, params) = parameters::read_form(request).await?;
+    let whereabouts = tenant_hint(path, &params);
+    let told = async {
+        let presented = client_credentials::read_client(&headers, &params)?;
+        let introspector = if oauth.is_operator(&presented) {
+            IntrospectionCaller::Operator
+        } else {
+            IntrospectionCaller::Client(Box::new(presented))
+        };
+        let token = params.get("token").ok_or_else(missing_token)?;
+        oauth.introspect(&whereabouts, &introspector, token).await
+    };
+    Ok(Json(told.await.map_err(|error| error_of_client(&oauth, &headers, &params, &whereabouts, error))?))
+}

@@ -1,0 +1,31 @@
+//! The endpoints of OAuth 2.1 and OpenID Connect, at the root and below `/t/{slug}`. Their errors follow RFC 6749
+//! and RFC 6750.
+
+mod authorize;
+mod client_credentials;
+mod introspect;
+mod parameters;
+mod revoke;
+mod token;
+mod userinfo;
+
+pub(crate) use authorize::{client_response, outcome_response, told};
+pub(crate) use parameters::parse_query;
+pub(crate) use token::tenant_hint;
+
+use crate::server::router::tenant_paths;
+use crate::server::state::AppState;
+use crate::{Surface, Verb};
+
+/// The routes.
+pub fn surface() -> Surface<AppState> {
+    use Verb::{Get, Post};
+    Surface::new()
+        .public(Get, tenant_paths!("/oauth2/authorize"), authorize::get)
+        .public(Post, tenant_paths!("/oauth2/authorize"), authorize::post)
+        .public(Post, tenant_paths!("/oauth2/token"), token::token)
+        .public(Post, tenant_paths!("/oauth2/revoke"), revoke::revoke)
+        .public(Post, tenant_paths!("/oauth2/introspect"), introspect::introspect)
+        .public(Get, tenant_paths!("/userinfo"), userinfo::get)
+        .public(Post, tenant_paths!("/userinfo"), userinfo::post)
+}

@@ -1,0 +1,238 @@
+//! `/t/{slug}/scim/v2`: people and groups by SCIM 2.0 (RFC 7644). Errors have the form of its §3.12.
+
+mod discovery;
+
+use axum::extract::{Path, Request, State};
+use axum::http::{HeaderValue, Method, StatusCode, header};
+use axum::response::{IntoResponse as _, Response};
+use hellojohn_control::Slug;
+use hellojohn_domain::scim::member;
+use hellojohn_domain::scim::patch::project;
+use hellojohn_domain::scim::path::ScimPath;
+use hellojohn_domain::scim::schema::{ENTERPRISE, ScimKind};
+use hellojohn_service::audit::Requester;
+use hellojohn_service::json;
+use hellojohn_service::people::{PeopleService, ScimCaller, ScimChange, ScimResource};
+use hellojohn_service::{Code, Error, Payload, Result};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use url::form_urlencoded;
+
+use crate::server::error::status_of;
+use crate::server::extract::{Extracted, body};
+use crate::server::state::AppState;
+use crate::{ApiError, Auth, Plane, Surface, Verb};
+
+const MESSAGES: &str = "urn:ietf:params:scim:api:messages:2.0";
+/// Most resources of a page.
+const MAX_PAGE: i64 = 200;
+
+/// The routes.
+pub fn surface() -> Surface<AppState> {
+    let mut surface = Surface::new();
+    for verb in [Verb::Get, Verb::Post, Verb::Put, Verb::Patch, Verb::Delete] {
+        for path in ["/t/{slug}/scim/v2/{endpoint}", "/t/{slug}/scim/v2/{endpoint}/{id}"] {
+            surface = surface.route(verb, path, Plane::User, Auth::Public, answer);
+        }
+    }
+    surface
+}
+
+#[derive(Debug, Deserialize)]
+struct ScimAddress {
+    slug: String,
+    endpoint: String,
+    id: Option<String>,
+}
+
+/// A request of a source.
+struct ScimRequest<'a> {
+    people: &'a PeopleService,
+    caller: ScimCaller,
+    /// The address of the endpoints.
+    base: String,
+    /// The query, or the body of a search.
+    asked: Value,
+}
+
+async fn answer(
+    State(state): State<AppState>,
+    Extracted(requester): Extracted<Requester>,
+    Path(address): Path<ScimAddress>,
+    request: Request,
+) -> Response {
+    Box::pin(route(&state, requester, &address, request)).await.unwrap_or_else(refusal)
+}
+
+async fn route(
+    state: &AppState,
+    requester: Requester,
+    address: &ScimAddress,
+    request: Request,
+) -> Result<Response> {
+    let (parts, sent) = request.into_parts();
+    let authorization =
+        parts.headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.split_once(' '));
+    let (_, token) = authorization
+        .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"))
+        .ok_or_else(Error::no_credentials)?;
+    let tenant = Slug::parse(&address.slug).map_err(|_| Code::InvalidToken)?;
+    let caller = state.people.scim_caller(requester, &tenant, token.trim())?;
+    let sent = body::read(&parts.extensions, sent).await?;
+    let sent: Value = if sent.is_empty() { Value::Null } else { json::parse(&sent)? };
+    let (endpoint, id, method) = (address.endpoint.as_str(), address.id.as_deref(), &parts.method);
+    let is_search = method == Method::POST && id.unwrap_or(endpoint) == ".search";
+    let query = form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes()).collect();
+    let base = format!("{}/t/{tenant}/scim/v2", state.settings.server.public_url);
+    let request = ScimRequest {
+        people: &state.people,
+        caller,
+        base,
+        asked: if is_search { sent.clone() } else { query },
+    };
+    let kind =
+        ScimKind::ALL.into_iter().find(|kind| endpoint.eq_ignore_ascii_case(&format!("{}s", kind.name())));
+    match (kind, id) {
+        (None, None) if is_search => request.search(&ScimKind::ALL).await,
+        (None, _) => discover(&request.base, endpoint, id, method),
+        (Some(kind), _) if is_search || method == Method::GET && id.is_none() => {
+            request.search(&[kind]).await
+        }
+        (Some(kind), None) if method == Method::POST => {
+            let created = request.people.create_scim(&request.caller, kind, &sent).await?;
+            let location =
+                HeaderValue::try_from(request.location(kind, &created)).map_err(Error::internal)?;
+            Ok(([(header::LOCATION, location)], respond(StatusCode::CREATED, &request.shown(kind, created)))
+                .into_response())
+        }
+        (Some(_), None) => Err(Code::MethodNotAllowed.into()),
+        (Some(kind), Some(id)) => request.on_resource(kind, id, method, &sent).await,
+    }
+}
+
+fn discover(base: &str, endpoint: &str, id: Option<&str>, method: &Method) -> Result<Response> {
+    let all = match endpoint {
+        "ServiceProviderConfig" | "ResourceTypes" | "Schemas" if method != Method::GET => {
+            return Err(Code::MethodNotAllowed.into());
+        }
+        "ServiceProviderConfig" => return Ok(respond(StatusCode::OK, &discovery::configuration(base))),
+        "ResourceTypes" => discovery::resource_types(base),
+        "Schemas" => discovery::schemas(base),
+        _ => return Err(Code::RouteNotFound.into()),
+    };
+    let Some(id) = id else { return Ok(list(all.len(), 1, &all)) };
+    Ok(respond(StatusCode::OK, all.iter().find(|one| one["id"] == id).ok_or(Code::RouteNotFound)?))
+}
+
+impl ScimRequest<'_> {
+    async fn on_resource(&self, kind: ScimKind, id: &str, method: &Method, sent: &Value) -> Result<Response> {
+        let (Self { people, caller, .. }, id) = (self, id.parse().unwrap_or_default());
+        let resource = match *method {
+            Method::GET => people.read_scim(caller, kind, id, self.wants_members()).await?,
+            Method::PUT => people.change_scim(caller, kind, id, ScimChange::Replace(sent)).await?,
+            Method::PATCH => people.change_scim(caller, kind, id, ScimChange::Patch(sent)).await?,
+            Method::DELETE => {
+                return people
+                    .delete_scim(caller, kind, id)
+                    .await
+                    .map(|()| StatusCode::NO_CONTENT.into_response());
+            }
+            _ => return Err(Code::MethodNotAllowed.into()),
+        };
+        // Entra ID expects no members back (§3.5.2 allows both).
+        if method == Method::PATCH && kind == ScimKind::Group && member(&self.asked, "attributes").is_none() {
+            return Ok(StatusCode::NO_CONTENT.into_response());
+        }
+        Ok(respond(StatusCode::OK, &self.shown(kind, resource)))
+    }
+
+    /// §3.4.2. With several kinds, one follows the other.
+    async fn search(&self, kinds: &[ScimKind]) -> Result<Response> {
+        let number = |name| {
+            member(&self.asked, name)
+                .and_then(|value| value.as_i64().or_else(|| value.as_str()?.parse().ok()))
+        };
+        let (start, mut room) = (
+            number("startIndex").unwrap_or(1).max(1),
+            number("count").unwrap_or(MAX_PAGE).clamp(0, MAX_PAGE),
+        );
+        let (filter, mut total, mut shown) =
+            (member(&self.asked, "filter").and_then(Value::as_str), 0, Vec::new());
+        for kind in kinds {
+            let page = (((start - 1 - total).max(0), room), self.wants_members());
+            let (count, found) = self.people.search_scim(&self.caller, *kind, filter, page).await?;
+            (total, room) = (total + count, room - i64::try_from(found.len()).unwrap_or(room));
+            shown.extend(found.into_iter().map(|resource| self.shown(*kind, resource)));
+        }
+        Ok(list(usize::try_from(total).unwrap_or_default(), start, &shown))
+    }
+
+    /// The paths in the parameter `attributes` or `excludedAttributes`.
+    fn paths(&self, kind: ScimKind, parameter: &str) -> Vec<ScimPath> {
+        let listed = member(&self.asked, parameter)
+            .map_or(&[][..], |value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
+        let names = listed.iter().filter_map(Value::as_str).flat_map(|names| names.split(',')).take(100);
+        names.filter_map(|name| ScimPath::parse(kind, name).ok()?).collect()
+    }
+
+    fn wants_members(&self) -> bool {
+        !self.paths(ScimKind::Group, "excludedAttributes").iter().any(|path| path.names() == "members")
+    }
+
+    fn location(&self, kind: ScimKind, resource: &ScimResource) -> String {
+        format!("{}/{}s/{}", self.base, kind.name(), resource.id)
+    }
+
+    fn shown(&self, kind: ScimKind, resource: ScimResource) -> Value {
+        let location = self.location(kind, &resource);
+        let ScimResource { id, mut attributes, created_at, updated_at } = resource;
+        for member in attributes.get_mut("members").and_then(Value::as_array_mut).into_iter().flatten() {
+            member["$ref"] =
+                format!("{}/Users/{}", self.base, member["value"].as_str().unwrap_or_default()).into();
+        }
+        project(&mut attributes, &self.paths(kind, "attributes"), &self.paths(kind, "excludedAttributes"));
+        let extension = attributes.contains_key(ENTERPRISE).then(|| ENTERPRISE.to_owned());
+        let mut shown = Value::Object(attributes);
+        shown["schemas"] = [kind.schema()].into_iter().chain(extension).collect();
+        shown["id"] = json!(id);
+        shown["meta"] = json!({"resourceType": kind.name(), "created": created_at, "lastModified": updated_at, "location": location});
+        shown
+    }
+}
+
+fn list(total: usize, start: i64, resources: &[Value]) -> Response {
+    let schemas = [format!("{MESSAGES}:ListResponse")];
+    let page = json!({"schemas": schemas, "totalResults": total, "startIndex": start, "itemsPerPage": resources.len(), "Resources": resources});
+    respond(StatusCode::OK, &page)
+}
+
+fn respond(status: StatusCode, body: &Value) -> Response {
+    (status, [(header::CONTENT_TYPE, HeaderValue::from_static("application/scim+json"))], body.to_string())
+        .into_response()
+}
+
+fn refusal(error: Error) -> Response {
+    let (status, kind, detail) = match (error.code(), error.payload()) {
+        (_, Payload::Fields(fields)) => {
+            let first = fields.first();
+            (
+                StatusCode::BAD_REQUEST,
+                first.map(|field| &*field.code),
+                first.map_or("", |field| &field.message),
+            )
+        }
+        (Code::EmailTaken, _) => (StatusCode::CONFLICT, Some("uniqueness"), error.public_text()),
+        (Code::MalformedJson, _) => (StatusCode::BAD_REQUEST, Some("invalidSyntax"), error.public_text()),
+        (code, _) => (status_of(code), None, error.public_text()),
+    };
+    let mut body =
+        json!({"schemas": [format!("{MESSAGES}:Error")], "status": status.as_str(), "detail": detail});
+    if let Some(kind) = kind {
+        body["scimType"] = kind.into();
+    }
+    let mut response = respond(status, &body);
+    if status == StatusCode::UNAUTHORIZED {
+        response.headers_mut().insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+    }
+    ApiError::from(error).told_by(response)
+}

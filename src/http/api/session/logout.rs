@@ -1,0 +1,37 @@
+//! POST /v1/session/logout. Always 204, also for an invalid cookie.
+
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{AppendHeaders, IntoResponse, Response};
+use hellojohn_control::Slug;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::LoginService;
+use serde::Deserialize;
+
+use crate::ApiResult;
+use crate::server::cookies::CookieRules;
+use crate::server::extract::{Extracted, OptionalJsonBody};
+use crate::server::same_origin::SameOriginLogout;
+
+/// The cookie identifies the sessions.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct BrowserLogoutBody {
+    /// The tenant to log out of. All tenants if missing.
+    #[serde(default, alias = "tenantId")]
+    tenant_id: Option<Slug>,
+}
+
+pub(super) async fn logout(
+    State(accounts): State<LoginService>,
+    State(rules): State<CookieRules>,
+    Extracted(requester): Extracted<Requester>,
+    headers: HeaderMap,
+    _: SameOriginLogout,
+    OptionalJsonBody(BrowserLogoutBody { tenant_id }): OptionalJsonBody<BrowserLogoutBody>,
+) -> ApiResult<Response> {
+    let (left, kept) = rules.sessions_in(&headers).split_off(tenant_id.as_ref());
+    accounts.end_browser_sessions(&requester, &left).await?;
+    let cookies = rules.after_logout(&headers, &kept)?.into_iter().map(|cookie| (header::SET_COOKIE, cookie));
+    Ok((StatusCode::NO_CONTENT, AppendHeaders(cookies)).into_response())
+}

@@ -1,0 +1,121 @@
+//! GET /v1/auth/social/{provider}/callback: the provider sends the browser here. Providers of a single tenant use
+//! the path below `/t/{slug}`.
+
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, Uri, header};
+use axum::response::Response;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LoginService, SocialLogin, SocialOutcome, SocialReturn, SocialTarget};
+use hellojohn_service::oauth::{OAuthService, Params};
+use hellojohn_service::{Code, Error};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use url::form_urlencoded::Serializer;
+
+use super::{COOKIE, account_choice, reads_pages, redirect, redirect_to_application};
+use crate::ApiResult;
+use crate::api::auth::login_response;
+use crate::api::oauth2;
+use crate::pages;
+use crate::server::cookies::{self, CookieRules};
+use crate::server::extract::{Extracted, PathTenant};
+use crate::server::relative_address::relative_address;
+
+/// The provider in the path.
+#[derive(Debug, Deserialize)]
+pub(super) struct ProviderPath {
+    provider: String,
+}
+
+pub(super) async fn callback(
+    State(accounts): State<LoginService>,
+    State(oauth): State<OAuthService>,
+    State(rules): State<CookieRules>,
+    Extracted(requester): Extracted<Requester>,
+    (PathTenant(below), Path(ProviderPath { provider })): (PathTenant, Path<ProviderPath>),
+    uri: Uri,
+    headers: HeaderMap,
+) -> ApiResult<Response> {
+    let program = !reads_pages(&headers);
+    let finished = async {
+        let params = oauth2::parse_query(uri.query())?;
+        let back = SocialReturn {
+            provider,
+            below,
+            state: params.secret("state").cloned(),
+            code: params.secret("code").cloned(),
+            error: params.get("error").map(str::to_owned),
+            error_description: params.get("error_description").map(str::to_owned),
+            user: params.get("user").map(str::to_owned),
+            iss: params.get("iss").map(str::to_owned),
+            cookie: cookies::value_of(&headers, &rules.own_name(COOKIE)),
+            sessions: rules.sessions_in(&headers),
+            device: cookies::value_of(&headers, cookies::DEVICE),
+        };
+        accounts.finish_social_login(&requester, &back).await
+    };
+    let login = match finished.await {
+        Ok(finished) => finished,
+        Err(error) if program => return Err(error.into()),
+        Err(error) => return Ok(pages::unknown_social_login(&rules, &uri, &headers, &error)),
+    };
+    let choice = account_choice::after(&rules, &login.tenant, &login.outcome)?.filter(|_| !program);
+    let mut response = answer((oauth, rules), (&uri, &headers), login)?;
+    response.headers_mut().extend(choice.map(|cookie| (header::SET_COOKIE, cookie)));
+    Ok(response)
+}
+
+/// POST: an answer by `form_post`. Browsers send cookies with `SameSite=Lax` only with the GET that follows.
+pub(super) async fn relay(Extracted(params): Extracted<Params>) -> ApiResult<Response> {
+    // The rest of Apple's `user` is an address that nobody has signed, and has no business in a URL.
+    let user = params.get("user").and_then(|user| serde_json::from_str::<Value>(user).ok());
+    let user = user.map(|user| json!({"name": user.get("name")}).to_string());
+    let answer = ["state", "code", "error", "error_description", "iss"].map(|name| (name, params.get(name)));
+    let pairs = answer
+        .into_iter()
+        .chain([("user", user.as_deref())])
+        .filter_map(|(name, value)| Some((name, value?)));
+    Ok(redirect(&format!("callback?{}", Serializer::new(String::new()).extend_pairs(pairs).finish()))?)
+}
+
+fn answer(
+    (oauth, rules): (OAuthService, CookieRules),
+    (uri, headers): (&Uri, &HeaderMap),
+    login: SocialLogin,
+) -> ApiResult<Response> {
+    let SocialLogin { tenant, client_id, aim, outcome: reached } = login;
+    let program = !reads_pages(headers);
+    match (&aim, reached) {
+        (_, Ok(SocialOutcome::AskAgain(again))) => Ok(redirect(&again.location)?),
+        (_, Ok(SocialOutcome::Linked)) => {
+            Ok(redirect(&relative_address(uri.path(), &format!("/t/{tenant}/account/providers")))?)
+        }
+        (SocialTarget::Application { redirect_uri, state, .. }, reached) => {
+            let outcome = match &reached {
+                Ok(SocialOutcome::Application(code)) => Ok(code.expose()),
+                Ok(_) => return Err(mismatch().into()),
+                Err(error) => Err(error),
+            };
+            Ok(redirect_to_application(redirect_uri, state.as_deref(), outcome)?)
+        }
+        (SocialTarget::Browser { .. }, Ok(SocialOutcome::Application(_))) => Err(mismatch().into()),
+        (SocialTarget::Browser { .. }, Ok(SocialOutcome::Browser(reached))) if program => {
+            Ok(login_response(&reached, &rules, headers)?)
+        }
+        (SocialTarget::Browser { .. }, Err(error)) if program => Err(error.into()),
+        (SocialTarget::Browser { .. }, reached) => {
+            let visit = pages::LoginPageQuery::new(uri.path(), &tenant, client_id.as_ref(), &aim);
+            Ok(match reached {
+                Ok(SocialOutcome::Browser(reached)) => {
+                    pages::social_login_succeeded(oauth, rules, headers, &visit, reached)?
+                }
+                Ok(_) => return Err(mismatch().into()),
+                Err(error) => pages::social_login_failed(headers, &visit, &error)?,
+            })
+        }
+    }
+}
+
+fn mismatch() -> Error {
+    Error::new(Code::Internal).context("a login at a provider ended in something else than it was for")
+}

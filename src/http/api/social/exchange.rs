@@ -1,0 +1,47 @@
+//! POST /v1/auth/social/exchange: an application collects the tokens of a login.
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::Response;
+use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{LoginCodeRequest, LoginService};
+use serde::Deserialize;
+
+use super::COOKIE;
+use crate::ApiResult;
+use crate::api::auth::login_response;
+use crate::server::cookies::{self, CookieRules};
+use crate::server::extract::{Extracted, JsonBody};
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct CollectLoginBody {
+    code: SecretString,
+    #[serde(default, alias = "codeVerifier")]
+    code_verifier: Option<SecretString>,
+    #[serde(default, alias = "tenantId")]
+    tenant_id: Option<Slug>,
+    #[serde(default, alias = "clientId")]
+    client_id: Option<ClientId>,
+}
+
+pub(super) async fn exchange(
+    State(accounts): State<LoginService>,
+    State(rules): State<CookieRules>,
+    Extracted(requester): Extracted<Requester>,
+    headers: HeaderMap,
+    JsonBody(body): JsonBody<CollectLoginBody>,
+) -> ApiResult<Response> {
+    let CollectLoginBody { code, code_verifier, tenant_id, client_id } = body;
+    let shown = LoginCodeRequest {
+        code,
+        verifier: code_verifier,
+        cookie: cookies::value_of(&headers, &rules.own_name(COOKIE)),
+        tenant: tenant_id,
+        client_id,
+        device: cookies::value_of(&headers, cookies::DEVICE),
+    };
+    Ok(login_response(&accounts.redeem_login_code(&requester, &shown).await?, &rules, &headers)?)
+}

@@ -1,0 +1,85 @@
+//! Discovery documents and key sets (OIDC Discovery §4, RFC 8414 §3, RFC 7517 §5). Every node answers them from
+//! memory, also without a database or a quorum.
+
+use axum::http::{HeaderValue, header};
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use hellojohn_control::{Slug, TenantEntry, View};
+use hellojohn_service::{Code, Error};
+
+use crate::server::extract::{PathParam, Segment};
+use crate::server::read_view::{ReadView, set_applied};
+use crate::server::response_cache::Cacheable;
+use crate::server::state::AppState;
+use crate::{ApiResult, Auth, Plane, Surface, Verb};
+
+/// The routes.
+pub fn surface() -> Surface<AppState> {
+    use Auth::Public;
+    use Plane::Control;
+    use Verb::Get;
+    Surface::new()
+        .route(Get, "/.well-known/openid-configuration", Control, Public, global_discovery)
+        .route(Get, "/.well-known/oauth-authorization-server", Control, Public, global_discovery)
+        .route(Get, "/.well-known/oauth-authorization-server/t/{slug}", Control, Public, tenant_discovery)
+        .route(Get, "/t/{slug}/.well-known/openid-configuration", Control, Public, tenant_discovery)
+        .route(Get, "/.well-known/jwks.json", Control, Public, global_jwks)
+        .route(Get, "/.well-known/jwks/{file}", Control, Public, tenant_jwks)
+}
+
+/// A document that the state has ready as bytes; it is not copied.
+struct Rendered {
+    index: u64,
+    body: Bytes,
+}
+
+impl IntoResponse for Rendered {
+    fn into_response(self) -> Response {
+        let mut response = self.body.clone().into_response();
+        response.extensions_mut().insert(Cacheable { index: self.index, body: self.body });
+        let headers = response.headers_mut();
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
+        set_applied(headers, self.index);
+        response
+    }
+}
+
+/// The name of a tenant's key set: `{slug}.json`.
+struct KeySetFile(Slug);
+
+impl PathParam for KeySetFile {
+    const NAME: &'static str = "file";
+    const CODE: Code = Code::InvalidSlug;
+    fn parse(text: &str) -> Result<Self, String> {
+        let slug = text.strip_suffix(".json").ok_or("a key set has the name {slug}.json")?;
+        Slug::parse(slug).map(Self).map_err(|error| error.to_string())
+    }
+}
+
+async fn global_discovery(ReadView(view): ReadView) -> ApiResult<Rendered> {
+    Ok(Rendered { index: view.applied_index(), body: view.global_discovery() })
+}
+
+async fn tenant_discovery(ReadView(view): ReadView, Segment(slug): Segment<Slug>) -> ApiResult<Rendered> {
+    let body = view.discovery_of(tenant(&view, &slug)?).ok_or_else(|| {
+        Error::new(Code::IssuerModeGlobal)
+            .detail("the tenant uses the global issuer; see /.well-known/openid-configuration")
+    })?;
+    Ok(Rendered { index: view.applied_index(), body })
+}
+
+async fn global_jwks(ReadView(view): ReadView) -> ApiResult<Rendered> {
+    Ok(Rendered { index: view.applied_index(), body: view.global_keys().jwks().clone() })
+}
+
+async fn tenant_jwks(
+    ReadView(view): ReadView,
+    Segment(KeySetFile(slug)): Segment<KeySetFile>,
+) -> ApiResult<Rendered> {
+    let body = view.jwks_of(tenant(&view, &slug)?);
+    Ok(Rendered { index: view.applied_index(), body })
+}
+
+fn tenant<'a>(view: &'a View, slug: &Slug) -> Result<&'a TenantEntry, Error> {
+    view.tenant(slug).map(AsRef::as_ref).ok_or_else(|| Error::new(Code::TenantNotFound))
+}

@@ -1,0 +1,38 @@
+//! The origin of a request, for security events.
+
+use std::convert::Infallible;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use hellojohn_service::audit::{Administrator, Requester};
+use hellojohn_texts::Language;
+
+use super::{Caller, ClientInfo, Extracted};
+use crate::pages::language::RequestLanguage as _;
+use crate::server::error::ApiError;
+use crate::server::request_id::RequestId;
+
+impl<S: Sync> FromRequestParts<S> for Extracted<Requester> {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+        let ClientInfo { ip, user_agent, .. } = ClientInfo::of(&parts.extensions);
+        let language = Language::at(&parts.uri, &parts.headers);
+        Ok(Self(Requester {
+            request_id: RequestId::of(&parts.extensions).as_str().to_owned(),
+            ip,
+            user_agent,
+            language,
+        }))
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Extracted<Administrator> {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ApiError> {
+        let Caller(principal) = Caller::from_request_parts(parts, state).await?;
+        let Ok(Extracted(requester)) = Extracted::<Requester>::from_request_parts(parts, state).await;
+        Ok(Self(Administrator { actor: principal.actor(), rights: principal.rights, requester }))
+    }
+}

@@ -1,0 +1,312 @@
+//! The declaration of a route, and the checks in front of its handler. Their order: 503 while the node has no
+//! catalogue yet, 401, 403, the leader gate, the body.
+//!
+//! Only a request that has passed the leader gate gets a [`WriteContext`], which every write to the control plane
+//! needs.
+
+use std::convert::Infallible;
+use std::fmt;
+
+use axum::extract::{FromRequestParts, Request};
+use axum::http::{Method, request::Parts};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{MethodFilter, Route};
+use hellojohn_service::principal::ACCOUNT_SCOPE;
+use hellojohn_service::{AdminTask, Code, Error, IdempotencyKey, WriteContext};
+
+use crate::server::bearer::bearer_of;
+use crate::server::edge::Edge;
+use crate::server::error::{ApiError, ApiResult, oauth};
+use crate::server::extract::{Caller, ClientInfo, Extracted, idempotency, precondition_of};
+use crate::server::forward;
+use crate::server::read_view::{APPLIED_INDEX, set_applied};
+use crate::server::request_id::RequestId;
+
+/// Which half of the system a route works on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Plane {
+    /// Tenants, clients, scopes, signing keys, membership: mutators need the leader and are gated.
+    Control,
+    /// Users and everything else: served by every node at all times, never gated.
+    User,
+}
+
+/// Who may call a route. Checked before the gate and before the body is read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Auth {
+    /// No check here. The handler checks OAuth clients and cookies.
+    Public,
+    /// A live access token of a user.
+    User,
+    /// A live access token that may act as the owner of the account.
+    Owner,
+    /// The access token of an administrator of the installation.
+    Admin,
+    /// As `Admin`, or a token with a tenant role that may do this task. The use case checks the tenant.
+    TenantAdmin(AdminTask),
+}
+
+impl Auth {
+    /// Whether the route is for administrators of any kind.
+    pub const fn administers(self) -> bool {
+        matches!(self, Self::Admin | Self::TenantAdmin(_))
+    }
+}
+
+/// The method of a route. `Get` answers HEAD too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Verb {
+    /// GET and HEAD.
+    Get,
+    /// POST.
+    Post,
+    /// PUT.
+    Put,
+    /// PATCH.
+    Patch,
+    /// DELETE.
+    Delete,
+}
+
+impl Verb {
+    /// Whether the method may change something.
+    pub const fn mutates(self) -> bool {
+        match self {
+            Verb::Get => false,
+            Verb::Post | Verb::Put | Verb::Patch | Verb::Delete => true,
+        }
+    }
+
+    /// The method as `http` names it, for tests that walk the routes.
+    pub const fn method(self) -> Method {
+        match self {
+            Verb::Get => Method::GET,
+            Verb::Post => Method::POST,
+            Verb::Put => Method::PUT,
+            Verb::Patch => Method::PATCH,
+            Verb::Delete => Method::DELETE,
+        }
+    }
+
+    pub(crate) const fn filter(self) -> MethodFilter {
+        match self {
+            Verb::Get => MethodFilter::GET,
+            Verb::Post => MethodFilter::POST,
+            Verb::Put => MethodFilter::PUT,
+            Verb::Patch => MethodFilter::PATCH,
+            Verb::Delete => MethodFilter::DELETE,
+        }
+    }
+}
+
+/// A route as data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct RouteSpec {
+    /// The method.
+    pub verb: Verb,
+    /// The path pattern, such as `/v1/admin/tenants/{slug}`; also the label in metrics and logs.
+    pub path: &'static str,
+    /// The plane.
+    pub plane: Plane,
+    /// The audience.
+    pub auth: Auth,
+}
+
+impl RouteSpec {
+    /// Whether the leader gate applies: to every write to the control plane.
+    pub const fn is_gated(&self) -> bool {
+        match self.plane {
+            Plane::Control => self.verb.mutates(),
+            Plane::User => false,
+        }
+    }
+
+    /// Whether every answer to an administrator has `X-Applied-Index`.
+    const fn tells_index(&self) -> bool {
+        matches!(self.plane, Plane::Control) && self.auth.administers()
+    }
+
+    /// What is wrong with the declaration, if anything. The router refuses such a route.
+    ///
+    /// Every write under `/v1/admin/{tenants,keys,cluster,changes}` belongs to the control plane and must be gated. The
+    /// exceptions work on a user database or on this node alone: `user-store`, `revoke` and `cluster/snapshot`.
+    pub fn fault(&self) -> Option<&'static str> {
+        let segments: Vec<&str> = self.path.split('/').skip(1).collect();
+        let (admin_area, rest) = match segments.as_slice() {
+            ["v1", "admin", area, rest @ ..] => (Some(*area), rest),
+            _ => (None, [].as_slice()),
+        };
+        if segments.starts_with(&["v1", "admin"]) && !self.auth.administers() {
+            return Some("routes under /v1/admin are for administrators");
+        }
+        if self.is_gated() && !self.auth.administers() {
+            return Some(
+                "a write to the control plane is for administrators; others must not learn about the cluster",
+            );
+        }
+        if !self.verb.mutates() {
+            return None;
+        }
+        // The exceptions first; every other write of these areas belongs to the control plane.
+        let expected = match admin_area {
+            Some("tenants") if rest.contains(&"user-store") || rest.last() == Some(&"revoke") => Plane::User,
+            Some("cluster") if rest == ["snapshot"] => Plane::User,
+            Some("tenants" | "keys" | "cluster" | "changes") => Plane::Control,
+            _ => Plane::User,
+        };
+        match (self.plane == expected, expected) {
+            (true, _) => None,
+            (false, Plane::Control) => Some("this write belongs to the control plane and must be gated"),
+            (false, Plane::User) => Some("this write belongs to the user plane and must not be gated"),
+        }
+    }
+}
+
+impl fmt::Display for RouteSpec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.verb.method(), self.path)
+    }
+}
+
+/// The path of the readiness probe.
+pub(crate) const READYZ: &str = "/readyz";
+
+/// Marks a request that has passed the gate. Private, so that no other module can make it.
+#[derive(Debug, Clone, Copy)]
+struct GatePassed;
+
+/// The checks in front of every handler: 401, 403, then the leader gate (409, 307 or 503). The handler's extractors
+/// read the body after that.
+pub(crate) async fn guard(
+    edge: Edge,
+    spec: RouteSpec,
+    mut request: Request,
+    handler: Route,
+) -> Result<Response, Infallible> {
+    let limit = edge.settings().request_timeout;
+    let mut past_gate = false;
+    let work = async {
+        if let Err(error) = admit(&edge, &spec, &mut request).await {
+            return ApiError::from(error).into_response();
+        }
+        // Only gated writes and the readiness probe may be forwarded, and only once.
+        let passed_on = request.extensions().get::<forward::AlreadyForwarded>().is_some();
+        if passed_on && !spec.is_gated() && spec.path != READYZ {
+            return ApiError::from(Code::RouteNotFound).into_response();
+        }
+        let forwarder = edge.forwarder().filter(|_| spec.is_gated() && !passed_on);
+        if forwarder.is_none()
+            && spec.is_gated()
+            && let Err(error) = edge.gate().let_in().await
+        {
+            return ApiError::from(error).into_response();
+        }
+        past_gate = spec.is_gated();
+        // Read before the handler runs, so that every answer reflects at least this index, errors too.
+        let reflects = spec.tells_index().then(|| edge.gate().applied_index());
+        let handler = forward::handler(&handler);
+        let carried_out = match forwarder {
+            Some(forwarder) => {
+                let here = |request| write_here(request, &handler);
+                // Boxed, because it is large and every request would reserve its space.
+                Box::pin(forward::execute_write(&edge, forwarder.as_ref(), &spec, request, here)).await
+            }
+            None if past_gate => Ok(Box::pin(write_here(request, &handler)).await),
+            None => Ok(handler(request).await),
+        };
+        let mut response = carried_out.unwrap_or_else(|error| ApiError::from(error).into_response());
+        if let Some(index) = reflects.filter(|_| !response.headers().contains_key(APPLIED_INDEX)) {
+            set_applied(response.headers_mut(), index);
+        }
+        response
+    };
+    Ok(match tokio::time::timeout(limit, work).await {
+        Ok(response) => response,
+        // The handler may have written already, so the outcome is unknown.
+        Err(_) if past_gate => ApiError::from(
+            Error::outcome_unknown(limit).context(format_args!("{spec} not finished within {limit:?}")),
+        )
+        .into_response(),
+        Err(_) => ApiError::from(
+            Error::new(Code::DeadlineExceeded).context(format_args!("{spec} not finished within {limit:?}")),
+        )
+        .into_response(),
+    })
+}
+
+async fn admit(edge: &Edge, spec: &RouteSpec, request: &mut Request) -> Result<(), Error> {
+    // The routes for health and key sets make this check themselves.
+    if spec.path.starts_with("/v1/") || oauth::speaks_at(spec.path) {
+        edge.gate().check_knows()?;
+    }
+    let principal = match spec.auth {
+        Auth::Public => None,
+        Auth::User => {
+            let bearer = bearer_of(request.headers())?;
+            Some(edge.authorizer().authenticate(bearer.expose()).await?)
+        }
+        Auth::Owner => {
+            let bearer = bearer_of(request.headers())?;
+            let principal = edge.authorizer().authenticate(bearer.expose()).await?;
+            if !principal.acts_as_owner() {
+                return Err(Error::insufficient_scope(ACCOUNT_SCOPE));
+            }
+            Some(principal)
+        }
+        Auth::Admin | Auth::TenantAdmin(_) => {
+            let headers = request.headers();
+            let bearer =
+                bearer_of(headers).map_err(|error| super::older_routes::without_bearer(headers, error))?;
+            let principal = edge.authorizer().authorize_admin(bearer.expose()).await?;
+            match spec.auth {
+                Auth::TenantAdmin(task) => principal.rights.check_task(task)?,
+                _ => principal.rights.check_installation()?,
+            }
+            Some(principal)
+        }
+    };
+    if let Some(principal) = principal {
+        request.extensions_mut().insert(Caller(principal));
+    }
+    Ok(())
+}
+
+/// Runs the handler of a write behind the gate.
+async fn write_here<F>(mut request: Request, handler: impl Fn(Request) -> F) -> Response
+where
+    F: Future<Output = Response>,
+{
+    request.extensions_mut().insert(GatePassed);
+    let (request, key) = match idempotency::take(request).await {
+        Ok(taken) => taken,
+        Err(error) => return ApiError::from(error).into_response(),
+    };
+    let mut response = handler(request).await;
+    if key.is_some_and(|key| key.was_replayed()) {
+        response.headers_mut().insert(idempotency::REPLAYED, idempotency::TRUE);
+    }
+    response
+}
+
+impl<S: Sync> FromRequestParts<S> for Extracted<WriteContext> {
+    type Rejection = ApiError;
+
+    /// The context of a control-plane write: the caller, the request id, the address and the
+    /// precondition of the headers (malformed: 400 `invalid_header`).
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> ApiResult<Self> {
+        if parts.extensions.get::<GatePassed>().is_none() {
+            return Err(Error::internal("a handler takes a WriteContext on a route without the gate").into());
+        }
+        let Caller(principal) = Caller::from_request_parts(parts, state).await?;
+        let client = ClientInfo::of(&parts.extensions);
+        let request_id = RequestId::of(&parts.extensions);
+        let precondition = precondition_of(&parts.headers)?;
+        let key = parts.extensions.get::<IdempotencyKey>().cloned();
+        let request_id = request_id.as_str().to_owned();
+        let context = WriteContext::after_gate(principal, request_id, client.ip, precondition);
+        Ok(Self(context.with_idempotency_key(key)))
+    }
+}
+
+#[cfg(test)]
+mod tests;

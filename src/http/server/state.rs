@@ -1,0 +1,103 @@
+//! The state of the handlers: the services. Cheap to clone.
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use axum::extract::FromRef;
+use hellojohn_config::Config;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::rng::Rng;
+use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::console::{ConsoleService, NodeHistory};
+use hellojohn_service::delivery::MailSamples;
+use hellojohn_service::explain::ExplainService;
+use hellojohn_service::login::LoginService;
+use hellojohn_service::oauth::OAuthService;
+use hellojohn_service::own_account::OwnAccountService;
+use hellojohn_service::people::PeopleService;
+use hellojohn_service::user_store::UserStores;
+
+use crate::Edge;
+use crate::api::health::HealthState;
+use crate::api::openapi::LazyOpenApi;
+use crate::server::cookies::CookieRules;
+
+/// The state of all routes. Each group of routes is generic over a state that has the parts it needs ([`FromRef`]).
+/// This is one pointer, because axum clones it for every request.
+#[derive(Debug, Clone)]
+pub struct AppState(Arc<AppParts>);
+
+/// What [`AppState`] holds.
+#[derive(Debug)]
+pub struct AppParts {
+    /// Tenants, clients, scopes and keys.
+    pub control: CatalogueService,
+    /// Registration, login, refresh, logout.
+    pub accounts: LoginService,
+    /// What people do with their own account.
+    pub own_account: OwnAccountService,
+    /// Administration of people's accounts.
+    pub people: PeopleService,
+    /// Clients: authorize, redeem, look at and revoke tokens.
+    pub oauth: OAuthService,
+    /// Sessions of the console.
+    pub console: ConsoleService,
+    /// The rules for calls of the API from inside this process. Their writes always go to the leader.
+    pub inner_edge: Edge,
+    /// Explains tokens and refusals.
+    pub explain: ExplainService,
+    /// Previews and test mails.
+    pub mail_samples: MailSamples,
+    /// The last hour of this node.
+    pub history: Arc<NodeHistory>,
+    /// The user databases and which tenant is in which.
+    pub stores: UserStores,
+    /// The configuration of this node. `Debug` hides its secrets.
+    pub settings: Arc<Config>,
+    /// How cookies are set.
+    pub cookies: CookieRules,
+    /// The state of the health routes.
+    pub health: HealthState,
+    /// The OpenAPI description.
+    pub openapi: LazyOpenApi,
+    /// The time.
+    pub clock: Arc<dyn Clock>,
+    /// Randomness.
+    pub rng: Arc<dyn Rng>,
+}
+
+impl From<AppParts> for AppState {
+    fn from(parts: AppParts) -> Self {
+        Self(Arc::new(parts))
+    }
+}
+
+impl Deref for AppState {
+    type Target = AppParts;
+
+    fn deref(&self) -> &AppParts {
+        &self.0
+    }
+}
+
+macro_rules! part {
+    ($($field:ident: $part:ty),+) => {$(
+        impl FromRef<AppState> for $part {
+            fn from_ref(state: &AppState) -> Self {
+                state.$field.clone()
+            }
+        }
+    )+};
+}
+
+part!(
+    control: CatalogueService,
+    accounts: LoginService,
+    own_account: OwnAccountService,
+    people: PeopleService,
+    oauth: OAuthService,
+    stores: UserStores,
+    health: HealthState,
+    openapi: LazyOpenApi,
+    cookies: CookieRules
+);
