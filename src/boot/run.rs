@@ -218,7 +218,7 @@ fn start_console(
     let (state, metrics) = (assembled.services.state.clone(), process.metrics.clone());
     spawn(life, "job history".to_owned(), async move {
         let note = || async {
-            let status = state.control.plane().node().status().await;
+            let status = state.catalogue.plane().node().status().await;
             state.history.note(state.clock.now(), status.leader_id, status.term, || metrics.render());
             Ok::<(), Infallible>(())
         };
@@ -252,11 +252,11 @@ fn listen(life: &Lifecycle, name: &'static str, listener: Listener, front: Liste
 
 fn start_jobs(process: &ProcessHandles, life: &Lifecycle, assembled: &Assembled) {
     let state = &assembled.services.state;
-    let (accounts, origins) = (state.accounts.clone(), Arc::clone(&assembled.services.origins));
+    let (login_service, origins) = (state.login_service.clone(), Arc::clone(&assembled.services.origins));
     let parts = Arc::new(JobParts {
         plane: assembled.plane.clone(),
-        catalogue: state.control.clone(),
-        accounts: accounts.clone(),
+        catalogue: state.catalogue.clone(),
+        login_service: login_service.clone(),
         people: state.people.clone(),
         stores: state.stores.clone(),
         audit: AuditCopy::new(assembled.plane.clone(), state.stores.clone()),
@@ -265,7 +265,7 @@ fn start_jobs(process: &ProcessHandles, life: &Lifecycle, assembled: &Assembled)
         sms: assembled.services.sms.clone(),
         logouts: assembled.services.logouts.clone(),
         follow_view: Box::new(move |view| {
-            accounts.forget_old_keys();
+            login_service.forget_old_keys();
             origins.refresh(view);
         }),
         metrics: process.metrics.clone(),

@@ -150,7 +150,7 @@ impl Services {
             public_url: config.server.public_url.clone(),
             event_retention: config.audit.event_retention(),
         };
-        let control = CatalogueService::new(plane.clone(), sealing.clone(), defaults);
+        let catalogue = CatalogueService::new(plane.clone(), sealing.clone(), defaults);
         let policy = AdminPolicy {
             enforce: config.admin.enforce,
             subs: config.admin.subs.iter().cloned().collect(),
@@ -160,7 +160,7 @@ impl Services {
         let tokens =
             Arc::new(TokenIssuer::new(Arc::clone(&keys), Arc::clone(&rng), lifetimes, admin_tenants));
         let settings = Arc::new(AccountSettings::new(&config, blacklist));
-        let accounts = LoginService::new(LoginParts {
+        let login_service = LoginService::new(LoginParts {
             plane: plane.clone(),
             stores: stores.clone(),
             hashes: Arc::clone(&hashes),
@@ -180,7 +180,7 @@ impl Services {
             rng: Arc::clone(&rng),
         });
         let own_account = OwnAccountService::new(OwnAccountParts {
-            login: accounts.clone(),
+            login: login_service.clone(),
             plane: plane.clone(),
             stores: stores.clone(),
             hashes: Arc::clone(&hashes),
@@ -189,7 +189,7 @@ impl Services {
             clock: Arc::clone(&clock),
         });
         let people = PeopleService::new(PeopleParts {
-            login: accounts.clone(),
+            login: login_service.clone(),
             plane: plane.clone(),
             stores: stores.clone(),
             mails: mails.clone(),
@@ -202,7 +202,7 @@ impl Services {
         let oauth = OAuthService::new(OAuthParts {
             plane: plane.clone(),
             stores: stores.clone(),
-            accounts: accounts.clone(),
+            login_service: login_service.clone(),
             authenticator: authenticator.clone(),
             tokens: Arc::clone(&tokens),
             settings: OAuthSettings::new(&config),
@@ -245,11 +245,11 @@ impl Services {
             stores: stores.clone(),
             refusals: Arc::new(RecentRefusals::new(Arc::clone(&clock))),
         };
-        let console = ConsoleService::new(tickets, accounts.clone(), authenticator, stores.clone());
+        let console = ConsoleService::new(tickets, login_service.clone(), authenticator, stores.clone());
         let edge_with = |origins, forwards| {
             Edge::new(EdgeParts {
                 settings: edge_settings.clone(),
-                gate: Arc::new(control.clone()),
+                gate: Arc::new(catalogue.clone()),
                 authorizer: Arc::new(console.clone()),
                 origins,
                 forwarder: forwarding::outbound(forwards, &plane),
@@ -261,8 +261,8 @@ impl Services {
         let edge = edge_with(Arc::clone(&origins), config.cluster.write_mode == WriteMode::Forward);
         let console_edge = edge_with(Arc::new(Origins::new(BTreeSet::new(), None)), true);
         let state = AppState::from(AppParts {
-            control,
-            accounts,
+            catalogue,
+            login_service,
             own_account,
             people,
             oauth,

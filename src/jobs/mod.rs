@@ -30,7 +30,7 @@ pub struct JobParts {
     /// Tenants, clients and keys.
     pub catalogue: CatalogueService,
     /// Logins.
-    pub accounts: LoginService,
+    pub login_service: LoginService,
     /// The accounts of people.
     pub people: PeopleService,
     /// The user databases.
@@ -105,9 +105,9 @@ pub const JOBS: &[Job] = jobs! {
     "logout", secs(5), secs(60), Logout, |node| node.logouts.tend();
     "mail everywhere", minutes(5), secs(60), None, |node| done(async move { look_everywhere(node) });
     // Ends the sessions of people whom their directory has disabled. Each directory is due less often.
-    "directories", secs(20), minutes(10), None, |node| node.accounts.watch_directories();
+    "directories", secs(20), minutes(10), None, |node| node.login_service.watch_directories();
     // Fetches the metadata of SAML providers and applications, each once an hour.
-    "saml metadata", minutes(5), minutes(10), None, |node| node.accounts.saml().refresh_metadata();
+    "saml metadata", minutes(5), minutes(10), None, |node| node.login_service.saml().refresh_metadata();
     // Lets roles follow the groups of SCIM sources.
     "scim", secs(20), minutes(10), None, |node| node.people.follow_scim_groups();
     // Drops what this process derived from an older view: opened keys and connection pools of tenants.

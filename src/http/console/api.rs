@@ -151,7 +151,7 @@ impl VisitParts {
         // The visitor was let in a moment ago, so the leader is of a release that does not know the console's tokens.
         if status == StatusCode::UNAUTHORIZED
             && !is_read
-            && self.app().control.plane().view().format() < APPLICATIONS_FORMAT
+            && self.app().catalogue.plane().view().format() < APPLICATIONS_FORMAT
         {
             let detail = "an older node leads; use the command line until the upgrade is complete";
             return Err(Error::new(Code::UpgradePending).detail(detail).into());

@@ -41,20 +41,20 @@ pub(super) async fn test(visit: Visit) -> Shown {
             Err(problem) => return Err(problem),
         },
         "provider" => {
-            let tested = app.accounts.test_provider(visit.rights(), &tenant, of).await?;
+            let tested = app.login_service.test_provider(visit.rights(), &tenant, of).await?;
             (tested.map(|()| of.to_owned()), format!("/providers/{}", segment(of)))
         }
         "directory" => {
             let person = Some(visit.value("person")).filter(|name| !name.is_empty());
             (
-                app.accounts.test_directory(visit.rights(), (&tenant, of), person).await?,
+                app.login_service.test_directory(visit.rights(), (&tenant, of), person).await?,
                 format!("/directories/{}", segment(of)),
             )
         }
         "saml" => {
             visit.rights().check_task(AdminTask::Manage)?;
             visit.rights().check_tenant(&tenant)?;
-            let address = match app.accounts.saml().test_url(&tenant, of).await {
+            let address = match app.login_service.saml().test_url(&tenant, of).await {
                 Err(error) if error.code() == Code::ProviderFailed => {
                     Err(error.private_context().unwrap_or_default().to_owned())
                 }

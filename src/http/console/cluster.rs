@@ -37,7 +37,7 @@ pub(super) async fn hand_over(visit: Visit) -> Shown {
 
 async fn page(visit: &Visit, problem: Option<&Problem>) -> Shown {
     let mut values = picture(visit).await?;
-    values["members"] = json!(visit.app().control.plane().node().members());
+    values["members"] = json!(visit.app().catalogue.plane().node().members());
     values["is_cluster"] = json!(visit.app().settings.cluster.embedded.is_some());
     values["gap"] = json!(visit.value("gap").parse::<u64>().ok());
     visit.show_again("cluster", values, problem)
@@ -46,7 +46,7 @@ async fn page(visit: &Visit, problem: Option<&Problem>) -> Shown {
 async fn picture(visit: &Visit) -> Result<Value, Problem> {
     visit.rights().check_installation()?;
     let app = visit.app();
-    let node = app.control.plane().node();
+    let node = app.catalogue.plane().node();
     let mut names: Vec<String> = node.members().into_iter().map(|member| member.name).collect();
     // A node that has not joined yet knows no members.
     if !names.iter().any(|name| name == node.name()) {

@@ -32,7 +32,7 @@ pub(super) struct NodeReport {
 impl NodeReport {
     /// The report of a node; `None` if it does not answer.
     pub(super) async fn of(app: &AppState, node: &str) -> Option<Self> {
-        let plane = app.control.plane();
+        let plane = app.catalogue.plane();
         if node == plane.node().name() {
             return Some(Self::own(app).await);
         }

@@ -145,7 +145,7 @@ impl VisitParts {
             "slug": if self.slug.is_empty() { rights.own_tenant().map_or("", |own| own.as_str()) } else { &self.slug },
             "id": self.id,
             "done": self.value("done"),
-            "node": self.app().control.plane().node().name(),
+            "node": self.app().catalogue.plane().node().name(),
             "request_id": self.requester.request_id,
             "me": user.map(|user| login.map_or(user.principal.subject.as_str(), |login| login.user.label())),
             "form_token": user.map(|user| user.form_token),

@@ -31,11 +31,11 @@ pub(super) async fn hand_over(
     })?;
     let (tenant, must_be_fresh) = (request.find_tenant()?, params.get("fresh").is_some());
     let login = match request.sessions().of(tenant.slug()) {
-        Some(token) => state.accounts.browser_user(token).await?,
+        Some(token) => state.login_service.browser_user(token).await?,
         None => None,
     };
     let is_weak = match login.as_ref().filter(|login| !login.has_both_factors()) {
-        Some(login) => state.accounts.needs_two_factors(tenant.document(), None, login.user.id).await?,
+        Some(login) => state.login_service.needs_two_factors(tenant.document(), None, login.user.id).await?,
         None => false,
     };
     let login = match login {

@@ -13,35 +13,38 @@ use super::form_page::{FormPage, form_error};
 use crate::ApiResult;
 use crate::server::extract::Extracted;
 
-pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -> ApiResult<Response> {
-    if !accounts.sends_links(desk.tenant.slug()) {
-        return Ok(desk.show_message("forgot_title", "forgot_impossible")?);
+pub(super) async fn show(
+    State(login_service): State<LoginService>,
+    form_page: FormPage,
+) -> ApiResult<Response> {
+    if !login_service.sends_links(form_page.tenant.slug()) {
+        return Ok(form_page.show_message("forgot_title", "forgot_impossible")?);
     }
-    Ok(desk.show("forgot", values(desk.request.login_hint.as_deref()))?)
+    Ok(form_page.show("forgot", values(form_page.request.login_hint.as_deref()))?)
 }
 
 pub(super) async fn submit(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
-    desk: FormPage,
+    form_page: FormPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let asked = LinkRequest {
-        tenant: desk.tenant.slug().clone(),
-        client_id: desk.request.client_id.clone(),
+        tenant: form_page.tenant.slug().clone(),
+        client_id: form_page.request.client_id.clone(),
         email: params.get("email").unwrap_or_default().to_owned(),
     };
-    let mailed = match desk.check(&params) {
-        Ok(()) => accounts.request_password_reset(&requester, &asked).await,
+    let mailed = match form_page.check(&params) {
+        Ok(()) => login_service.request_password_reset(&requester, &asked).await,
         Err(error) => Err(error),
     };
-    let desk = desk.with_typed_address(&params);
-    let Err(error) = mailed else { return Ok(desk.show_mailed("forgot", "forgot_sent")?) };
+    let form_page = form_page.with_typed_address(&params);
+    let Err(error) = mailed else { return Ok(form_page.show_mailed("forgot", "forgot_sent")?) };
     let told = match error.code() {
         Code::ValidationFailed => Some((StatusCode::UNPROCESSABLE_ENTITY, "email_wrong")),
         _ => form_error(&error),
     };
-    Ok(desk.show_error("forgot", values(Some(&asked.email)), error, told)?)
+    Ok(form_page.show_error("forgot", values(Some(&asked.email)), error, told)?)
 }
 
 fn values(email: Option<&str>) -> Value {

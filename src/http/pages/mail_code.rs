@@ -24,7 +24,7 @@ pub(super) async fn show(page: FormPage) -> ApiResult<Response> {
 }
 
 pub(super) async fn submit(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     page: FormPage,
     Extracted(params): Extracted<Params>,
@@ -34,12 +34,12 @@ pub(super) async fn submit(
     let reached = match (page.check(&params), params.secret("code").filter(|_| params.get("do").is_none())) {
         (Err(error), _) => Err(error),
         (Ok(()), Some(code)) => {
-            accounts.log_in_with_mail_code(&requester, &entry, (email, code)).await.map(Some)
+            login_service.log_in_with_mail_code(&requester, &entry, (email, code)).await.map(Some)
         }
-        (Ok(()), None) => accounts.send_login_code(&requester, &entry, email).await.map(|()| None),
+        (Ok(()), None) => login_service.send_login_code(&requester, &entry, email).await.map(|()| None),
     };
     Ok(match reached {
-        Ok(Some(reached)) => login::go_on(&accounts, &page, reached).await,
+        Ok(Some(reached)) => login::go_on(&login_service, &page, reached).await,
         Ok(None) => redirect(&page.request.link_to(PAGE)),
         Err(error) => {
             let told = match error.code() {

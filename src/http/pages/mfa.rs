@@ -21,50 +21,56 @@ use super::{login, pending_login_cookie};
 use crate::ApiResult;
 use crate::server::extract::Extracted;
 
-pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -> ApiResult<Response> {
-    if pending_login_cookie::read(&desk).is_some() {
-        return Ok(desk.show("mfa", values(&accounts, &desk, None, false).await?)?);
+pub(super) async fn show(
+    State(login_service): State<LoginService>,
+    form_page: FormPage,
+) -> ApiResult<Response> {
+    if pending_login_cookie::read(&form_page).is_some() {
+        return Ok(form_page.show("mfa", values(&login_service, &form_page, None, false).await?)?);
     }
-    let Some(person) = find_person(&accounts, &desk).await? else {
-        return Ok(begin_again(&accounts, &desk)?);
+    let Some(person) = find_person(&login_service, &form_page).await? else {
+        return Ok(begin_again(&login_service, &form_page)?);
     };
     // Leading on by itself would hold people here who use the back button.
-    let (visit, language) = (&desk.request, desk.request.language);
+    let (visit, language) = (&form_page.request, form_page.request.language);
     let words = text(language, "account_as").replace("{email}", person.user.label());
-    let page = HtmlPage::new(language, Some(&desk.tenant), text(language, "login_title"));
+    let page = HtmlPage::new(language, Some(&form_page.tenant), text(language, "login_title"));
     Ok(page.show_link(&words, &visit.target(), text(language, "go_on"))?)
 }
 
 pub(super) async fn submit(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
-    desk: FormPage,
+    form_page: FormPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let Some(token) = pending_login_cookie::read(&desk) else {
-        return Ok(no_pending_login(&accounts, &desk).await?);
+    let Some(token) = pending_login_cookie::read(&form_page) else {
+        return Ok(no_pending_login(&login_service, &form_page).await?);
     };
-    if params.get("do") == Some("sms") && desk.check(&params).is_ok() {
-        return Ok(send_code(&accounts, &requester, &desk, &token).await?);
+    if params.get("do") == Some("sms") && form_page.check(&params).is_ok() {
+        return Ok(send_code(&login_service, &requester, &form_page, &token).await?);
     }
-    let proof =
-        desk.check(&params).and_then(|()| proof(&desk, &params).ok_or_else(|| Code::InvalidMfaCode.into()));
+    let proof = form_page
+        .check(&params)
+        .and_then(|()| proof(&form_page, &params).ok_or_else(|| Code::InvalidMfaCode.into()));
     let passed = match proof {
         Ok(proof) => {
             let challenge = PendingLoginAnswer {
                 token,
                 proof,
                 remember_device: params.get("remember_device").is_some(),
-                sessions: desk.request.sessions(),
+                sessions: form_page.request.sessions(),
                 no_cookie: None,
             };
-            accounts.finish_pending_login(&requester, &challenge).await
+            login_service.finish_pending_login(&requester, &challenge).await
         }
         Err(error) => Err(error),
     };
     let shown = match passed {
-        Ok(passed) => finish_login(&accounts, &desk, &passed).await,
-        Err(error) if error.code() == Code::InvalidMfaToken => no_pending_login(&accounts, &desk).await,
+        Ok(passed) => finish_login(&login_service, &form_page, &passed).await,
+        Err(error) if error.code() == Code::InvalidMfaToken => {
+            no_pending_login(&login_service, &form_page).await
+        }
         Err(error) => {
             let told = match error.code() {
                 Code::InvalidMfaCode if params.get("passkey").is_some() => {
@@ -73,31 +79,32 @@ pub(super) async fn submit(
                 Code::InvalidMfaCode => Some((StatusCode::UNAUTHORIZED, "mfa_wrong")),
                 _ => form_error(&error),
             };
-            let values = values(&accounts, &desk, Some(&params), params.get("sent").is_some()).await?;
-            desk.show_error("mfa", values, error, told)
+            let values =
+                values(&login_service, &form_page, Some(&params), params.get("sent").is_some()).await?;
+            form_page.show_error("mfa", values, error, told)
         }
     };
     Ok(shown?)
 }
 
 async fn send_code(
-    accounts: &LoginService,
+    login_service: &LoginService,
     requester: &Requester,
-    desk: &FormPage,
+    form_page: &FormPage,
     token: &SecretString,
 ) -> Result<Response> {
-    let Err(error) = accounts.send_sms_code(requester, token).await else {
-        return desk.show("mfa", values(accounts, desk, None, true).await?);
+    let Err(error) = login_service.send_sms_code(requester, token).await else {
+        return form_page.show("mfa", values(login_service, form_page, None, true).await?);
     };
     let told = match error.code() {
-        Code::InvalidMfaToken => return no_pending_login(accounts, desk).await,
+        Code::InvalidMfaToken => return no_pending_login(login_service, form_page).await,
         Code::ProviderNotAllowed | Code::MfaNotEnabled => Some((StatusCode::FORBIDDEN, "sms_country")),
         _ => form_error(&error),
     };
     // An earlier code may still be good.
-    desk.show_error(
+    form_page.show_error(
         "mfa",
-        values(accounts, desk, None, error.code() == Code::TooManyRequests).await?,
+        values(login_service, form_page, None, error.code() == Code::TooManyRequests).await?,
         error,
         told,
     )
@@ -105,16 +112,16 @@ async fn send_code(
 
 /// `sent` is the form that was refused.
 async fn values(
-    accounts: &LoginService,
-    desk: &FormPage,
+    login_service: &LoginService,
+    form_page: &FormPage,
     sent: Option<&Params>,
     has_sms: bool,
 ) -> Result<Value> {
-    let settings = &desk.tenant.document().settings;
-    let offered = match pending_login_cookie::read(desk)
+    let settings = &form_page.tenant.document().settings;
+    let offered = match pending_login_cookie::read(form_page)
         .filter(|_| settings.passkeys.is_some() || settings.sms.is_some())
     {
-        Some(token) => accounts.offered_factors(&token, desk.request.form_cookie.cookie()).await?,
+        Some(token) => login_service.offered_factors(&token, form_page.request.form_cookie.cookie()).await?,
         None => None,
     };
     let OfferedFactors { totp, passkey, phone } =
@@ -124,15 +131,15 @@ async fn values(
         passkey => passkey.map(|options| options.to_string()),
         sent => has_sms && phone.is_some(),
         phone,
-        trust_life => duration(desk.request.language, DEVICE_TTL),
+        trust_life => duration(form_page.request.language, DEVICE_TTL),
         trusts => sent.is_some_and(|sent| sent.get("remember_device").is_some()),
         recovery_code => sent.and_then(|sent| sent.get("recovery_code")),
     })
 }
 
 /// The second factor of the form, if it is well-formed.
-fn proof(desk: &FormPage, params: &Params) -> Option<SecondFactorProof> {
-    if let Some(proof) = desk.read_passkey(params) {
+fn proof(form_page: &FormPage, params: &Params) -> Option<SecondFactorProof> {
+    if let Some(proof) = form_page.read_passkey(params) {
         return Some(SecondFactorProof::Passkey(Box::new(proof)));
     }
     match params.get("code") {
@@ -142,40 +149,44 @@ fn proof(desk: &FormPage, params: &Params) -> Option<SecondFactorProof> {
 }
 
 /// No login waits for a second factor. It was finished in another tab, or the person must begin again.
-async fn no_pending_login(accounts: &LoginService, desk: &FormPage) -> Result<Response> {
-    match find_person(accounts, desk).await? {
-        Some(_) => login::lead_on(desk),
-        None => begin_again(accounts, desk),
+async fn no_pending_login(login_service: &LoginService, form_page: &FormPage) -> Result<Response> {
+    match find_person(login_service, form_page).await? {
+        Some(_) => login::lead_on(form_page),
+        None => begin_again(login_service, form_page),
     }
 }
 
 /// The person who is logged in at this browser.
-async fn find_person(accounts: &LoginService, desk: &FormPage) -> Result<Option<BrowserUser>> {
-    match desk.request.sessions().of(desk.tenant.slug()) {
-        Some(token) => accounts.browser_user(token).await,
+async fn find_person(login_service: &LoginService, form_page: &FormPage) -> Result<Option<BrowserUser>> {
+    match form_page.request.sessions().of(form_page.tenant.slug()) {
+        Some(token) => login_service.browser_user(token).await,
         None => Ok(None),
     }
 }
 
-fn begin_again(accounts: &LoginService, desk: &FormPage) -> Result<Response> {
+fn begin_again(login_service: &LoginService, form_page: &FormPage) -> Result<Response> {
     // The cookie ends with the time for the login. If it is still there, wrong codes have ended the login.
-    let why = if pending_login_cookie::read(desk).is_some() { "mfa_too_many" } else { "mfa_over" };
+    let why = if pending_login_cookie::read(form_page).is_some() { "mfa_too_many" } else { "mfa_over" };
     let over = (StatusCode::UNAUTHORIZED, why);
-    let mut response = login::show_again(accounts, desk, Code::InvalidMfaToken.into(), over)?;
-    response.headers_mut().append(header::SET_COOKIE, pending_login_cookie::remove(desk)?);
+    let mut response = login::show_again(login_service, form_page, Code::InvalidMfaToken.into(), over)?;
+    response.headers_mut().append(header::SET_COOKIE, pending_login_cookie::remove(form_page)?);
     Ok(response)
 }
 
-async fn finish_login(accounts: &LoginService, desk: &FormPage, passed: &CompletedLogin) -> Result<Response> {
+async fn finish_login(
+    login_service: &LoginService,
+    form_page: &FormPage,
+    passed: &CompletedLogin,
+) -> Result<Response> {
     let NewSession::Browser(start) = &passed.started else {
         return Err(Error::internal("a half login of a page was finished with tokens"));
     };
-    let rules = &desk.request.rules;
-    let mut response = login::finish(accounts, desk, start).await?;
+    let rules = &form_page.request.rules;
+    let mut response = login::finish(login_service, form_page, start).await?;
     let headers = response.headers_mut();
-    headers.append(header::SET_COOKIE, pending_login_cookie::remove(desk)?);
+    headers.append(header::SET_COOKIE, pending_login_cookie::remove(form_page)?);
     if let Some(device) = &passed.device {
-        headers.append(header::SET_COOKIE, rules.add_device(&desk.request.headers, device)?);
+        headers.append(header::SET_COOKIE, rules.add_device(&form_page.request.headers, device)?);
     }
     Ok(response)
 }

@@ -17,28 +17,28 @@ const COOKIE: &str = "hj_half";
 const LIFE: Duration = Duration::from_secs(5 * 60);
 
 /// The token of the waiting login in this tenant, if the browser has one.
-pub(super) fn read(desk: &FormPage) -> Option<SecretString> {
-    held(desk).of(desk.tenant.slug()).map(|token| token.secret().clone())
+pub(super) fn read(form_page: &FormPage) -> Option<SecretString> {
+    held(form_page).of(form_page.tenant.slug()).map(|token| token.secret().clone())
 }
 
 /// The header that adds a waiting login.
 ///
 /// # Errors
 /// `internal`, as [`crate::server::cookies::CookieRules::set`].
-pub(super) fn add(desk: &FormPage, token: &OpaqueToken) -> Result<HeaderValue> {
-    keep(desk, &held(desk).with(token))
+pub(super) fn add(form_page: &FormPage, token: &OpaqueToken) -> Result<HeaderValue> {
+    keep(form_page, &held(form_page).with(token))
 }
 
 /// The header that removes the waiting login of this tenant.
-pub(super) fn remove(desk: &FormPage) -> Result<HeaderValue> {
-    keep(desk, &held(desk).without(desk.tenant.slug()))
+pub(super) fn remove(form_page: &FormPage) -> Result<HeaderValue> {
+    keep(form_page, &held(form_page).without(form_page.tenant.slug()))
 }
 
-fn held(desk: &FormPage) -> CookieTokens {
-    held_in(&desk.request.headers, &desk.request.rules.own_name(COOKIE), TokenKind::Mfa)
+fn held(form_page: &FormPage) -> CookieTokens {
+    held_in(&form_page.request.headers, &form_page.request.rules.own_name(COOKIE), TokenKind::Mfa)
 }
 
-fn keep(desk: &FormPage, held: &CookieTokens) -> Result<HeaderValue> {
-    let rules = &desk.request.rules;
+fn keep(form_page: &FormPage, held: &CookieTokens) -> Result<HeaderValue> {
+    let rules = &form_page.request.rules;
     rules.set(&rules.own_name(COOKIE), &held.text(), if held.is_empty() { Duration::ZERO } else { LIFE })
 }

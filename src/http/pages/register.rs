@@ -17,67 +17,72 @@ use super::password_rules::{describe_password_errors, describe_password_rules};
 use crate::ApiResult;
 use crate::server::extract::Extracted;
 
-pub(super) async fn show(State(accounts): State<LoginService>, desk: FormPage) -> ApiResult<Response> {
-    client_of(&desk)?;
-    if !desk.tenant.may_register() {
-        return Ok(registration_closed(&desk)?);
+pub(super) async fn show(
+    State(login_service): State<LoginService>,
+    form_page: FormPage,
+) -> ApiResult<Response> {
+    client_of(&form_page)?;
+    if !form_page.tenant.may_register() {
+        return Ok(registration_closed(&form_page)?);
     }
-    let typed = TypedPerson { email: desk.request.login_hint.as_deref(), ..TypedPerson::default() };
-    Ok(desk.show("register", values(&accounts, &desk, typed, &RegisterErrors::default()))?)
+    let typed = TypedPerson { email: form_page.request.login_hint.as_deref(), ..TypedPerson::default() };
+    Ok(form_page.show("register", values(&login_service, &form_page, typed, &RegisterErrors::default()))?)
 }
 
 pub(super) async fn submit(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
-    desk: FormPage,
+    form_page: FormPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let desk = FormPage { request: desk.request.begin_anew(&requester), ..desk };
-    let registration = registration(&desk, &params)?;
-    let registered = match desk.check(&params).and_then(|()| check_name(&params)) {
-        Ok(()) => accounts.register(&requester, &registration).await,
+    let form_page = FormPage { request: form_page.request.begin_anew(&requester), ..form_page };
+    let registration = registration(&form_page, &params)?;
+    let registered = match form_page.check(&params).and_then(|()| check_name(&params)) {
+        Ok(()) => login_service.register(&requester, &registration).await,
         Err(error) => Err(error),
     };
     let shown = match registered {
         Ok(RegistrationOutcome::Made(account)) => match &account.started {
-            Some(NewSession::Browser(start)) => login::go_to_target(&desk, start),
+            Some(NewSession::Browser(start)) => login::go_to_target(&form_page, start),
             Some(NewSession::Tokens(_)) | None => {
                 Err(Error::internal("a page has made an account without a session of the browser"))
             }
         },
         Ok(RegistrationOutcome::ToldByMail) => {
-            desk.with_typed_address(&params).show_mailed("register", "inbox_text")
+            form_page.with_typed_address(&params).show_mailed("register", "inbox_text")
         }
-        Err(error) if error.code() == Code::RegistrationClosed => registration_closed(&desk),
-        Err(error) => show_error(&accounts, &desk.with_typed_address(&params), &registration, error),
+        Err(error) if error.code() == Code::RegistrationClosed => registration_closed(&form_page),
+        Err(error) => {
+            show_error(&login_service, &form_page.with_typed_address(&params), &registration, error)
+        }
     };
     Ok(shown?)
 }
 
 /// Nobody can register here.
-fn registration_closed(desk: &FormPage) -> Result<Response> {
-    desk.show_message("register_title", "register_closed")
+fn registration_closed(form_page: &FormPage) -> Result<Response> {
+    form_page.show_message("register_title", "register_closed")
 }
 
-fn registration(desk: &FormPage, params: &Params) -> Result<Registration> {
+fn registration(form_page: &FormPage, params: &Params) -> Result<Registration> {
     Ok(Registration {
-        tenant: desk.tenant.slug().clone(),
-        client_id: client_of(desk)?,
+        tenant: form_page.tenant.slug().clone(),
+        client_id: client_of(form_page)?,
         email: params.get("email").unwrap_or_default().to_owned(),
         password: params.secret("password").cloned().unwrap_or_else(|| SecretString::from("")),
         given_name: params.get("given_name").map(str::to_owned),
         family_name: params.get("family_name").map(str::to_owned),
         first_session: FirstSession::Browser {
-            return_to: desk.request.return_to.clone(),
-            sessions: desk.request.sessions(),
+            return_to: form_page.request.return_to.clone(),
+            sessions: form_page.request.sessions(),
         },
     })
 }
 
 /// A registration needs a client.
-fn client_of(desk: &FormPage) -> Result<hellojohn_control::ClientId> {
+fn client_of(form_page: &FormPage) -> Result<hellojohn_control::ClientId> {
     let missing = || Error::bad_input(Code::InvalidParameter, "the parameter client_id is missing");
-    desk.request.client_id.clone().ok_or_else(missing)
+    form_page.request.client_id.clone().ok_or_else(missing)
 }
 
 /// Applications show people by their name, so the form must have one. A page that an older release has shown has no
@@ -106,13 +111,18 @@ struct RegisterErrors {
     password: String,
 }
 
-fn values(accounts: &LoginService, desk: &FormPage, typed: TypedPerson<'_>, wrong: &RegisterErrors) -> Value {
+fn values(
+    login_service: &LoginService,
+    form_page: &FormPage,
+    typed: TypedPerson<'_>,
+    wrong: &RegisterErrors,
+) -> Value {
     let TypedPerson { given_name, family_name, email } = typed;
     context! {
         given_name => given_name.unwrap_or_default(),
         family_name => family_name.unwrap_or_default(),
         email => email.unwrap_or_default(),
-        rules => describe_password_rules(desk.request.language, &accounts.password_policy(desk.tenant.slug())),
+        rules => describe_password_rules(form_page.request.language, &login_service.password_policy(form_page.tenant.slug())),
         wrong => context! {
             given_name => wrong.given_name,
             family_name => wrong.family_name,
@@ -124,12 +134,12 @@ fn values(accounts: &LoginService, desk: &FormPage, typed: TypedPerson<'_>, wron
 
 /// The form after an error. A message beside a field is not repeated above the form.
 fn show_error(
-    accounts: &LoginService,
-    desk: &FormPage,
+    login_service: &LoginService,
+    form_page: &FormPage,
     sent: &Registration,
     error: Error,
 ) -> Result<Response> {
-    let language = desk.request.language;
+    let language = form_page.request.language;
     let (wrong, told) = match (error.code(), error.payload()) {
         (_, Payload::Fields(fields)) => {
             let (of_password, others): (Vec<FieldError>, Vec<FieldError>) =
@@ -159,5 +169,5 @@ fn show_error(
         family_name: sent.family_name.as_deref(),
         email: Some(&sent.email),
     };
-    desk.show_error("register", values(accounts, desk, typed, &wrong), error, told)
+    form_page.show_error("register", values(login_service, form_page, typed, &wrong), error, told)
 }

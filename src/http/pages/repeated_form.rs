@@ -49,7 +49,7 @@ pub(super) async fn answer_once(state: &AppState, request: Request, handler: For
     let form = Zeroizing::new([parts.uri.to_string().as_bytes(), b"\n", &bytes].concat());
     let turn = match tenant_of(state, &parts, &bytes) {
         Some((tenant, may_claim)) => {
-            state.accounts.claim_form(&tenant, &form, may_claim).await.ok().flatten()
+            state.login_service.claim_form(&tenant, &form, may_claim).await.ok().flatten()
         }
         None => None,
     };
@@ -59,7 +59,8 @@ pub(super) async fn answer_once(state: &AppState, request: Request, handler: For
     match turn {
         Some(FormTurn::First(claim)) => {
             let work = async move { keep(handler(request).await, cookies).await };
-            let answered = state.accounts.answer_form(claim, state.settings.http.request_timeout, work).await;
+            let answered =
+                state.login_service.answer_form(claim, state.settings.http.request_timeout, work).await;
             answered.unwrap_or_else(|error| ApiError::from(error).into_response())
         }
         Some(FormTurn::Again(kept)) => match give_again(kept.expose(), request.headers()) {

@@ -24,20 +24,20 @@ use crate::server::extract::{Extracted, PathTenant, Query};
 const NEW: &str = "forgot";
 
 pub(super) async fn show(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     PathTenant(below): PathTenant,
     visit: PageRequest,
     Query(MailedLinkQuery { token }): Query<MailedLinkQuery>,
 ) -> ApiResult<Response> {
     Ok(match token.and_then(|token| mailed_link::parse_token(below.as_ref(), &token)) {
-        Some(token) => form(&accounts, &requester, visit, &token, &[]).await,
+        Some(token) => form(&login_service, &requester, visit, &token, &[]).await,
         None => invalid_link_page(visit, None, NEW),
     }?)
 }
 
 pub(super) async fn set(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     PathTenant(below): PathTenant,
     visit: PageRequest,
@@ -49,23 +49,23 @@ pub(super) async fn set(
         return Ok(invalid_link_page(visit, None, NEW)?);
     };
     let reset = PasswordReset { token: text_of_token, new_password, client_id: None, log_in: false };
-    let shown = match accounts.reset_password(&requester, &reset).await {
+    let shown = match login_service.reset_password(&requester, &reset).await {
         Ok(CompletedReset { account, .. }) => {
             let visit = visit.on_kept_way(token.tenant(), account.client_id.as_ref());
-            let desk = FormPage::at(visit.for_reader(account.locale.as_deref()).begin_anew(&requester))?;
-            let mut asked = desk.read_login(&params);
+            let form_page = FormPage::at(visit.for_reader(account.locale.as_deref()).begin_anew(&requester))?;
+            let mut asked = form_page.read_login(&params);
             (asked.credentials.email, asked.credentials.password) =
                 (account.email.to_string(), reset.new_password);
             // Without the check another site could log this browser in to an account of its own.
-            let reached = match desk.check(&params) {
-                Ok(()) => accounts.log_in_browser(&requester, &asked).await.ok(),
+            let reached = match form_page.check(&params) {
+                Ok(()) => login_service.log_in_browser(&requester, &asked).await.ok(),
                 Err(_) => None,
             };
-            done(desk, account.email.as_str(), reached)
+            done(form_page, account.email.as_str(), reached)
         }
         Err(error) if error.code() == Code::InvalidMailToken => invalid_link_page(visit, Some(&token), NEW),
         Err(error) => match error.payload() {
-            Payload::Fields(wrong) => form(&accounts, &requester, visit, &token, wrong).await,
+            Payload::Fields(wrong) => form(&login_service, &requester, visit, &token, wrong).await,
             _ => Err(error),
         },
     };
@@ -73,9 +73,9 @@ pub(super) async fn set(
 }
 
 /// What follows the new password: the application, the second factor, or a page that says it is done.
-fn done(desk: FormPage, email: &str, reached: Option<LoginOutcome>) -> Result<Response> {
-    let (visit, language) = (&desk.request, desk.request.language);
-    let page = visit.page(Some(&desk.tenant), "reset_done_title");
+fn done(form_page: FormPage, email: &str, reached: Option<LoginOutcome>) -> Result<Response> {
+    let (visit, language) = (&form_page.request, form_page.request.language);
+    let page = visit.page(Some(&form_page.tenant), "reset_done_title");
     match reached {
         Some(LoginOutcome::Session(NewSession::Browser(start))) if visit.return_to.is_none() => {
             let (account, to_account) =
@@ -86,22 +86,24 @@ fn done(desk: FormPage, email: &str, reached: Option<LoginOutcome>) -> Result<Re
                 .append(header::SET_COOKIE, visit.rules.add_session(&visit.headers, &start.token)?);
             Ok(response)
         }
-        Some(reached) => desk.request.form_cookie.add_to(visit, login::continue_login(&desk, reached)?),
+        Some(reached) => {
+            form_page.request.form_cookie.add_to(visit, login::continue_login(&form_page, reached)?)
+        }
         None => {
-            let link = desk.request.with_hint(Some(email)).link_to("login");
+            let link = form_page.request.with_hint(Some(email)).link_to("login");
             page.show_link(text(language, "reset_done_text"), &link, text(language, "log_in"))
         }
     }
 }
 
 async fn form(
-    accounts: &LoginService,
+    login_service: &LoginService,
     requester: &Requester,
     visit: PageRequest,
     token: &OpaqueToken,
     wrong: &[FieldError],
 ) -> Result<Response> {
-    let account = match accounts.check_reset_token(requester, token.secret()).await {
+    let account = match login_service.check_reset_token(requester, token.secret()).await {
         Err(error) if error.code() == Code::InvalidMailToken => {
             return invalid_link_page(visit, Some(token), NEW);
         }
@@ -123,7 +125,7 @@ async fn form(
         token => token.expose(),
         csrf_token => visit.form_cookie.token(&visit),
         email => account.as_ref().map(|account| account.email.as_str()),
-        rules => describe_password_rules(visit.language, &accounts.password_policy(token.tenant())),
+        rules => describe_password_rules(visit.language, &login_service.password_policy(token.tenant())),
     };
     let mut response = visit.form_cookie.add_to(&visit, page.show("reset.html", values)?)?;
     // The form needs its `Origin`, and the token in this page's address must reach nobody.

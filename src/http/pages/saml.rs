@@ -67,26 +67,26 @@ impl<S: Sync> FromRequest<S> for Extracted<SamlMessage> {
 }
 
 async fn metadata(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     _: PageRequest,
     Path(path): Path<SamlPath>,
 ) -> ApiResult<Response> {
-    let xml = accounts.saml().metadata(&path.slug, path.provider.as_deref())?;
+    let xml = login_service.saml().metadata(&path.slug, path.provider.as_deref())?;
     Ok(([(header::CONTENT_TYPE, HeaderValue::from_static("application/samlmetadata+xml"))], xml)
         .into_response())
 }
 
 async fn sso(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     visit: PageRequest,
     Path(path): Path<SamlPath>,
     Extracted(message): Extracted<SamlMessage>,
 ) -> ApiResult<Response> {
-    Ok(come_back(&visit, &path.slug, &accounts.saml().begin_sso(&path.slug, &message).await?)?)
+    Ok(come_back(&visit, &path.slug, &login_service.saml().begin_sso(&path.slug, &message).await?)?)
 }
 
 async fn start(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     visit: PageRequest,
     Path(path): Path<SamlPath>,
     RawQuery(query): RawQuery,
@@ -95,7 +95,7 @@ async fn start(
     Ok(come_back(
         &visit,
         &path.slug,
-        &accounts.saml().begin_unsolicited(&path.slug, &path.client_id, relay_state).await?,
+        &login_service.saml().begin_unsolicited(&path.slug, &path.client_id, relay_state).await?,
     )?)
 }
 
@@ -106,7 +106,7 @@ fn come_back(visit: &PageRequest, tenant: &Slug, ticket: &SsoTicket) -> Result<R
 }
 
 async fn go_on(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     mut visit: PageRequest,
     Path(path): Path<SamlPath>,
@@ -114,10 +114,10 @@ async fn go_on(
 ) -> ApiResult<Response> {
     let params = oauth2::parse_query(query.as_deref())?;
     let login = match visit.sessions().of(&path.slug) {
-        Some(token) => accounts.browser_user(token).await?,
+        Some(token) => login_service.browser_user(token).await?,
         None => None,
     };
-    let outcome = accounts
+    let outcome = login_service
         .saml()
         .continue_sso(&requester, &path.slug, params.get("request").unwrap_or_default(), login)
         .await?;
@@ -137,14 +137,14 @@ async fn go_on(
 }
 
 async fn logout(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     visit: PageRequest,
     Path(path): Path<SamlPath>,
     Extracted(message): Extracted<SamlMessage>,
 ) -> ApiResult<Response> {
     let (next, tenant) =
-        (accounts.saml().receive_logout(&requester, &path.slug, &message).await?, visit.find_tenant()?);
+        (login_service.saml().receive_logout(&requester, &path.slug, &message).await?, visit.find_tenant()?);
     let language = visit.language;
     Ok(match next {
         // A page for each stop, because browsers follow only twenty redirects in a row.
@@ -158,13 +158,13 @@ async fn logout(
 }
 
 async fn consume(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     visit: PageRequest,
     Path(path): Path<SamlPath>,
     Extracted(message): Extracted<SamlMessage>,
 ) -> ApiResult<Response> {
     let (tenant, name) = (&path.slug, path.provider.unwrap_or_default());
-    Ok(match accounts.saml().receive(tenant, &name, &message).await? {
+    Ok(match login_service.saml().receive(tenant, &name, &message).await? {
         SamlReturn::Unsolicited => redirect(&visit.link_to("login")),
         SamlReturn::Login { state, code } => {
             let outcome = code.as_deref().map_or(("error", "invalid_saml_response"), |code| ("code", code));

@@ -93,7 +93,7 @@ impl SetupVisit<'_> {
             (Some(SetupPart::Saml), Some("test")) => {
                 match self
                     .state
-                    .accounts
+                    .login_service
                     .saml()
                     .test_url(&access.tenant, &access.name_of(SetupPart::Saml))
                     .await
@@ -119,7 +119,7 @@ impl SetupVisit<'_> {
                 );
                 let tested = self
                     .state
-                    .accounts
+                    .login_service
                     .test_directory(&access.rights(), (&access.tenant, &name), person)
                     .await?;
                 done = tested.map(|found| fill(language, "setup_found", &[("found", &found)]));

@@ -44,19 +44,19 @@ impl FromRequestParts<AppState> for ReadView {
                 return Err(Error::bad_input(Code::InvalidParameter, detail).into());
             }
         };
-        let control = &state.control;
+        let catalogue = &state.catalogue;
         // Public routes have no such check in front. After a restart, the state on disk can be older than what this
         // node served.
-        control.check_knows()?;
+        catalogue.check_knows()?;
         if linearizable {
-            control.linearize(WAIT).await?;
+            catalogue.linearize(WAIT).await?;
         }
         if let Some(index) = wanted
-            && !control.wait_applied(index, WAIT).await
+            && !catalogue.wait_applied(index, WAIT).await
         {
             return Err(Error::index_not_reached().into());
         }
-        Ok(Self(control.plane().view()))
+        Ok(Self(catalogue.plane().view()))
     }
 }
 

@@ -31,9 +31,9 @@ pub struct AppState(Arc<AppParts>);
 #[derive(Debug)]
 pub struct AppParts {
     /// Tenants, clients, scopes and keys.
-    pub control: CatalogueService,
+    pub catalogue: CatalogueService,
     /// Registration, login, refresh, logout.
-    pub accounts: LoginService,
+    pub login_service: LoginService,
     /// What people do with their own account.
     pub own_account: OwnAccountService,
     /// Administration of people's accounts.
@@ -91,8 +91,8 @@ macro_rules! part {
 }
 
 part!(
-    control: CatalogueService,
-    accounts: LoginService,
+    catalogue: CatalogueService,
+    login_service: LoginService,
     own_account: OwnAccountService,
     people: PeopleService,
     oauth: OAuthService,

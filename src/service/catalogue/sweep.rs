@@ -90,8 +90,8 @@ impl CatalogueService {
 }
 
 /// The tenants that have a database of their own.
-pub(super) fn own_databases(control: &CatalogueService) -> Vec<Arc<TenantEntry>> {
-    let view = control.plane.view();
+pub(super) fn own_databases(catalogue: &CatalogueService) -> Vec<Arc<TenantEntry>> {
+    let view = catalogue.plane.view();
     let own = view.tenants().values().filter(|entry| entry.tenant.settings.user_store.is_some());
     own.cloned().collect()
 }

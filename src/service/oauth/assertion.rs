@@ -31,8 +31,12 @@ impl OAuthService {
     ///
     /// # Errors
     /// `invalid_client`; `storage_unavailable` if the database cannot tell whether it was used.
-    pub(super) async fn use_assertion(&self, place: &TenantClient, assertion: &SecretString) -> Result<()> {
-        let TenantClient { view, entry, client } = place;
+    pub(super) async fn use_assertion(
+        &self,
+        tenant_client: &TenantClient,
+        assertion: &SecretString,
+    ) -> Result<()> {
+        let TenantClient { view, entry, client } = tenant_client;
         let keys = client.jwks.as_ref().ok_or_else(|| invalid_client("it has no keys"))?;
         let assertion = ClientAssertion::parse(assertion.expose()).map_err(refusal)?;
         if assertion.client_id() != client.client_id.as_str() {

@@ -61,8 +61,8 @@ impl AuthorizationRequest {
     ///
     /// # Errors
     /// Those of RFC 6749 §4.1.2.1 and OpenID Connect Core §3.1.2.6.
-    pub(super) fn parse(params: &Params, place: &TenantClient) -> Result<Self> {
-        let client = &place.client;
+    pub(super) fn parse(params: &Params, tenant_client: &TenantClient) -> Result<Self> {
+        let client = &tenant_client.client;
         refuse_unsupported(params)?;
         let asked = params.get("claims").map(parse_login_conditions).transpose()?.unwrap_or_default();
         match params.get("response_type") {
@@ -82,7 +82,7 @@ impl AuthorizationRequest {
         if !client.grant_types.contains(&GrantType::AuthorizationCode) {
             return Err(may_not_use("authorization_code"));
         }
-        let wanted = scope::parse_known_scope(&place.entry, client, params.get("scope"))?;
+        let wanted = scope::parse_known_scope(&tenant_client.entry, client, params.get("scope"))?;
         let max_age = params.get("max_age").map(|text| {
             let digits =
                 !text.is_empty() && text.len() <= 10 && text.bytes().all(|byte| byte.is_ascii_digit());
@@ -104,14 +104,14 @@ impl AuthorizationRequest {
             ));
         }
         Ok(Self {
-            scope: scope::check_scope(&place.entry, client, wanted)?,
+            scope: scope::check_scope(&tenant_client.entry, client, wanted)?,
             resources: scope::parse_resources(params, client)?,
             nonce: nonce.map(str::to_owned),
             challenge: parse_challenge(params, client)?,
             prompt: parse_prompt(params)?,
             max_age,
             two_factors: parse_two_factors(params, &asked)?,
-            expected_person: parse_expected_person(params, place, asked.sub.as_deref())?,
+            expected_person: parse_expected_person(params, tenant_client, asked.sub.as_deref())?,
         })
     }
 }
@@ -137,8 +137,12 @@ fn parse_two_factors(params: &Params, asked: &LoginConditions) -> Result<TwoFact
 }
 
 /// The person that the client expects. Both parameters must name the same one.
-fn parse_expected_person(params: &Params, place: &TenantClient, sub: Option<&str>) -> Result<Option<UserId>> {
-    let hinted = params.get("id_token_hint").map(|token| hinted_person(place, token)).transpose()?;
+fn parse_expected_person(
+    params: &Params,
+    tenant_client: &TenantClient,
+    sub: Option<&str>,
+) -> Result<Option<UserId>> {
+    let hinted = params.get("id_token_hint").map(|token| hinted_person(tenant_client, token)).transpose()?;
     let Some(sub) = sub else { return Ok(hinted) };
     let named: UserId = sub.parse().map_err(|_| another_person_expected().context("sub is nobody's"))?;
     match hinted {

@@ -54,7 +54,7 @@ pub struct AuthorizeInput<'a> {
 
 /// A client and its redirect URI, both checked.
 struct CheckedClient {
-    place: TenantClient,
+    tenant_client: TenantClient,
     redirect_uri: String,
     redirect_uri_sent: bool,
     state: Option<String>,
@@ -72,7 +72,7 @@ impl OAuthService {
         let proven = self.check_client(asked.path.clone(), asked.params)?;
         let decided = self.decide(asked, &proven).await;
         Ok(decided.unwrap_or_else(|error| {
-            AuthorizeOutcome::Refused(proven.respond(Vec::new()), proven.place.name(), error)
+            AuthorizeOutcome::Refused(proven.respond(Vec::new()), proven.tenant_client.name(), error)
         }))
     }
 
@@ -82,7 +82,11 @@ impl OAuthService {
     /// # Errors
     /// As [`Self::authorize`] before the redirect URI is checked; `invalid_parameter` for a request that is too long.
     pub fn begin_anew(&self, asked: &AuthorizeInput<'_>) -> Result<ReturnTo> {
-        self.return_to(asked, &self.check_client(asked.path.clone(), asked.params)?.place, self.0.clock.now())
+        self.return_to(
+            asked,
+            &self.check_client(asked.path.clone(), asked.params)?.tenant_client,
+            self.0.clock.now(),
+        )
     }
 
     /// Why a request is refused whoever logs in, if it is.
@@ -115,8 +119,8 @@ impl OAuthService {
             .map_err(|error| Error::bad_input(Code::InvalidClientId, format!("client_id: {error}")))?;
         let named = params.get("tenant_id").map(str::to_owned);
         let whereabouts = TenantHint { path, named, token: None };
-        let place = self.find_client(&whereabouts, &client_id)?;
-        check_client(&place.entry, &place.client).map_err(|error| {
+        let tenant_client = self.find_client(&whereabouts, &client_id)?;
+        check_client(&tenant_client.entry, &tenant_client.client).map_err(|error| {
             let detail = match error.code() {
                 Code::ClientDisabled => "the client is disabled: set enabled: true for it here",
                 _ => "the tenant is suspended: set status: active for it here",
@@ -126,9 +130,9 @@ impl OAuthService {
         let sent = params.get("redirect_uri");
         let [address, challenge, state] =
             ["redirect_uri", "code_challenge", "state"].map(|name| params.get(name).unwrap_or_default());
-        let (redirect_uri, modes) = match choose_redirect_uri(&place.client, sent) {
-            Ok(registered) => (registered, place.client.response_modes.as_slice()),
-            Err(_) if self.is_trial(&place, address, challenge, state) => {
+        let (redirect_uri, modes) = match choose_redirect_uri(&tenant_client.client, sent) {
+            Ok(registered) => (registered, tenant_client.client.response_modes.as_slice()),
+            Err(_) if self.is_trial(&tenant_client, address, challenge, state) => {
                 (address.to_owned(), [ResponseMode::Query].as_slice())
             }
             Err(error) => return Err(error),
@@ -138,8 +142,8 @@ impl OAuthService {
         Ok(CheckedClient {
             // An error about `response_mode` has to travel in a mode that the client may use.
             mode: mode.or(modes.first().copied()).unwrap_or(ResponseMode::Query),
-            issuer: place.view.issuer_of(&place.entry),
-            place,
+            issuer: tenant_client.view.issuer_of(&tenant_client.entry),
+            tenant_client,
             redirect_uri,
             redirect_uri_sent: sent.is_some(),
             state: params.get("state").map(str::to_owned),
@@ -147,37 +151,36 @@ impl OAuthService {
     }
 
     async fn decide(&self, asked: &AuthorizeInput<'_>, proven: &CheckedClient) -> Result<AuthorizeOutcome> {
-        let (params, place) = (asked.params, &proven.place);
+        let (params, tenant_client) = (asked.params, &proven.tenant_client);
         let mut request = proven.parse(params)?;
         let now = self.0.clock.now();
-        let begun = self.began_at(asked, place, now);
-        let seated = self.current_login(asked, place).await?;
+        let begun = self.began_at(asked, tenant_client, now);
+        let login = self.current_login(asked, tenant_client).await?;
         // The person logged in for this request as somebody else. Asking again would loop.
-        let another =
-            |seated: &CurrentLogin| request.expected_person.is_some_and(|meant| meant != seated.user);
-        if begun.is_some() && seated.as_ref().is_some_and(another) {
+        let another = |login: &CurrentLogin| request.expected_person.is_some_and(|meant| meant != login.user);
+        if begun.is_some() && login.as_ref().is_some_and(another) {
             return Err(another_person_expected());
         }
-        let seated = seated.filter(|seated| !another(seated));
-        if let Some(seated) = seated.as_ref().filter(|seated| !seated.has_two_factors())
+        let login = login.filter(|login| !another(login));
+        if let Some(login) = login.as_ref().filter(|login| !login.has_two_factors())
             && self
                 .0
-                .accounts
-                .needs_two_factors(&place.entry.tenant, Some(&place.client), seated.user)
+                .login_service
+                .needs_two_factors(&tenant_client.entry.tenant, Some(&tenant_client.client), login.user)
                 .await?
         {
             request.two_factors = TwoFactors::Required;
         }
         // The person has just shown every factor they have. Another login would not help.
         let weak =
-            |seated: &CurrentLogin| request.two_factors == TwoFactors::Required && !seated.has_two_factors();
-        let answered = seated.as_ref().is_some_and(|seated| seated.began_after(begun));
-        if answered && seated.as_ref().is_some_and(weak) {
+            |login: &CurrentLogin| request.two_factors == TwoFactors::Required && !login.has_two_factors();
+        let answered = login.as_ref().is_some_and(|login| login.began_after(begun));
+        if answered && login.as_ref().is_some_and(weak) {
             let detail = "the application insists on a second factor: the person must set one up at /account";
             return Err(Error::new(Code::UnmetAuthenticationRequirements).detail(detail));
         }
-        let seated = seated.filter(|seated| seated.satisfies(&request, begun, now));
-        let Some(seated) = seated else {
+        let login = login.filter(|login| login.satisfies(&request, begun, now));
+        let Some(login) = login else {
             if answered {
                 // The provider was told to authenticate again and did not. It would not do so the next time either.
                 let detail = "the person's provider did not ask them to log in again";
@@ -192,24 +195,24 @@ impl OAuthService {
                 .login_prompt(asked, proven, &request, begun.unwrap_or(now))
                 .map(AuthorizeOutcome::LogIn);
         };
-        self.issue_code(asked, proven, &request, &seated, begun, now).await
+        self.issue_code(asked, proven, &request, &login, begun, now).await
     }
 
     /// When this request began, if it comes back from one of our pages.
     fn began_at(
         &self,
         asked: &AuthorizeInput<'_>,
-        place: &TenantClient,
+        tenant_client: &TenantClient,
         now: Timestamp,
     ) -> Option<Timestamp> {
         let mark = asked.params.get(BEGAN_PARAM)?;
-        let begun = self.0.marker.verify(mark, &self.marked_text(asked, place))?;
+        let begun = self.0.marker.verify(mark, &self.marked_text(asked, tenant_client))?;
         (now.millis().saturating_sub(begun.millis()) <= MAX_LOGIN_MILLIS).then_some(begun)
     }
 
     /// What the mark signs: the tenant, the browser and the whole request.
-    fn marked_text(&self, asked: &AuthorizeInput<'_>, place: &TenantClient) -> Vec<u8> {
-        let (tenant, browser) = (&place.entry.tenant.slug, asked.browser.expose());
+    fn marked_text(&self, asked: &AuthorizeInput<'_>, tenant_client: &TenantClient) -> Vec<u8> {
+        let (tenant, browser) = (&tenant_client.entry.tenant.slug, asked.browser.expose());
         format!("{tenant}\n{browser}\n{}", query_of(asked.params, None)).into_bytes()
     }
 
@@ -221,7 +224,7 @@ impl OAuthService {
         request: &AuthorizationRequest,
         begun: Timestamp,
     ) -> Result<LoginPrompt> {
-        let TenantClient { entry, client, .. } = &proven.place;
+        let TenantClient { entry, client, .. } = &proven.tenant_client;
         let hint = asked.params.get("login_hint");
         Ok(LoginPrompt {
             tenant: entry.tenant.slug.clone(),
@@ -231,7 +234,7 @@ impl OAuthService {
             two_factors: request.two_factors != TwoFactors::NotRequested,
             login_hint: hint.filter(|hint| hint.len() <= 320).map(str::to_owned),
             ui_locales: asked.params.get("ui_locales").filter(|text| text.len() <= 128).map(str::to_owned),
-            return_to: self.return_to(asked, &proven.place, begun)?,
+            return_to: self.return_to(asked, &proven.tenant_client, begun)?,
         })
     }
 
@@ -239,10 +242,10 @@ impl OAuthService {
     fn return_to(
         &self,
         asked: &AuthorizeInput<'_>,
-        place: &TenantClient,
+        tenant_client: &TenantClient,
         begun: Timestamp,
     ) -> Result<ReturnTo> {
-        let mark = self.0.marker.sign(begun, &self.marked_text(asked, place));
+        let mark = self.0.marker.sign(begun, &self.marked_text(asked, tenant_client));
         let below = asked.path.as_ref().map(|slug| format!("/t/{slug}")).unwrap_or_default();
         let path = format!("{below}/oauth2/authorize?{}", query_of(asked.params, Some(&mark)));
         path.parse().map_err(|_| {
@@ -256,13 +259,13 @@ impl OAuthService {
         asked: &AuthorizeInput<'_>,
         proven: &CheckedClient,
         request: &AuthorizationRequest,
-        seated: &CurrentLogin,
+        login: &CurrentLogin,
         begun: Option<Timestamp>,
         now: Timestamp,
     ) -> Result<AuthorizeOutcome> {
-        let TenantClient { entry, client, .. } = &proven.place;
+        let TenantClient { entry, client, .. } = &proven.tenant_client;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let user = work.users().find_for_update(seated.user).await?;
+        let user = work.users().find_for_update(login.user).await?;
         let Some(user) = user.filter(|user| user.status == UserStatus::Active) else {
             return Err(Code::LoginRequired.into());
         };
@@ -280,14 +283,15 @@ impl OAuthService {
             self.0.stores.commit_with_audit(work, &[event]).await?;
             return Err(Code::AccessDenied.into());
         }
-        let admitted = self.0.accounts.check_session_policy(entry, Some(client), &seated.amr, Some(&user));
+        let admitted =
+            self.0.login_service.check_session_policy(entry, Some(client), &login.amr, Some(&user));
         if let Err(error) = admitted {
             work.rollback();
             if error.code() != Code::EmailUnverified || request.prompt.none {
                 return Err(error);
             }
-            let accounts = &self.0.accounts;
-            accounts
+            let login_service = &self.0.login_service;
+            login_service
                 .send_first_verification(asked.requester, &entry.tenant, &client.client_id, &user)
                 .await?;
             return self
@@ -297,7 +301,7 @@ impl OAuthService {
         let known = work.consents().find(user.id, client.id).await?;
         let held = known.as_ref().filter(|known| known.revoked_at.is_none());
         let covered = request.scope.iter().all(|scope| held.is_some_and(|held| held.scopes.contains(scope)));
-        let policy = self.0.accounts.consent_policy();
+        let policy = self.0.login_service.consent_policy();
         let given = request.scope.iter().all(|scope| policy.allows(client, known.as_ref(), scope));
         let answered = asked.consent_answer == Some(true);
         if !answered && (request.prompt.consent || !given) {
@@ -322,7 +326,7 @@ impl OAuthService {
         let code = OpaqueToken::generate_of(TokenKind::Code, self.0.rng.as_ref(), &entry.tenant.slug);
         let row = AuthorizationCode {
             user_id: user.id,
-            authorizer: seated.authorizer,
+            authorizer: login.authorizer,
             client: client_ref(client),
             redirect_uri: proven.redirect_uri.clone(),
             redirect_uri_sent: proven.redirect_uri_sent,
@@ -346,7 +350,7 @@ impl OAuthService {
         user: &User,
         begun: Timestamp,
     ) -> Result<ConsentPrompt> {
-        let TenantClient { entry, client, .. } = &proven.place;
+        let TenantClient { entry, client, .. } = &proven.tenant_client;
         let described = entry.scopes.scopes.iter().filter(|known| request.scope.contains(&known.name));
         Ok(ConsentPrompt {
             tenant: entry.tenant.slug.clone(),
@@ -357,7 +361,7 @@ impl OAuthService {
             locale: user.locale.clone(),
             below_tenant: asked.path.is_some(),
             ui_locales: asked.params.get("ui_locales").filter(|text| text.len() <= 128).map(str::to_owned),
-            return_to: self.return_to(asked, &proven.place, begun)?,
+            return_to: self.return_to(asked, &proven.tenant_client, begun)?,
         })
     }
 }
@@ -365,10 +369,10 @@ impl OAuthService {
 impl CheckedClient {
     /// Checks the other parameters.
     fn parse(&self, params: &Params) -> Result<AuthorizationRequest> {
-        let place = &self.place;
+        let tenant_client = &self.tenant_client;
         match params.get("response_mode").map(parse_response_mode) {
             None => {}
-            Some(Some(mode)) if place.client.response_modes.contains(&mode) => {}
+            Some(Some(mode)) if tenant_client.client.response_modes.contains(&mode) => {}
             Some(_) => {
                 return Err(invalid_parameter(
                     "response_mode must be one of the client's response_modes: query or form_post; correct it in the \
@@ -376,7 +380,7 @@ impl CheckedClient {
                 ));
             }
         }
-        AuthorizationRequest::parse(params, place)
+        AuthorizationRequest::parse(params, tenant_client)
     }
 
     fn respond(&self, mut params: Vec<(&'static str, String)>) -> AuthorizationResponse {

@@ -38,9 +38,9 @@ const REGISTERED_FOR_KEYS: &str = "this client is registered for private_key_jwt
 
 /// # Errors
 /// `invalid_client` for a disabled client, and in a suspended tenant.
-pub(super) fn check_enabled(place: &TenantClient) -> Result<()> {
-    match place.entry.tenant.status {
-        TenantStatus::Active if place.client.enabled => Ok(()),
+pub(super) fn check_enabled(tenant_client: &TenantClient) -> Result<()> {
+    match tenant_client.entry.tenant.status {
+        TenantStatus::Active if tenant_client.client.enabled => Ok(()),
         TenantStatus::Active => Err(invalid_client("it is disabled")),
         TenantStatus::Suspended => Err(invalid_client("its tenant is suspended")),
     }
@@ -59,17 +59,18 @@ impl OAuthService {
     ) -> Result<TenantClient> {
         let client_id =
             ClientId::parse(&presented.client_id).map_err(|_| invalid_client("its name is malformed"))?;
-        let place = self.find_client(whereabouts, &client_id).map_err(|error| match error.code() {
-            Code::ClientNotFound | Code::TenantNotFound => invalid_client(error.code().as_str()),
-            _ => error,
-        })?;
-        check_enabled(&place)?;
-        self.check_proof(&place, &presented.proof).await?;
-        Ok(place)
+        let tenant_client =
+            self.find_client(whereabouts, &client_id).map_err(|error| match error.code() {
+                Code::ClientNotFound | Code::TenantNotFound => invalid_client(error.code().as_str()),
+                _ => error,
+            })?;
+        check_enabled(&tenant_client)?;
+        self.check_proof(&tenant_client, &presented.proof).await?;
+        Ok(tenant_client)
     }
 
-    async fn check_proof(&self, place: &TenantClient, proof: &ClientProof) -> Result<()> {
-        let client = &place.client;
+    async fn check_proof(&self, tenant_client: &TenantClient, proof: &ClientProof) -> Result<()> {
+        let client = &tenant_client.client;
         let secret = match proof {
             ClientProof::None => {
                 let is_public = client.token_endpoint_auth_method == AuthMethod::None;
@@ -77,7 +78,7 @@ impl OAuthService {
             }
             ClientProof::Basic(secret) | ClientProof::Post(secret) => secret,
             // Only clients of this method have keys.
-            ClientProof::Assertion(assertion) => return self.use_assertion(place, assertion).await,
+            ClientProof::Assertion(assertion) => return self.use_assertion(tenant_client, assertion).await,
         };
         if !self.has_secret(client, secret) {
             return Err(invalid_client("its secret is wrong"));

@@ -16,8 +16,12 @@ impl OAuthService {
     ///
     /// # Errors
     /// `unauthorized_client`, `invalid_scope`, `invalid_target`.
-    pub(super) fn client_credentials(&self, place: &TenantClient, params: &Params) -> Result<TokenSet> {
-        let TenantClient { view, entry, client } = place;
+    pub(super) fn client_credentials(
+        &self,
+        tenant_client: &TenantClient,
+        params: &Params,
+    ) -> Result<TokenSet> {
+        let TenantClient { view, entry, client } = tenant_client;
         if !client.grant_types.contains(&GrantType::ClientCredentials) {
             return Err(may_not_use("client_credentials"));
         }

@@ -34,9 +34,9 @@ impl OAuthService {
     pub(super) async fn current_login(
         &self,
         asked: &AuthorizeInput<'_>,
-        place: &TenantClient,
+        tenant_client: &TenantClient,
     ) -> Result<Option<CurrentLogin>> {
-        let tenant = &place.entry.tenant.slug;
+        let tenant = &tenant_client.entry.tenant.slug;
         if let Some(bearer) = asked.bearer.as_ref().filter(|_| self.0.settings.allow_bearer_session) {
             let principal = match self.0.authenticator.authenticate(bearer.expose()).await {
                 Ok(principal) => principal,
@@ -48,10 +48,10 @@ impl OAuthService {
             if person.tenant != *tenant || principal.delegated {
                 return Ok(None);
             }
-            let mut work = self.0.stores.begin(&place.entry.tenant).await?;
+            let mut work = self.0.stores.begin(&tenant_client.entry.tenant).await?;
             let family = work.refresh_tokens().find_family(person.session).await?;
             work.commit().await?;
-            let family = family.filter(|family| self.allows(place, &family.amr));
+            let family = family.filter(|family| self.allows(tenant_client, &family.amr));
             return Ok(family.map(|family| CurrentLogin {
                 user: person.user,
                 authorizer: AuthorizingSession::Family(family.id),
@@ -61,8 +61,8 @@ impl OAuthService {
             }));
         }
         let Some(token) = asked.sessions.of(tenant) else { return Ok(None) };
-        let session = self.0.accounts.live_browser_session(token).await?;
-        let session = session.filter(|session| self.allows(place, &session.amr));
+        let session = self.0.login_service.live_browser_session(token).await?;
+        let session = session.filter(|session| self.allows(tenant_client, &session.amr));
         Ok(session.map(|session| CurrentLogin {
             user: session.user_id,
             authorizer: AuthorizingSession::Browser(session.id),
@@ -73,8 +73,11 @@ impl OAuthService {
     }
 
     /// Whether the client allows a login by these methods.
-    fn allows(&self, place: &TenantClient, amr: &[String]) -> bool {
-        self.0.accounts.check_session_policy(&place.entry, Some(&place.client), amr, None).is_ok()
+    fn allows(&self, tenant_client: &TenantClient, amr: &[String]) -> bool {
+        self.0
+            .login_service
+            .check_session_policy(&tenant_client.entry, Some(&tenant_client.client), amr, None)
+            .is_ok()
     }
 }
 

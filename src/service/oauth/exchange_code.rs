@@ -53,11 +53,11 @@ impl OAuthService {
     pub(super) async fn exchange_code(
         &self,
         requester: &Requester,
-        place: &TenantClient,
+        tenant_client: &TenantClient,
         params: &Params,
         redemption: CodeRedemption,
     ) -> Result<TokenSet> {
-        let TenantClient { entry, client, .. } = place;
+        let TenantClient { entry, client, .. } = tenant_client;
         let text = params.get("code").ok_or_else(|| {
             missing_parameter("code", "the application must send the one that it was given")
         })?;
@@ -94,7 +94,7 @@ impl OAuthService {
         if let CodeUse::Used(yielded) = used {
             return Err(self.revoke_reused_code(work, &event, yielded, now).await?);
         }
-        let standing = match self.check_code(&mut work, place, &code, &user, params, now).await? {
+        let standing = match self.check_code(&mut work, tenant_client, &code, &user, params, now).await? {
             Ok(standing) => standing,
             Err(why) => {
                 // A code with wrong parameters may have been stolen, so it is spent.
@@ -116,7 +116,8 @@ impl OAuthService {
             target: resources::select_requested(standing.resources, &wanted)?,
             nonce: code.nonce,
         };
-        let (family, set) = self.0.accounts.start_token_family(&mut work, place, &user, opening, now).await?;
+        let (family, set) =
+            self.0.login_service.start_token_family(&mut work, tenant_client, &user, opening, now).await?;
         if redemption == CodeRedemption::Trial {
             work.rollback();
             return Ok(set);
@@ -154,7 +155,7 @@ impl OAuthService {
     async fn check_code(
         &self,
         work: &mut UnitOfWork,
-        place: &TenantClient,
+        tenant_client: &TenantClient,
         code: &AuthorizationCode,
         user: &User,
         params: &Params,
@@ -163,18 +164,18 @@ impl OAuthService {
         if now >= code.expires_at {
             return Ok(Err("expired"));
         }
-        if let Err(why) = check_parameters(&place.client, code, params) {
+        if let Err(why) = check_parameters(&tenant_client.client, code, params) {
             return Ok(Err(why));
         }
         match user.status {
             UserStatus::Active => {}
             UserStatus::Disabled | UserStatus::Locked => return Ok(Err("account_not_active")),
         }
-        let consent = work.consents().find(user.id, place.client.id).await?;
+        let consent = work.consents().find(user.id, tenant_client.client.id).await?;
         if consent.and_then(|consent| consent.revoked_at).is_some_and(|revoked| revoked >= code.created_at) {
             return Ok(Err("consent_revoked"));
         }
-        let Some(resources) = resources::still_allowed(&place.client, &code.resources) else {
+        let Some(resources) = resources::still_allowed(&tenant_client.client, &code.resources) else {
             return Ok(Err("resources_removed"));
         };
         let authenticated = match code.authorizer {
@@ -192,9 +193,9 @@ impl OAuthService {
             }
         };
         let Some((authentication, browser_session)) = authenticated else { return Ok(Err("session_over")) };
-        let admitted = self.0.accounts.check_session_policy(
-            &place.entry,
-            Some(&place.client),
+        let admitted = self.0.login_service.check_session_policy(
+            &tenant_client.entry,
+            Some(&tenant_client.client),
             &authentication.amr,
             Some(user),
         );

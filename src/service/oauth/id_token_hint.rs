@@ -15,9 +15,9 @@ use crate::{Error, Result};
 ///
 /// # Errors
 /// `invalid_parameter` for any other token, so a client learns nothing from another client's.
-pub(super) fn hinted_person(place: &TenantClient, token: &str) -> Result<UserId> {
-    let hint = verify_hint(&place.view, &place.entry, token).ok();
-    let hint = hint.filter(|hint| hint.aud == place.client.client_id.as_str());
+pub(super) fn hinted_person(tenant_client: &TenantClient, token: &str) -> Result<UserId> {
+    let hint = verify_hint(&tenant_client.view, &tenant_client.entry, token).ok();
+    let hint = hint.filter(|hint| hint.aud == tenant_client.client.client_id.as_str());
     let user = hint.and_then(|hint| hint.sub.parse().ok());
     user.ok_or_else(|| {
         invalid_parameter("id_token_hint is no ID token of this client: have the application send its latest")

@@ -93,13 +93,13 @@ impl OAuthService {
         let asker = match introspector {
             IntrospectionCaller::Operator => None,
             IntrospectionCaller::Client(presented) => {
-                let place = self.authenticate_client(whereabouts, presented).await?;
+                let tenant_client = self.authenticate_client(whereabouts, presented).await?;
                 if matches!(presented.proof, ClientProof::None) {
                     let detail =
                         "introspection needs a confidential client, because a public one proves nothing";
                     return Err(Error::new(Code::InvalidClient).detail(detail));
                 }
-                Some(place)
+                Some(tenant_client)
             }
         };
         // A tenant's own address knows the tenant's tokens only.
@@ -136,7 +136,7 @@ impl OAuthService {
             Err(error) if error.code() == Code::InvalidToken => return Ok(None),
             Err(error) => return Err(error),
         };
-        if asker.is_some_and(|place| !may_see(place, &claims)) {
+        if asker.is_some_and(|tenant_client| !may_see(tenant_client, &claims)) {
             return Ok(None);
         }
         let view = self.0.plane.view();
@@ -169,7 +169,7 @@ impl OAuthService {
         asker: Option<&TenantClient>,
         token: &OpaqueToken,
     ) -> Result<Option<Introspection>> {
-        if asker.is_some_and(|place| place.entry.tenant.slug != *token.tenant()) {
+        if asker.is_some_and(|tenant_client| tenant_client.entry.tenant.slug != *token.tenant()) {
             return Ok(None);
         }
         let view = self.0.plane.view();
@@ -185,7 +185,7 @@ impl OAuthService {
             && row.is_unused_at(now)
             && user.as_ref().is_some_and(|user| user.status == UserStatus::Active)
             && may_still_refresh(entry, &family.client_id, family.client_uuid);
-        let known = asker.is_none_or(|place| place.client.id == family.client_uuid);
+        let known = asker.is_none_or(|tenant_client| tenant_client.client.id == family.client_uuid);
         Ok((usable && known).then(|| Introspection {
             active: true,
             scope: Some(join_scopes(&row.scope)),
@@ -204,12 +204,12 @@ impl OAuthService {
 }
 
 /// Whether the token was issued to the client or is for it.
-fn may_see(place: &TenantClient, claims: &AccessClaims) -> bool {
-    let name = place.client.client_id.as_str();
-    claims.tid == place.entry.tenant.slug.as_str()
+fn may_see(tenant_client: &TenantClient, claims: &AccessClaims) -> bool {
+    let name = tenant_client.client.client_id.as_str();
+    claims.tid == tenant_client.entry.tenant.slug.as_str()
         && (claims.client_id == name || claims.aud.iter().any(|aud| aud == name))
         // A client that was deleted and created again is another client.
-        && claims.iat >= made_at(place.client.created_at)
+        && claims.iat >= made_at(tenant_client.client.created_at)
 }
 
 fn made_at(created_at: Timestamp) -> i64 {

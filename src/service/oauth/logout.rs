@@ -62,7 +62,7 @@ impl OAuthService {
     /// ended.
     pub async fn log_out(&self, asked: &LogoutInput<'_>) -> Result<LogoutOutcome> {
         let LogoutInput { requester, params, sessions, confirmed, .. } = *asked;
-        let accounts = &self.0.accounts;
+        let login_service = &self.0.login_service;
         let hint = params.get("id_token_hint").map(|token| read_logout_hint(&self.0.plane.view(), token));
         let hint = hint.transpose()?;
         let (mut whereabouts, client_id) = named_tenant_and_client(asked, hint.as_ref())?;
@@ -87,11 +87,11 @@ impl OAuthService {
                 (Some(_), None) => false,
             };
         if certain {
-            accounts.end_browser_sessions(requester, &left).await?;
+            login_service.end_browser_sessions(requester, &left).await?;
             let ended = match (session, hint.filter(|_| sessions.is_empty())) {
                 (Some(session), _) => {
                     self.0.stores.until_clients_know(&session).await;
-                    back = accounts.saml().after_logout(&session, back).await?;
+                    back = login_service.saml().after_logout(&session, back).await?;
                     true
                 }
                 (None, Some(hint)) => self.end_hinted_session(requester, &hint).await?,
@@ -100,18 +100,18 @@ impl OAuthService {
             return Ok(LogoutOutcome { hosted, ask: None, locale: None, ended, back, lost, kept });
         }
         let person = match left.iter().next() {
-            Some(token) => accounts.browser_user(token).await?,
+            Some(token) => login_service.browser_user(token).await?,
             None => None,
         };
-        let locale = person.as_ref().and_then(|seat| seat.user.locale.clone());
-        let ask = person.map(|seat| seat.user.label().to_owned());
+        let locale = person.as_ref().and_then(|browser_user| browser_user.user.locale.clone());
+        let ask = person.map(|browser_user| browser_user.user.label().to_owned());
         Ok(LogoutOutcome { hosted, ask, locale, ended: false, back, lost, kept })
     }
 
     /// Ends the session that a valid ID token names, for a request without the browser's cookie.
     async fn end_hinted_session(&self, requester: &Requester, hint: &LogoutHint) -> Result<bool> {
         let Some((user, sid)) = hint.live_session(self.0.clock.now()) else { return Ok(false) };
-        self.0.accounts.end_session_by_sid(requester, &hint.tenant, user, sid).await
+        self.0.login_service.end_session_by_sid(requester, &hint.tenant, user, sid).await
     }
 
     /// The only tenant whose client has registered `post_logout_redirect_uri`. Several tenants may have a client of
@@ -142,7 +142,7 @@ impl OAuthService {
             (None, None) => true,
         };
         for token in sessions.iter().filter(|token| may_be(token.tenant())) {
-            if let Some(session) = self.0.accounts.live_browser_session(token).await? {
+            if let Some(session) = self.0.login_service.live_browser_session(token).await? {
                 return Ok(Some(session));
             }
         }

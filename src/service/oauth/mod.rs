@@ -79,7 +79,7 @@ pub struct OAuthParts {
     /// The user databases.
     pub stores: UserStores,
     /// People and their sessions.
-    pub accounts: LoginService,
+    pub login_service: LoginService,
     /// Reads access tokens.
     pub authenticator: Authenticator,
     /// Makes tokens.

@@ -71,12 +71,12 @@ impl PageTenant {
 impl OAuthService {
     /// The ways to log in there.
     pub fn login_methods(&self, hosted: &PageTenant) -> Vec<LoginMethod> {
-        self.0.accounts.login_methods(&hosted.entry, hosted.client())
+        self.0.login_service.login_methods(&hosted.entry, hosted.client())
     }
 
     /// Whether this is one of them.
     pub fn allows_way(&self, hosted: &PageTenant, first: &FirstFactor) -> bool {
-        self.0.accounts.allows_way(&hosted.entry, hosted.client(), first)
+        self.0.login_service.allows_way(&hosted.entry, hosted.client(), first)
     }
 
     /// Finds the tenant of a page, and its client if one is named. If the request names no tenant, it is the only

@@ -25,13 +25,13 @@ impl OAuthService {
         let opaque = OpaqueToken::parse(token).ok();
         let tenant = opaque.as_ref().map(|token| token.tenant().clone());
         let whereabouts = self.with_tenant_of(whereabouts, &presented.client_id, tenant)?;
-        let place = self.authenticate_client(&whereabouts, presented).await?;
+        let tenant_client = self.authenticate_client(&whereabouts, presented).await?;
         match opaque {
-            Some(opaque) if *opaque.tenant() == place.entry.tenant.slug => {
-                self.revoke_refresh(requester, &place, &opaque).await
+            Some(opaque) if *opaque.tenant() == tenant_client.entry.tenant.slug => {
+                self.revoke_refresh(requester, &tenant_client, &opaque).await
             }
             Some(_) => Ok(()),
-            None => self.revoke_access(requester, &place, token).await,
+            None => self.revoke_access(requester, &tenant_client, token).await,
         }
     }
 
@@ -57,10 +57,10 @@ impl OAuthService {
         let Some(client) = client.filter(|client| client.client_type == ClientType::Public) else {
             return Ok(false);
         };
-        let place = TenantClient { view, entry, client };
+        let tenant_client = TenantClient { view, entry, client };
         match opaque {
-            Some(opaque) => self.revoke_refresh(requester, &place, &opaque).await?,
-            None => self.revoke_access(requester, &place, token).await?,
+            Some(opaque) => self.revoke_refresh(requester, &tenant_client, &opaque).await?,
+            None => self.revoke_access(requester, &tenant_client, token).await?,
         }
         Ok(true)
     }
@@ -81,16 +81,16 @@ impl OAuthService {
     async fn revoke_refresh(
         &self,
         requester: &Requester,
-        place: &TenantClient,
+        tenant_client: &TenantClient,
         token: &OpaqueToken,
     ) -> Result<()> {
-        let mut work = self.0.stores.begin(&place.entry.tenant).await?;
+        let mut work = self.0.stores.begin(&tenant_client.entry.tenant).await?;
         let found = work
             .refresh_tokens()
             .find_by_hash(&TokenHash(token.hash()))
             .await?
             .map(|presented| presented.family);
-        let Some(family) = found.filter(|family| family.client_uuid == place.client.id) else {
+        let Some(family) = found.filter(|family| family.client_uuid == tenant_client.client.id) else {
             return Ok(());
         };
         let (now, reason) = (self.0.clock.now(), RevocationReason::Revoked);
@@ -100,34 +100,41 @@ impl OAuthService {
         let event = AccountEvent {
             actor: Some(family.user_id),
             target: Some(family.id.0),
-            ..event(requester, place)
+            ..event(requester, tenant_client)
         };
         self.0.stores.commit_with_audit(work, &[event]).await
     }
 
-    async fn revoke_access(&self, requester: &Requester, place: &TenantClient, token: &str) -> Result<()> {
+    async fn revoke_access(
+        &self,
+        requester: &Requester,
+        tenant_client: &TenantClient,
+        token: &str,
+    ) -> Result<()> {
         let Ok(claims) = self.0.authenticator.verify(token) else { return Ok(()) };
-        let (tenant, client) = (place.entry.tenant.slug.as_str(), place.client.client_id.as_str());
+        let (tenant, client) =
+            (tenant_client.entry.tenant.slug.as_str(), tenant_client.client.client_id.as_str());
         if claims.tid != tenant || claims.client_id != client {
             return Ok(());
         }
-        let mut work = self.0.stores.begin(&place.entry.tenant).await?;
+        let mut work = self.0.stores.begin(&tenant_client.entry.tenant).await?;
         let end = hellojohn_control::Timestamp::from_secs(claims.exp);
         work.denied_jtis().insert(&claims.jti, end).await?;
         let target = claims.sid.as_deref().and_then(|sid| sid.parse().ok());
-        let event = AccountEvent { actor: claims.sub.parse().ok(), target, ..event(requester, place) };
+        let event =
+            AccountEvent { actor: claims.sub.parse().ok(), target, ..event(requester, tenant_client) };
         self.0.stores.commit_with_audit(work, &[event]).await
     }
 }
 
-fn event<'a>(requester: &'a Requester, place: &'a TenantClient) -> AccountEvent<'a> {
+fn event<'a>(requester: &'a Requester, tenant_client: &'a TenantClient) -> AccountEvent<'a> {
     AccountEvent {
         requester,
         action: AccountAction::RevokeToken,
         outcome: AuditOutcome::Ok,
-        tenant: &place.entry.tenant.slug,
+        tenant: &tenant_client.entry.tenant.slug,
         actor: None,
         target: None,
-        client_id: Some(place.client.client_id.as_str()),
+        client_id: Some(tenant_client.client.client_id.as_str()),
     }
 }

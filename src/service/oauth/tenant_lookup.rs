@@ -90,8 +90,12 @@ impl OAuthService {
         let client_id = ClientId::parse(client_id?).ok()?;
         let of_token = tenant_of_grant(params);
         let whereabouts = self.with_tenant_of(whereabouts.clone(), client_id.as_str(), of_token).ok();
-        let place = whereabouts.and_then(|whereabouts| self.find_client(&whereabouts, &client_id).ok());
-        Some(place.map_or(NamedClient { tenant: None, client_id }, |place| place.name()))
+        let tenant_client =
+            whereabouts.and_then(|whereabouts| self.find_client(&whereabouts, &client_id).ok());
+        Some(
+            tenant_client
+                .map_or(NamedClient { tenant: None, client_id }, |tenant_client| tenant_client.name()),
+        )
     }
 
     /// The client in the named tenant, or in the only tenant that has it.

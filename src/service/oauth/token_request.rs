@@ -54,28 +54,32 @@ impl OAuthService {
     ) -> Result<TokenSet> {
         let grant = RequestedGrant::parse(params.get("grant_type"))?;
         let whereabouts = self.with_tenant_of(whereabouts, &presented.client_id, tenant_of_grant(params))?;
-        let place = self.authenticate_client(&whereabouts, presented).await?;
+        let tenant_client = self.authenticate_client(&whereabouts, presented).await?;
         match grant {
-            RequestedGrant::ClientCredentials => self.client_credentials(&place, params),
+            RequestedGrant::ClientCredentials => self.client_credentials(&tenant_client, params),
             RequestedGrant::AuthorizationCode => {
-                Box::pin(self.exchange_code(requester, &place, params, CodeRedemption::Real)).await
+                Box::pin(self.exchange_code(requester, &tenant_client, params, CodeRedemption::Real)).await
             }
             RequestedGrant::RefreshToken => {
                 let token = params.secret("refresh_token").ok_or_else(|| {
                     missing_parameter("refresh_token", "the application must send it in the form")
                 })?;
                 let redemption = AuthenticatedRefresh {
-                    client_uuid: place.client.id,
-                    scope: scope::parse_known_scope(&place.entry, &place.client, params.get("scope"))?,
+                    client_uuid: tenant_client.client.id,
+                    scope: scope::parse_known_scope(
+                        &tenant_client.entry,
+                        &tenant_client.client,
+                        params.get("scope"),
+                    )?,
                     resources: params.resources().map(str::to_owned).collect(),
                 };
                 let exchange = RefreshRequest {
                     token: token.clone(),
-                    tenant: Some(place.entry.tenant.slug.clone()),
-                    client_id: Some(place.client.client_id.clone()),
+                    tenant: Some(tenant_client.entry.tenant.slug.clone()),
+                    client_id: Some(tenant_client.client.client_id.clone()),
                     at_token_endpoint: Some(redemption),
                 };
-                Box::pin(self.0.accounts.refresh(requester, &exchange)).await
+                Box::pin(self.0.login_service.refresh(requester, &exchange)).await
             }
         }
     }

@@ -53,19 +53,21 @@ impl OAuthService {
     /// # Errors
     /// `forbidden`, `tenant_not_found`, `client_not_found`; `unauthorized_client` for one with neither grant.
     pub fn begin_trial(&self, trial: &ClientTrial<'_>) -> Result<TrialStart> {
-        let place = self.tried_client(trial)?;
-        if !place.client.grant_types.contains(&GrantType::AuthorizationCode) {
-            check_enabled(&place)
+        let tenant_client = self.tried_client(trial)?;
+        if !tenant_client.client.grant_types.contains(&GrantType::AuthorizationCode) {
+            check_enabled(&tenant_client)
                 .map_err(|_| invalid_parameter("the client is disabled, or its tenant is suspended"))?;
-            return self.client_credentials(&place, &Params::default()).map(TrialStart::Tokens);
+            return self.client_credentials(&tenant_client, &Params::default()).map(TrialStart::Tokens);
         }
         let challenge = CodeChallenge::of(trial.verifier).text();
-        let state = self.0.marker.sign(self.0.clock.now(), &marked(&place, trial.return_address, &challenge));
+        let state =
+            self.0.marker.sign(self.0.clock.now(), &marked(&tenant_client, trial.return_address, &challenge));
         // Nobody should be asked to give an application their administrator's rights for a test.
-        let scopes = place.client.scopes.iter().map(ScopeName::as_str).filter(|scope| *scope != ADMIN_SCOPE);
+        let scopes =
+            tenant_client.client.scopes.iter().map(ScopeName::as_str).filter(|scope| *scope != ADMIN_SCOPE);
         let scope = scopes.collect::<Vec<_>>().join(" ");
         // Without a scope the request would be for all of them.
-        if scope.is_empty() && !place.client.scopes.is_empty() {
+        if scope.is_empty() && !tenant_client.client.scopes.is_empty() {
             return Err(invalid_parameter(
                 "a trial does not ask for sys:admin, and the client has no other scope",
             ));
@@ -106,17 +108,23 @@ impl OAuthService {
         code: &str,
     ) -> Result<TokenSet> {
         self.check_trial(trial, state)?;
-        let place = self.tried_client(trial)?;
+        let tenant_client = self.tried_client(trial)?;
         let pairs =
             [("code", code), ("redirect_uri", trial.return_address), ("code_verifier", trial.verifier)];
         let params = Params::new(pairs.map(|(name, value)| (name.to_owned(), value.into())));
         let params = params.map_err(|error| -> Error { invalid_parameter(error.to_string()) })?;
-        Box::pin(self.exchange_code(requester, &place, &params, CodeRedemption::Trial)).await
+        Box::pin(self.exchange_code(requester, &tenant_client, &params, CodeRedemption::Trial)).await
     }
 
     /// Whether `state` is the mark of a trial with this address and challenge.
-    pub(super) fn is_trial(&self, place: &TenantClient, address: &str, challenge: &str, state: &str) -> bool {
-        let begun = self.0.marker.verify(state, &marked(place, address, challenge));
+    pub(super) fn is_trial(
+        &self,
+        tenant_client: &TenantClient,
+        address: &str,
+        challenge: &str,
+        state: &str,
+    ) -> bool {
+        let begun = self.0.marker.verify(state, &marked(tenant_client, address, challenge));
         begun.is_some_and(|begun| {
             self.0.clock.now().millis().saturating_sub(begun.millis()) <= MAX_LOGIN_MILLIS
         })
@@ -133,6 +141,6 @@ impl OAuthService {
 }
 
 /// What the mark signs. The marks of other requests begin with a slug, which has no underscore.
-fn marked(place: &TenantClient, address: &str, challenge: &str) -> Vec<u8> {
-    format!("_trial\n{}\n{address:?}\n{challenge:?}", place.client.id).into_bytes()
+fn marked(tenant_client: &TenantClient, address: &str, challenge: &str) -> Vec<u8> {
+    format!("_trial\n{}\n{address:?}\n{challenge:?}", tenant_client.client.id).into_bytes()
 }

@@ -78,14 +78,15 @@ impl OwnAccountService {
     pub async fn change_password_in_browser(
         &self,
         requester: &Requester,
-        seat: &BrowserUser,
+        browser_user: &BrowserUser,
         change: &PasswordChange,
     ) -> Result<NewBrowserSession> {
         let view = self.0.plane.view();
-        let entry = view.tenant(&seat.session.tenant).ok_or(Code::InvalidToken)?;
+        let entry = view.tenant(&browser_user.session.tenant).ok_or(Code::InvalidToken)?;
         // The client may allow provider logins only. This checks how the session began, not whether passwords are allowed.
-        let goal = LoginTarget::Browser(self.0.login.target_of_session(entry, &seat.session)?);
-        let owner = PasswordOwner { person: &person_of(&seat.principal())?, goal: &goal, scope: Vec::new() };
+        let goal = LoginTarget::Browser(self.0.login.target_of_session(entry, &browser_user.session)?);
+        let owner =
+            PasswordOwner { person: &person_of(&browser_user.principal())?, goal: &goal, scope: Vec::new() };
         match self.change_password_with_audit(requester, &owner, change).await? {
             NewSession::Browser(start) => Ok(start),
             NewSession::Tokens(_) => Err(Error::internal("a browser login started a session with tokens")),

@@ -98,7 +98,8 @@ async fn what_ends_the_sessions_of_an_account_ends_its_browsers() {
         assert_eq!(world.get("/v1/me", &ann.access).await.status, 401, "{what}");
         assert_eq!(world.refresh(&ann.refresh).await.status, 401, "{what}");
         let held = CookieTokens::parse(TokenKind::Browser, &cookie);
-        let elsewhere = twin.state.accounts.live_browser_session(held.iter().next().unwrap()).await.unwrap();
+        let elsewhere =
+            twin.state.login_service.live_browser_session(held.iter().next().unwrap()).await.unwrap();
         assert_eq!(elsewhere, None, "{what}");
         if what != "client" {
             assert!(world.browser_session(&eve).await.is_some(), "{what}");
@@ -148,7 +149,7 @@ async fn orphans_are_found_by_client_and_by_tenant() {
         cookie_of(&world.log_in_browser_with(&alone, "").await),
         world.browser("acme", "ann@example.com").await,
     ];
-    let run = async || world.state.control.revoke_orphans(&world.state.stores).await.unwrap();
+    let run = async || world.state.catalogue.revoke_orphans(&world.state.stores).await.unwrap();
     run().await;
     assert_eq!(world.count(LIVE).await, 3);
     world.delete_client("acme", "other").await;

@@ -39,8 +39,8 @@ const PEOPLE: &str = "SELECT count(*) FROM users WHERE tenant = 'acme'";
 
 impl World {
     async fn delete_acme(&self) {
-        let (control, stores) = (&self.state.control, &self.state.stores);
-        control.delete_tenant(&context(), &slug("acme"), stores).await.unwrap();
+        let (catalogue, stores) = (&self.state.catalogue, &self.state.stores);
+        catalogue.delete_tenant(&context(), &slug("acme"), stores).await.unwrap();
     }
 
     /// Deletes the tenant and makes it again, with its client.

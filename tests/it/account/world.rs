@@ -139,7 +139,7 @@ impl World {
 
     async fn create_tenants(&self) {
         self.wait_for_leader().await;
-        self.state.control.tend_keys(self.clock.now()).await.unwrap();
+        self.state.catalogue.tend_keys(self.clock.now()).await.unwrap();
         for tenant in ["acme", "local"] {
             self.put_tenant(tenant, json!({})).await;
             self.put_client(tenant, "web", json!({"scopes": ["openid", "profile", "email"]})).await;
@@ -152,15 +152,17 @@ impl World {
             self.wait_for_newest_format().await;
         }
         let input: TenantInput = serde_json::from_value(patch).unwrap();
-        let (control, stores) = (&self.state.control, &self.state.stores);
-        Box::pin(control.put_tenant(&context(), &slug(tenant), input, stores)).await.unwrap();
+        let (catalogue, stores) = (&self.state.catalogue, &self.state.stores);
+        Box::pin(catalogue.put_tenant(&context(), &slug(tenant), input, stores)).await.unwrap();
     }
 
     pub(super) async fn put_client(&self, tenant: &str, client: &str, patch: Value) {
         let patch: ClientPatch = serde_json::from_value(patch).unwrap();
         let client = ClientId::parse(client).unwrap();
-        let (control, stores) = (&self.state.control, &self.state.stores);
-        Box::pin(control.put_client(&context(), &slug(tenant), &client, patch, None, stores)).await.unwrap();
+        let (catalogue, stores) = (&self.state.catalogue, &self.state.stores);
+        Box::pin(catalogue.put_client(&context(), &slug(tenant), &client, patch, None, stores))
+            .await
+            .unwrap();
     }
 
     pub(super) async fn propose(&self, command: Command) -> AppliedWrite {

@@ -76,32 +76,33 @@ async fn the_job_revokes_what_a_deletion_had_to_leave_and_nothing_else() {
         session(&node, client).await;
     }
     let unreachable = unreachable_stores(&node);
-    let (control, stores) = (&node.assembled.services.state.control, &node.assembled.services.state.stores);
+    let (catalogue, stores) =
+        (&node.assembled.services.state.catalogue, &node.assembled.services.state.stores);
     let (acme, web) = (Slug::parse("acme").unwrap(), ClientId::parse("web").unwrap());
-    let deleted = control.delete_client(&write_context(), &acme, &web, &unreachable).await.unwrap();
+    let deleted = catalogue.delete_client(&write_context(), &acme, &web, &unreachable).await.unwrap();
     assert_eq!(deleted.cleanup, TokenCleanup::Pending);
     assert_eq!(live(&db).await, 2);
     for _ in 0..2 {
-        control.revoke_orphans(stores).await.unwrap();
+        catalogue.revoke_orphans(stores).await.unwrap();
         assert_eq!(live(&db).await, 1, "the other client is left alone");
     }
     let off: ClientPatch = serde_json::from_value(json!({"enabled": false})).unwrap();
     let app = ClientId::parse("app").unwrap();
-    control.put_client(&write_context(), &acme, &app, off, None, &unreachable).await.unwrap();
+    catalogue.put_client(&write_context(), &acme, &app, off, None, &unreachable).await.unwrap();
     assert_eq!(live(&db).await, 1);
-    control.revoke_orphans(stores).await.unwrap();
+    catalogue.revoke_orphans(stores).await.unwrap();
     assert_eq!(live(&db).await, 0, "a client that is switched off has no sessions");
     session(&node, "api").await;
     let off = serde_json::from_value(json!({"status": "suspended"})).unwrap();
-    control.put_tenant(&write_context(), &acme, off, &unreachable).await.unwrap();
+    catalogue.put_tenant(&write_context(), &acme, off, &unreachable).await.unwrap();
     assert_eq!(live(&db).await, 1);
-    control.revoke_orphans(stores).await.unwrap();
+    catalogue.revoke_orphans(stores).await.unwrap();
     assert_eq!(live(&db).await, 0, "a tenant that is suspended has no sessions");
     let on = serde_json::from_value(json!({"status": "active"})).unwrap();
-    control.put_tenant(&write_context(), &acme, on, &unreachable).await.unwrap();
+    catalogue.put_tenant(&write_context(), &acme, on, &unreachable).await.unwrap();
     session(&node, "new").await;
-    let deleted = control.delete_tenant(&write_context(), &acme, &unreachable).await.unwrap();
+    let deleted = catalogue.delete_tenant(&write_context(), &acme, &unreachable).await.unwrap();
     assert_eq!(deleted.cleanup, TokenCleanup::Pending);
-    control.revoke_orphans(stores).await.unwrap();
+    catalogue.revoke_orphans(stores).await.unwrap();
     assert_eq!(live(&db).await, 0);
 }

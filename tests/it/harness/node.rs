@@ -164,15 +164,15 @@ impl TestNode {
         let process = process_handles();
         let stop = process.stop.clone();
         let assembled = assemble(Arc::new(config(root.path(), extra)), &process).await.unwrap();
-        let gate = Arc::new(assembled.services.state.control.clone());
+        let gate = Arc::new(assembled.services.state.catalogue.clone());
         let router = router(&assembled, gate);
         let node = Self { assembled, stop, router, _root: root };
-        let control = &node.assembled.services.state.control;
+        let catalogue = &node.assembled.services.state.catalogue;
         // The leader raises the format by itself, with a write that must not come between those of a test.
         until("the node leads, and has its keys and the newest format", || async {
             // Has no effect until the node leads.
-            let _tended = control.tend_keys(control.plane().now()).await;
-            let view = control.plane().view();
+            let _tended = catalogue.tend_keys(catalogue.plane().now()).await;
+            let view = catalogue.plane().view();
             view.missing_keys(1).is_empty() && view.format() == FORMAT
         })
         .await;
@@ -182,10 +182,10 @@ impl TestNode {
     /// A node with the defaults of a cluster that this release formed.
     pub(crate) async fn compatible() -> Self {
         let node = Self::with(&[("CLIENT_DEFAULTS", "compatible")]).await;
-        let control = &node.assembled.services.state.control;
+        let catalogue = &node.assembled.services.state.catalogue;
         until("the cluster has an RSA key", || async {
-            let _tended = control.tend_keys(control.plane().now()).await;
-            control.plane().view().global_keys().active(Alg::Rs256).is_some()
+            let _tended = catalogue.tend_keys(catalogue.plane().now()).await;
+            catalogue.plane().view().global_keys().active(Alg::Rs256).is_some()
         })
         .await;
         node

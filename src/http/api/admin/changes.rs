@@ -91,7 +91,7 @@ pub(super) struct ChangeFilter {
 
 pub(super) async fn list(
     ReadView(view): ReadView,
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     State(stores): State<UserStores>,
     Caller(caller): Caller,
     Query(filter): Query<ChangeFilter>,
@@ -105,30 +105,30 @@ pub(super) async fn list(
         before: page.after(str::parse)?,
         ..ChangeQuery::default()
     };
-    let changes = control.changes(&caller.rights, query, page.limit + 1, &stores).await?;
+    let changes = catalogue.changes(&caller.rights, query, page.limit + 1, &stores).await?;
     let items = changes.into_iter().map(ShownChange::from).collect();
     Ok(AdminAnswer::list(view.applied_index(), page.answer(items, |item: &ShownChange| &item.id)))
 }
 
 pub(super) async fn get(
     ReadView(view): ReadView,
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     State(stores): State<UserStores>,
     Caller(caller): Caller,
     Segment(id): Segment<ChangeId>,
 ) -> ApiResult<AdminAnswer<ShownChange>> {
     Ok(AdminAnswer::list(
         view.applied_index(),
-        control.find_change(&caller.rights, id, &stores).await?.into(),
+        catalogue.find_change(&caller.rights, id, &stores).await?.into(),
     ))
 }
 
 pub(super) async fn revert(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     State(stores): State<UserStores>,
     Segment(id): Segment<ChangeId>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<ShownChange>> {
-    let (change, index) = control.revert(&context, id, &stores).await?;
+    let (change, index) = catalogue.revert(&context, id, &stores).await?;
     Ok(AdminAnswer::list(index, change.into()))
 }

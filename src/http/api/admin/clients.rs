@@ -78,7 +78,7 @@ pub(super) async fn get(
 }
 
 pub(super) async fn put(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
@@ -86,7 +86,7 @@ pub(super) async fn put(
     JsonBody(body): JsonBody<Object>,
 ) -> ApiResult<AdminAnswer<ShownClient>> {
     let (patch, secret) = body::client(body, &client_id)?;
-    Ok(shown(control.put_client(&context, &slug, &client_id, patch, secret, &stores).await?))
+    Ok(shown(catalogue.put_client(&context, &slug, &client_id, patch, secret, &stores).await?))
 }
 
 #[derive(Debug, Deserialize)]
@@ -97,7 +97,7 @@ pub(super) struct DeleteClientQuery {
 }
 
 pub(super) async fn delete(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
@@ -110,26 +110,26 @@ pub(super) async fn delete(
             let detail = "?soft=true takes no Idempotency-Key; it may be repeated as it is";
             return Err(Error::bad_input(Code::InvalidHeader, detail).into());
         }
-        control.revoke_client_tokens(&by, &slug, &client_id, context.precondition, &stores).await?;
-        return Ok(revoked(&control));
+        catalogue.revoke_client_tokens(&by, &slug, &client_id, context.precondition, &stores).await?;
+        return Ok(revoked(&catalogue));
     }
-    Ok(deletion_answer(&control.delete_client(&context, &slug, &client_id, &stores).await?))
+    Ok(deletion_answer(&catalogue.delete_client(&context, &slug, &client_id, &stores).await?))
 }
 
 pub(super) async fn revoke(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
-    control.revoke_client_tokens(&by, &slug, &client_id, WriteCondition::None, &stores).await?;
-    Ok(revoked(&control))
+    catalogue.revoke_client_tokens(&by, &slug, &client_id, WriteCondition::None, &stores).await?;
+    Ok(revoked(&catalogue))
 }
 
-fn revoked(control: &CatalogueService) -> Response {
+fn revoked(catalogue: &CatalogueService) -> Response {
     let mut response = StatusCode::NO_CONTENT.into_response();
-    set_applied(response.headers_mut(), control.plane().view().applied_index());
+    set_applied(response.headers_mut(), catalogue.plane().view().applied_index());
     response
 }
 
@@ -145,7 +145,7 @@ pub(super) struct NewSecret {
 }
 
 pub(super) async fn rotate_secret(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
     Extracted(context): Extracted<WriteContext>,
@@ -153,7 +153,7 @@ pub(super) async fn rotate_secret(
 ) -> ApiResult<AdminAnswer<ShownClient>> {
     let NewSecret { overlap_seconds, client_secret } = body;
     Ok(shown(
-        control.rotate_client_secret(&context, &slug, &client_id, overlap_seconds, client_secret).await?,
+        catalogue.rotate_client_secret(&context, &slug, &client_id, overlap_seconds, client_secret).await?,
     ))
 }
 

@@ -39,9 +39,9 @@ pub(super) struct ClusterBody {
 
 pub(super) async fn get(
     ReadView(_): ReadView,
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
 ) -> ApiResult<AdminAnswer<ClusterBody>> {
-    let plane = control.plane().clone();
+    let plane = catalogue.plane().clone();
     let status = plane.node().status().await;
     let hashed = {
         let plane = plane.clone();
@@ -78,32 +78,32 @@ pub(super) struct NewMember {
 }
 
 pub(super) async fn add(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<NewMember>,
 ) -> ApiResult<AdminAnswer<Option<MemberStatus>>> {
     let name = NodeName::parse(&body.name)
         .ok_or_else(|| Error::invalid_field("name", "invalid", "must be the NODE_ID of a node"))?;
-    let settled = control.add_member(&context, name.as_str()).await?;
+    let settled = catalogue.add_member(&context, name.as_str()).await?;
     Ok(AdminAnswer::list(settled.index, settled.member).created(settled.created))
 }
 
 pub(super) async fn promote(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     Segment(name): Segment<NodeName>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<Option<MemberStatus>>> {
-    let settled = control.promote_member(&context, name.as_str()).await?;
+    let settled = catalogue.promote_member(&context, name.as_str()).await?;
     Ok(AdminAnswer::list(settled.index, settled.member))
 }
 
 /// 204 when the member has left; 200 with its status while the change is not complete.
 pub(super) async fn remove(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     Segment(name): Segment<NodeName>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<Response> {
-    let settled = control.remove_member(&context, name.as_str()).await?;
+    let settled = catalogue.remove_member(&context, name.as_str()).await?;
     Ok(match settled.member {
         Some(member) => AdminAnswer::list(settled.index, member).into_response(),
         None => {
@@ -122,10 +122,10 @@ pub(super) struct Format {
 
 /// Raises the format. After that, the previous release can no longer read the state.
 pub(super) async fn raise_format(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<Format>> {
-    let raised = control.raise_format(&context).await?;
+    let raised = catalogue.raise_format(&context).await?;
     Ok(AdminAnswer::list(raised.index, Format { format: raised.format }))
 }
 
@@ -137,7 +137,7 @@ pub(super) struct StepDown {
 }
 
 pub(super) async fn step_down(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     State(stores): State<UserStores>,
     Extracted(by): Extracted<Administrator>,
     Extracted(context): Extracted<WriteContext>,
@@ -148,12 +148,12 @@ pub(super) async fn step_down(
         return Err(Error::bad_input(Code::InvalidHeader, detail).into());
     }
     let to = body.to.as_deref();
-    let obstacle = match to.filter(|to| *to != control.plane().node().name()) {
-        Some(to) => successor::obstacle(control.plane(), to, !database_works(&stores).await).await,
+    let obstacle = match to.filter(|to| *to != catalogue.plane().node().name()) {
+        Some(to) => successor::obstacle(catalogue.plane(), to, !database_works(&stores).await).await,
         None => None,
     };
-    let handed = control.hand_over(&context, &by, &stores, to, obstacle).await?;
-    Ok(AdminAnswer::list(control.plane().view().applied_index(), handed))
+    let handed = catalogue.hand_over(&context, &by, &stores, to, obstacle).await?;
+    Ok(AdminAnswer::list(catalogue.plane().view().applied_index(), handed))
 }
 
 /// Whether people can log in through this node's global database, if it has one.

@@ -61,24 +61,24 @@ struct Retiring {
 }
 
 pub(super) async fn rotate_tenant(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(wanted): OptionalJsonBody<RotateKeysBody>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
-    rotate(&control, &context, KeySet::Tenant(slug), &wanted).await
+    rotate(&catalogue, &context, KeySet::Tenant(slug), &wanted).await
 }
 
 pub(super) async fn rotate_global(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(wanted): OptionalJsonBody<RotateKeysBody>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
-    rotate(&control, &context, KeySet::Global, &wanted).await
+    rotate(&catalogue, &context, KeySet::Global, &wanted).await
 }
 
 async fn rotate(
-    control: &CatalogueService,
+    catalogue: &CatalogueService,
     context: &WriteContext,
     set: KeySet,
     wanted: &RotateKeysBody,
@@ -89,7 +89,7 @@ async fn rotate(
         activate: wanted.activate,
         alg: wanted.alg,
     };
-    let rotated = control.rotate_keys(context, set, rotation).await?;
+    let rotated = catalogue.rotate_keys(context, set, rotation).await?;
     let retiring =
         rotated.retiring.iter().map(|key| Retiring { kid: key.kid.clone(), retire_at: key.retire_at });
     let body = RotatedKey {

@@ -17,11 +17,11 @@ pub(super) struct Rename {
 }
 
 pub(super) async fn rename(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<Rename>,
 ) -> ApiResult<StatusCode> {
-    control.rename_tenant(&context, slug, body.name).await?;
+    catalogue.rename_tenant(&context, slug, body.name).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -23,10 +23,10 @@ pub(super) struct Pong {
 
 pub(super) async fn ping(
     ReadView(view): ReadView,
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     Caller(caller): Caller,
 ) -> AdminAnswer<Pong> {
-    let node_id = control.plane().node().name().to_owned();
+    let node_id = catalogue.plane().node().name().to_owned();
     let tenant_roles = match caller.rights {
         AdminRights::Tenant(_, roles) => roles,
         AdminRights::None | AdminRights::Installation => Vec::new(),

@@ -72,7 +72,7 @@ pub(super) async fn get(
 }
 
 pub(super) async fn put(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Query(query): Query<PutScopesQuery>,
@@ -80,7 +80,7 @@ pub(super) async fn put(
     JsonBody(body): JsonBody<PutScopesBody>,
 ) -> ApiResult<AdminAnswer<ScopesBody>> {
     let scopes = body.scopes.into_iter().map(Scope::from).collect();
-    let (catalogue, index) = control.put_scopes(&context, &slug, scopes, query.mode, &stores).await?;
-    let body = ScopesBody { scopes: catalogue.scopes.clone() };
-    Ok(AdminAnswer::at(index, catalogue.revision, body))
+    let (stored, index) = catalogue.put_scopes(&context, &slug, scopes, query.mode, &stores).await?;
+    let body = ScopesBody { scopes: stored.scopes.clone() };
+    Ok(AdminAnswer::at(index, stored.revision, body))
 }

@@ -26,11 +26,11 @@ const WAITING: usize = 4;
 const STALL: Duration = Duration::from_secs(30);
 
 pub(super) async fn save(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     State(stores): State<UserStores>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
-    let saved = control.save_archive(&by, &stores).await?;
+    let saved = catalogue.save_archive(&by, &stores).await?;
     let (index, length) = (saved.index, saved.bytes.len());
     let mut response = Body::from_stream(sent(saved)).into_response();
     let headers = response.headers_mut();

@@ -57,7 +57,7 @@ pub(super) struct PutTenantQuery {
 }
 
 pub(super) async fn put(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Query(query): Query<PutTenantQuery>,
@@ -68,18 +68,18 @@ pub(super) async fn put(
     if query.force.as_deref() != Some("1")
         && let Some(dsn) = stores.new_dsn(&slug, &input)
     {
-        control.check_tenant(&context.principal.rights, &slug, input.clone())?;
+        catalogue.check_tenant(&context.principal.rights, &slug, input.clone())?;
         stores.check_new_dsn(&dsn).await?;
     }
-    let (tenant, created, index) = control.put_tenant(&context, &slug, input, &stores).await?;
+    let (tenant, created, index) = catalogue.put_tenant(&context, &slug, input, &stores).await?;
     Ok(AdminAnswer::at(index, tenant.revision, ShownTenant(tenant)).created(created))
 }
 
 pub(super) async fn delete(
-    State(control): State<CatalogueService>,
+    State(catalogue): State<CatalogueService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<Response> {
-    Ok(deletion_answer(&control.delete_tenant(&context, &slug, &stores).await?))
+    Ok(deletion_answer(&catalogue.delete_tenant(&context, &slug, &stores).await?))
 }

@@ -33,7 +33,7 @@ pub(super) struct LoginBody {
 }
 
 pub(super) async fn login(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     State(rules): State<CookieRules>,
     headers: HeaderMap,
@@ -42,8 +42,8 @@ pub(super) async fn login(
     let LoginBody { tenant_id, client_id, email, password, mfa_code, recovery_code } = body;
     let proof = proof_of(mfa_code, recovery_code)?;
     let device = cookies::value_of(&headers, cookies::DEVICE);
-    let tenant = accounts.tenant_meant(tenant_id, Some(&client_id), None)?;
+    let tenant = login_service.tenant_meant(tenant_id, Some(&client_id), None)?;
     let credentials = Credentials { tenant, email, password, proof, device };
-    let reached = accounts.log_in_for_tokens(&requester, &client_id, &credentials).await?;
+    let reached = login_service.log_in_for_tokens(&requester, &client_id, &credentials).await?;
     Ok(login_response(&reached, &rules, &headers)?)
 }

@@ -19,13 +19,13 @@ pub(super) struct LogoutBody {
 }
 
 pub(super) async fn logout(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     OptionalJsonBody(body): OptionalJsonBody<LogoutBody>,
 ) -> ApiResult<StatusCode> {
     // A missing or malformed access token needs no denial.
     let bearer = bearer_of(&headers).ok().map(|bearer| SecretString::from(bearer.expose()));
-    accounts.logout(&requester, &LogoutTokens { refresh_token: body.refresh_token, bearer }).await?;
+    login_service.logout(&requester, &LogoutTokens { refresh_token: body.refresh_token, bearer }).await?;
     Ok(StatusCode::NO_CONTENT)
 }

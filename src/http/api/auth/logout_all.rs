@@ -9,10 +9,10 @@ use crate::ApiResult;
 use crate::server::extract::{Caller, Extracted};
 
 pub(super) async fn logout_all(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Caller(principal): Caller,
     Extracted(requester): Extracted<Requester>,
 ) -> ApiResult<StatusCode> {
-    accounts.logout_all(&requester, &principal).await?;
+    login_service.logout_all(&requester, &principal).await?;
     Ok(StatusCode::NO_CONTENT)
 }

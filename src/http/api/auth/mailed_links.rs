@@ -34,8 +34,8 @@ pub(super) struct LinkRequestBody {
 }
 
 impl LinkRequestBody {
-    fn into_request(self, accounts: &LoginService, headers: &HeaderMap) -> Result<LinkRequest, Error> {
-        let tenant = accounts.tenant_meant(
+    fn into_request(self, login_service: &LoginService, headers: &HeaderMap) -> Result<LinkRequest, Error> {
+        let tenant = login_service.tenant_meant(
             self.tenant_id,
             self.client_id.as_ref(),
             bearer_of(headers).ok().as_ref().map(BearerToken::expose),
@@ -57,21 +57,22 @@ pub(super) struct VerificationBody {
 }
 
 pub(super) async fn start_verification(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     OptionalJsonBody(body): OptionalJsonBody<VerificationBody>,
 ) -> ApiResult<Response> {
     match body {
         VerificationBody { tenant_id, client_id, email: Some(email) } => {
-            let asked = LinkRequestBody { tenant_id, client_id, email }.into_request(&accounts, &headers)?;
-            accounts.request_verification(&requester, &asked).await?;
+            let asked =
+                LinkRequestBody { tenant_id, client_id, email }.into_request(&login_service, &headers)?;
+            login_service.request_verification(&requester, &asked).await?;
         }
         VerificationBody { tenant_id: None, client_id: None, email: None }
             if headers.contains_key(header::AUTHORIZATION) =>
         {
             let bearer = bearer_of(&headers)?;
-            accounts.request_verification_by_token(&requester, bearer.expose()).await?;
+            login_service.request_verification_by_token(&requester, bearer.expose()).await?;
         }
         VerificationBody { tenant_id, client_id, email: None } => {
             let fields = [("tenant_id", tenant_id.is_none() && client_id.is_none()), ("email", true)];
@@ -84,12 +85,12 @@ pub(super) async fn start_verification(
 }
 
 pub(super) async fn forgot(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<LinkRequestBody>,
 ) -> ApiResult<Response> {
-    accounts.request_password_reset(&requester, &body.into_request(&accounts, &headers)?).await?;
+    login_service.request_password_reset(&requester, &body.into_request(&login_service, &headers)?).await?;
     Ok(accepted())
 }
 
@@ -101,14 +102,14 @@ pub(crate) struct MailTokenQuery {
 /// Confirms the address for programs that ask for JSON. Browsers are sent to a page with a button, because mail
 /// scanners open links before people do.
 pub(super) async fn verify_email(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     uri: Uri,
     headers: HeaderMap,
     Query(MailTokenQuery { token }): Query<MailTokenQuery>,
 ) -> ApiResult<Response> {
     if wants_json(&headers) {
-        accounts.verify_email(&requester, &token).await?;
+        login_service.verify_email(&requester, &token).await?;
         return Ok(Json(json!({"email_verified": true})).into_response());
     }
     // Only a well-formed token may go into the header. Its characters need no escaping in a URL.
@@ -140,7 +141,7 @@ pub(super) struct ResetPasswordBody {
 }
 
 pub(super) async fn reset(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     State(rules): State<CookieRules>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
@@ -148,7 +149,7 @@ pub(super) async fn reset(
 ) -> ApiResult<Response> {
     let ResetPasswordBody { token, new_password, client_id } = body;
     let reset = PasswordReset { token, new_password, client_id, log_in: true };
-    Ok(match accounts.reset_password(&requester, &reset).await?.login {
+    Ok(match login_service.reset_password(&requester, &reset).await?.login {
         Some(login) => login_response(&login, &rules, &headers)?,
         None => StatusCode::NO_CONTENT.into_response(),
     })

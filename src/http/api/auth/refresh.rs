@@ -25,7 +25,7 @@ pub(super) struct RefreshBody {
 }
 
 pub(super) async fn refresh(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<RefreshBody>,
 ) -> ApiResult<Response> {
@@ -35,6 +35,6 @@ pub(super) async fn refresh(
         client_id: body.client_id,
         at_token_endpoint: None,
     };
-    let tokens = accounts.refresh(&requester, &exchange).await?;
+    let tokens = login_service.refresh(&requester, &exchange).await?;
     Ok(Json(TokensBody::from(&tokens)).into_response())
 }

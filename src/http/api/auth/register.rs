@@ -37,7 +37,7 @@ struct RegisteredBody<'a> {
 }
 
 pub(super) async fn register(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<RegisterBody>,
 ) -> ApiResult<Response> {
@@ -50,7 +50,7 @@ pub(super) async fn register(
         family_name: body.family_name,
         first_session: FirstSession::Tokens,
     };
-    let registered = match accounts.register(&requester, &registration).await? {
+    let registered = match login_service.register(&requester, &registration).await? {
         RegistrationOutcome::Made(registered) => registered,
         RegistrationOutcome::ToldByMail => return Ok(super::accepted()),
     };

@@ -30,7 +30,7 @@ pub(super) struct ChallengeBody {
 }
 
 pub(super) async fn challenge(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     State(rules): State<CookieRules>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
@@ -44,7 +44,7 @@ pub(super) async fn challenge(
         sessions: rules.sessions_in(&headers),
         no_cookie: rules.pages().check(&headers).err(),
     };
-    let passed = accounts.finish_pending_login(&requester, &challenge).await?;
+    let passed = login_service.finish_pending_login(&requester, &challenge).await?;
     let mut response = session_response(&passed.started, &rules, &headers)?;
     if let Some(device) = &passed.device {
         response.headers_mut().append(header::SET_COOKIE, rules.add_device(&headers, device)?);

@@ -18,10 +18,10 @@ pub(super) struct SendSmsBody {
 }
 
 pub(super) async fn send_sms(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<SendSmsBody>,
 ) -> ApiResult<StatusCode> {
-    accounts.send_sms_code(&requester, &body.mfa_token).await?;
+    login_service.send_sms_code(&requester, &body.mfa_token).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -37,7 +37,7 @@ pub(super) struct BrowserLoginBody {
 }
 
 pub(super) async fn login(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     State(rules): State<CookieRules>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
@@ -49,5 +49,5 @@ pub(super) async fn login(
     let device = cookies::value_of(&headers, cookies::DEVICE);
     let credentials = Credentials { tenant: tenant_id, email, password, proof, device };
     let login = BrowserLogin { credentials, client_id, return_to, sessions: rules.sessions_in(&headers) };
-    Ok(login_response(&accounts.log_in_browser(&requester, &login).await?, &rules, &headers)?)
+    Ok(login_response(&login_service.log_in_browser(&requester, &login).await?, &rules, &headers)?)
 }

@@ -28,7 +28,7 @@ pub(super) struct ProviderPath {
 }
 
 pub(super) async fn callback(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     State(oauth): State<OAuthService>,
     State(rules): State<CookieRules>,
     Extracted(requester): Extracted<Requester>,
@@ -52,7 +52,7 @@ pub(super) async fn callback(
             sessions: rules.sessions_in(&headers),
             device: cookies::value_of(&headers, cookies::DEVICE),
         };
-        accounts.finish_social_login(&requester, &back).await
+        login_service.finish_social_login(&requester, &back).await
     };
     let login = match finished.await {
         Ok(finished) => finished,

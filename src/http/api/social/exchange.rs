@@ -28,7 +28,7 @@ pub(super) struct CollectLoginBody {
 }
 
 pub(super) async fn exchange(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     State(rules): State<CookieRules>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
@@ -43,5 +43,5 @@ pub(super) async fn exchange(
         client_id,
         device: cookies::value_of(&headers, cookies::DEVICE),
     };
-    Ok(login_response(&accounts.redeem_login_code(&requester, &shown).await?, &rules, &headers)?)
+    Ok(login_response(&login_service.redeem_login_code(&requester, &shown).await?, &rules, &headers)?)
 }

@@ -23,7 +23,7 @@ use crate::server::extract::Extracted;
 const MAX_HINT: usize = 320;
 
 pub(super) async fn start(
-    State(accounts): State<LoginService>,
+    State(login_service): State<LoginService>,
     State(oauth): State<OAuthService>,
     State(rules): State<CookieRules>,
     Extracted(requester): Extracted<Requester>,
@@ -56,7 +56,7 @@ pub(super) async fn start(
         choose_account: account_choice::is_wanted(&rules, &headers, hosted.slug()),
         link_to: None,
     };
-    match accounts.start_social_login(&start).await {
+    match login_service.start_social_login(&start).await {
         Ok(begun) => {
             let mut response = redirect(&begun.location)?;
             let cookie = rules.set(&rules.own_name(COOKIE), &begun.cookie, COOKIE_LIFE)?;

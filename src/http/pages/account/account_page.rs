@@ -82,11 +82,19 @@ impl FromRequestParts<AppState> for AccountPage {
         for token in
             sessions.iter().filter(|token| meant.as_ref().is_none_or(|meant| meant == token.tenant()))
         {
-            let Some(seat) = state.accounts.browser_user(token).await? else { continue };
+            let Some(browser_user) = state.login_service.browser_user(token).await? else { continue };
             // From here on all links name the tenant, also after the session ends.
-            let visit = visit.for_tenant(&seat.session.tenant).for_reader(seat.user.locale.as_deref());
+            let visit = visit
+                .for_tenant(&browser_user.session.tenant)
+                .for_reader(browser_user.user.locale.as_deref());
             let hosted = visit.find_tenant()?;
-            return Ok(Self { request: visit, login: seat, tenant: hosted, token: token.clone(), here });
+            return Ok(Self {
+                request: visit,
+                login: browser_user,
+                tenant: hosted,
+                token: token.clone(),
+                here,
+            });
         }
         visit.return_to = here.or(visit.return_to);
         if let (None, Some(last)) = (&meant, visit.last_tenant()) {
@@ -154,7 +162,7 @@ impl AccountPage {
         (status, alert): (StatusCode, &str),
         notice: &str,
     ) -> Result<Response> {
-        let Self { request: visit, login: seat, tenant: hosted, token, here } = self;
+        let Self { request: visit, login: browser_user, tenant: hosted, token, here } = self;
         let action = visit.link_to(&name.replacen('_', "/", 1));
         let page = HtmlPage {
             status,
@@ -163,14 +171,14 @@ impl AccountPage {
             ..visit.page(Some(hosted), &format!("{name}_title"))
         };
         let client_id =
-            seat.session.client.as_ref().map(|client| &client.client_id).or(visit.client_id.as_ref());
+            browser_user.session.client.as_ref().map(|client| &client.client_id).or(visit.client_id.as_ref());
         let around = context! {
             wide => true,
             notice,
             csrf_token => visit.oauth.csrf_token(token.secret(), ""),
             home => (name != HOME).then(|| visit.link_to(HOME)),
             action => action.as_str(),
-            email => seat.user.label(),
+            email => browser_user.user.label(),
             log_in_fully => here.as_ref().map(|here| {
                 let login = visit.link_and_return("login", client_id, Some(here));
                 if visit.two_factors { login } else { format!("{login}&acr_values={LOA_TWO}") }
@@ -179,8 +187,8 @@ impl AccountPage {
             // People from a provider may have no password, and only this client may allow that provider.
             log_in_again => here.as_ref().map(|here| visit.link_and_return("login", client_id, Some(here))),
             // A reset ends the link of a provider that has not proven the address, so that comes first.
-            set_password => (seat.user.password_hash.is_none() && seat.user.directory.is_none()).then(|| {
-                visit.link_and_return(if seat.user.email_verified { "forgot" } else { "account/email" }, None, here.as_ref())
+            set_password => (browser_user.user.password_hash.is_none() && browser_user.user.directory.is_none()).then(|| {
+                visit.link_and_return(if browser_user.user.email_verified { "forgot" } else { "account/email" }, None, here.as_ref())
             }),
         };
         let mut response = page.show(&format!("{name}.html"), context! { ..values, ..around })?;

@@ -17,21 +17,18 @@ use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_address";
 
-pub(super) async fn show(
-    State(account): State<OwnAccountService>,
-    seated: AccountPage,
-) -> ApiResult<Response> {
-    Ok(seated.show(PAGE, values(&account, &seated, "", false).await?)?)
+pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(PAGE, values(&account, &page, "", false).await?)?)
 }
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
     Extracted(requester): Extracted<Requester>,
-    mut seated: AccountPage,
+    mut page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let (person, typed) = (seated.principal(), params.get("email").unwrap_or_default());
-    let done = match (seated.check(&params), params.get("do"), Email::parse(typed)) {
+    let (person, typed) = (page.principal(), params.get("email").unwrap_or_default());
+    let done = match (page.check(&params), params.get("do"), Email::parse(typed)) {
         (Err(error), ..) => Err(error),
         (Ok(()), _, Err(why)) => Err(Error::invalid_field("email", "invalid_email", why.to_string())),
         (Ok(()), Some("send"), Ok(new)) => {
@@ -44,10 +41,10 @@ pub(super) async fn submit(
         (Ok(()), ..) => return Err(nothing_to_do().into()),
     };
     Ok(match done {
-        Ok(None) => seated.show(PAGE, values(&account, &seated, typed, true).await?),
+        Ok(None) => page.show(PAGE, values(&account, &page, typed, true).await?),
         Ok(Some(new)) => {
-            seated.login.user.email = new;
-            seated.show_done(PAGE, context! { changed => true }, "address_changed")
+            page.login.user.email = new;
+            page.show_done(PAGE, context! { changed => true }, "address_changed")
         }
         Err(error) => {
             let told = match error.code() {
@@ -58,13 +55,13 @@ pub(super) async fn submit(
                 _ => factor_error(&error),
             };
             let sent = params.get("sent").is_some() && error.code() != Code::EmailTaken;
-            seated.show_error(PAGE, values(&account, &seated, typed, sent).await?, error, told)
+            page.show_error(PAGE, values(&account, &page, typed, sent).await?, error, told)
         }
     }?)
 }
 
 /// `sent`: whether the codes for the `typed` address are on their way.
-async fn values(account: &OwnAccountService, seated: &AccountPage, typed: &str, sent: bool) -> Result<Value> {
-    let (verified, fresh) = (seated.login.user.email_verified, account.is_fresh(&seated.principal()).await?);
+async fn values(account: &OwnAccountService, page: &AccountPage, typed: &str, sent: bool) -> Result<Value> {
+    let (verified, fresh) = (page.login.user.email_verified, account.is_fresh(&page.principal()).await?);
     Ok(context! { typed, sent, verified, fresh })
 }

@@ -20,37 +20,34 @@ const PAGE: &str = "account_apps";
 /// Most applications on the page.
 const MOST: usize = 200;
 
-pub(super) async fn show(
-    State(account): State<OwnAccountService>,
-    seated: AccountPage,
-) -> ApiResult<Response> {
-    Ok(seated.show(PAGE, values(&account, &seated).await?)?)
+pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(PAGE, values(&account, &page).await?)?)
 }
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
     Extracted(requester): Extracted<Requester>,
-    seated: AccountPage,
+    page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let Some(id) = params.get("client_id").and_then(|id| ClientId::parse(id).ok()) else {
         return Err(nothing_to_do().into());
     };
-    let ended = match seated.check(&params) {
-        Ok(()) => account.disconnect_app(&requester, &seated.principal(), &id).await,
+    let ended = match page.check(&params) {
+        Ok(()) => account.disconnect_app(&requester, &page.principal(), &id).await,
         Err(error) => Err(error),
     };
     let Err(error) = ended else {
-        let name = seated.tenant.client_name(&id).unwrap_or(id.as_str());
-        let notice = fill(seated.request.language, "app_removed", &[("client", name)]);
-        return Ok(seated.show_notice(PAGE, values(&account, &seated).await?, &notice)?);
+        let name = page.tenant.client_name(&id).unwrap_or(id.as_str());
+        let notice = fill(page.request.language, "app_removed", &[("client", name)]);
+        return Ok(page.show_notice(PAGE, values(&account, &page).await?, &notice)?);
     };
     let told = account_error(&error);
-    Ok(seated.show_error(PAGE, values(&account, &seated).await?, error, told)?)
+    Ok(page.show_error(PAGE, values(&account, &page).await?, error, told)?)
 }
 
-async fn values(account: &OwnAccountService, seated: &AccountPage) -> Result<Value> {
-    let language = seated.request.language;
+async fn values(account: &OwnAccountService, page: &AccountPage) -> Result<Value> {
+    let language = page.request.language;
     let shown = |app: &ConnectedApp| {
         context! {
             id => app.client_id.as_str(),
@@ -59,7 +56,7 @@ async fn values(account: &OwnAccountService, seated: &AccountPage) -> Result<Val
             scopes => describe_scopes(language, &app.scopes),
         }
     };
-    let mut apps = account.list_connected_apps(&seated.principal(), None, MOST).await?;
+    let mut apps = account.list_connected_apps(&page.principal(), None, MOST).await?;
     apps.sort_by_cached_key(|app| app.name.to_lowercase());
     Ok(context! { apps => apps.iter().map(shown).collect::<Vec<Value>>() })
 }

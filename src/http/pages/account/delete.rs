@@ -16,29 +16,26 @@ use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_delete";
 
-pub(super) async fn show(
-    State(account): State<OwnAccountService>,
-    seated: AccountPage,
-) -> ApiResult<Response> {
-    let asks_for_code = asks_for_code(&account, &seated).await?;
-    Ok(seated.show(PAGE, context! { asks_for_code })?)
+pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
+    let asks_for_code = asks_for_code(&account, &page).await?;
+    Ok(page.show(PAGE, context! { asks_for_code })?)
 }
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
     Extracted(requester): Extracted<Requester>,
-    seated: AccountPage,
+    page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let password = params.secret("password").cloned().unwrap_or_else(|| SecretString::from(""));
-    let deleted = match seated.check(&params).and_then(|()| parse_proof(&params)) {
+    let deleted = match page.check(&params).and_then(|()| parse_proof(&params)) {
         Ok(proof) => {
-            account.delete_own_account(&requester, &seated.principal(), &password, proof.as_ref()).await
+            account.delete_own_account(&requester, &page.principal(), &password, proof.as_ref()).await
         }
         Err(error) => Err(error),
     };
-    let Err(error) = deleted else { return Ok(logged_out_page(&seated, "deleted", None)?) };
-    let asks_for_code = asks_for_code(&account, &seated).await?;
+    let Err(error) = deleted else { return Ok(logged_out_page(&page, "deleted", None)?) };
+    let asks_for_code = asks_for_code(&account, &page).await?;
     let told = account_error(&error);
-    Ok(seated.show_error(PAGE, context! { asks_for_code }, error, told)?)
+    Ok(page.show_error(PAGE, context! { asks_for_code }, error, told)?)
 }

@@ -23,71 +23,71 @@ const PAGE: &str = "account_email";
 /// After how many seconds the page looks again.
 const LOOK_AGAIN: u8 = 10;
 
-pub(super) async fn show(State(state): State<AppState>, seated: AccountPage) -> ApiResult<Response> {
-    if seated.login.user.email_verified {
-        return Ok(redirect(&seated.request.target())?);
+pub(super) async fn show(State(state): State<AppState>, page: AccountPage) -> ApiResult<Response> {
+    if page.login.user.email_verified {
+        return Ok(redirect(&page.request.target())?);
     }
-    let by_code = state.own_account.confirms_by_code(&seated.principal()).await?;
-    let shown = seated.show(PAGE, values(&state, &seated, by_code))?;
-    Ok(if by_code { shown } else { look_again(&seated, shown)? })
+    let by_code = state.own_account.confirms_by_code(&page.principal()).await?;
+    let shown = page.show(PAGE, values(&state, &page, by_code))?;
+    Ok(if by_code { shown } else { look_again(&page, shown)? })
 }
 
 pub(super) async fn submit(
     State(state): State<AppState>,
     Extracted(requester): Extracted<Requester>,
-    seated: AccountPage,
+    page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let principal = seated.principal();
-    let outcome = match (seated.check(&params), params.get("do"), params.secret("code")) {
+    let principal = page.principal();
+    let outcome = match (page.check(&params), params.get("do"), params.secret("code")) {
         (Err(error), ..) => Err(error),
-        (Ok(()), Some("go_on"), _) if seated.login.user.email_verified => return Ok(go_on(&seated)?),
+        (Ok(()), Some("go_on"), _) if page.login.user.email_verified => return Ok(go_on(&page)?),
         (Ok(()), Some("go_on"), Some(code)) => {
             match state.own_account.confirm_address(&requester, &principal, code).await {
-                Ok(()) => return Ok(go_on(&seated)?),
+                Ok(()) => return Ok(go_on(&page)?),
                 Err(error) => Err(error),
             }
         }
         (Ok(()), Some("go_on"), None) => Ok("email_not_yet"),
         (Ok(()), Some("verify"), _) => {
-            state.accounts.request_own_verification(&requester, &principal).await.map(|()| "verify_sent")
+            state.login_service.request_own_verification(&requester, &principal).await.map(|()| "verify_sent")
         }
         (Ok(()), ..) => Err(nothing_to_do()),
     };
     let by_code = state.own_account.confirms_by_code(&principal).await?;
-    let values = values(&state, &seated, by_code);
+    let values = values(&state, &page, by_code);
     let shown = match outcome {
-        Ok(notice) => seated.show_done(PAGE, values, notice),
+        Ok(notice) => page.show_done(PAGE, values, notice),
         Err(error) => {
             let told = match error.code() {
                 Code::InvalidMailToken => Some((StatusCode::BAD_REQUEST, "email_code_wrong")),
                 Code::InvalidParameter => None,
                 _ => account_error(&error),
             };
-            seated.show_error(PAGE, values, error, told)
+            page.show_error(PAGE, values, error, told)
         }
     }?;
-    Ok(if by_code { shown } else { look_again(&seated, shown)? })
+    Ok(if by_code { shown } else { look_again(&page, shown)? })
 }
 
-fn go_on(seated: &AccountPage) -> Result<Response> {
-    let (language, to) = (seated.request.language, seated.request.target());
+fn go_on(page: &AccountPage) -> Result<Response> {
+    let (language, to) = (page.request.language, page.request.target());
     let title = text(language, "one_moment");
-    HtmlPage { go_to: Some(&to), ..HtmlPage::new(language, Some(&seated.tenant), title) }.show_message("")
+    HtmlPage { go_to: Some(&to), ..HtmlPage::new(language, Some(&page.tenant), title) }.show_message("")
 }
 
-fn values(state: &AppState, seated: &AccountPage, by_code: bool) -> Value {
+fn values(state: &AppState, page: &AccountPage, by_code: bool) -> Value {
     context! {
-        client => seated.tenant.client().map(|client| client.name.as_str()),
-        can_verify => state.accounts.sends_links(seated.tenant.slug()),
+        client => page.tenant.client().map(|client| client.name.as_str()),
+        can_verify => state.login_service.sends_links(page.tenant.slug()),
         by_code,
     }
 }
 
 /// Has the browser ask for the page again after a while.
-fn look_again(seated: &AccountPage, mut response: Response) -> Result<Response> {
+fn look_again(page: &AccountPage, mut response: Response) -> Result<Response> {
     if response.status() == StatusCode::OK {
-        let again = format!("{LOOK_AGAIN};url={}", seated.request.link_to("account/email"));
+        let again = format!("{LOOK_AGAIN};url={}", page.request.link_to("account/email"));
         response
             .headers_mut()
             .insert(header::REFRESH, HeaderValue::try_from(again).map_err(Error::internal)?);

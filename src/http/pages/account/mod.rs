@@ -50,46 +50,46 @@ pub(super) fn surface() -> Surface<AppState> {
         .form_page(tenant_paths!("/account/delete"), delete::show, delete::submit)
 }
 
-async fn show(State(state): State<AppState>, seated: AccountPage) -> ApiResult<Response> {
-    Ok(seated.show(HOME, overview(&state, &seated).await?)?)
+async fn show(State(state): State<AppState>, page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(HOME, overview(&state, &page).await?)?)
 }
 
 async fn submit(
     State(state): State<AppState>,
     Extracted(requester): Extracted<Requester>,
-    seated: AccountPage,
+    page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let wanted = params.get("do");
-    let outcome = match (seated.check(&params), wanted) {
+    let outcome = match (page.check(&params), wanted) {
         (Err(error), _) => Err(error),
         (Ok(()), Some("log_out")) => {
-            state.accounts.end_browser_session(&requester, &seated.token).await?;
-            let next = state.accounts.saml().after_logout(&seated.login.session, None).await?;
-            return Ok(logged_out_page(&seated, "logged_out", next.as_deref())?);
+            state.login_service.end_browser_session(&requester, &page.token).await?;
+            let next = state.login_service.saml().after_logout(&page.login.session, None).await?;
+            return Ok(logged_out_page(&page, "logged_out", next.as_deref())?);
         }
         (Ok(()), Some("verify")) => {
-            state.accounts.request_own_verification(&requester, &seated.principal()).await
+            state.login_service.request_own_verification(&requester, &page.principal()).await
         }
         (Ok(()), Some(_) | None) => Err(nothing_to_do()),
     };
-    let values = overview(&state, &seated).await?;
+    let values = overview(&state, &page).await?;
     Ok(match outcome {
-        Ok(()) => seated.show_done(HOME, values, "verify_sent"),
+        Ok(()) => page.show_done(HOME, values, "verify_sent"),
         Err(error) => {
             let told = account_error(&error).filter(|_| error.code() != Code::InvalidParameter);
-            seated.show_error(HOME, values, error, told)
+            page.show_error(HOME, values, error, told)
         }
     }?)
 }
 
 /// The state of the account, for the first page.
-async fn overview(state: &AppState, seated: &AccountPage) -> Result<Value> {
-    let (user, visit) = (&seated.login.user, &seated.request);
-    let status = state.own_account.mfa_status(&seated.principal()).await?;
-    let has_links = !state.own_account.list_provider_links(&seated.principal()).await?.is_empty();
-    let can_verify = state.accounts.sends_links(seated.tenant.slug()) && !user.email.is_placeholder();
-    let (settings, is_local) = (&seated.tenant.document().settings, user.directory.is_none());
+async fn overview(state: &AppState, page: &AccountPage) -> Result<Value> {
+    let (user, visit) = (&page.login.user, &page.request);
+    let status = state.own_account.mfa_status(&page.principal()).await?;
+    let has_links = !state.own_account.list_provider_links(&page.principal()).await?.is_empty();
+    let can_verify = state.login_service.sends_links(page.tenant.slug()) && !user.email.is_placeholder();
+    let (settings, is_local) = (&page.tenant.document().settings, user.directory.is_none());
     let security = match (status.totp_since, status.methods.is_empty()) {
         (Some(_), _) => "security_is_on",
         (None, false) => "security_is_on_other",
@@ -97,26 +97,22 @@ async fn overview(state: &AppState, seated: &AccountPage) -> Result<Value> {
     };
     let pages = [
         ("profile", "about_profile", true),
-        (
-            "address",
-            "about_address",
-            can_verify && state.own_account.owns_address(&seated.principal()).await?,
-        ),
+        ("address", "about_address", can_verify && state.own_account.owns_address(&page.principal()).await?),
         ("password", "about_password", is_local),
         ("passkeys", "about_passkeys", settings.passkey_domain().is_some()),
         ("security", security, true),
         ("phone", "about_phone", settings.sms.is_some()),
         ("sessions", "about_sessions", true),
         ("apps", "about_apps", true),
-        ("providers", "about_providers", has_links || !providers::linkable(seated).is_empty()),
+        ("providers", "about_providers", has_links || !providers::linkable(page).is_empty()),
         ("delete", "about_delete", is_local),
     ];
-    let pages = pages.into_iter().filter(|(.., is_shown)| *is_shown).map(|(page, about, _)| {
-        let title = text(visit.language, &format!("account_{page}_title"));
-        context! { to => visit.link_to(&format!("account/{page}")), title, about => text(visit.language, about) }
+    let pages = pages.into_iter().filter(|(.., is_shown)| *is_shown).map(|(name, about, _)| {
+        let title = text(visit.language, &format!("account_{name}_title"));
+        context! { to => visit.link_to(&format!("account/{name}")), title, about => text(visit.language, about) }
     });
     let by_code =
-        has_links && !user.email_verified && state.own_account.confirms_by_code(&seated.principal()).await?;
+        has_links && !user.email_verified && state.own_account.confirms_by_code(&page.principal()).await?;
     Ok(context! {
         name => user.name(),
         has_address => !user.email.is_placeholder(),
@@ -128,15 +124,13 @@ async fn overview(state: &AppState, seated: &AccountPage) -> Result<Value> {
 }
 
 /// The last page. It ends the browser's session in this tenant, and may lead to a `next` party of the session.
-fn logged_out_page(seated: &AccountPage, name: &str, next: Option<&str>) -> Result<Response> {
-    let (visit, language) = (&seated.request, seated.request.language);
-    let page = HtmlPage { go_to: next, ..visit.page(Some(&seated.tenant), &format!("{name}_title")) };
+fn logged_out_page(page: &AccountPage, name: &str, next: Option<&str>) -> Result<Response> {
+    let (visit, language) = (&page.request, page.request.language);
+    let html = HtmlPage { go_to: next, ..visit.page(Some(&page.tenant), &format!("{name}_title")) };
     let onward = text(language, if name == "logged_out" { "log_in" } else { "error_home" });
     let mut response =
-        page.show_end(text(language, &format!("{name}_text")), &visit.link_to("login"), onward)?;
-    for cookie in
-        visit.rules.after_logout(&visit.headers, &visit.sessions().without(seated.token.tenant()))?
-    {
+        html.show_end(text(language, &format!("{name}_text")), &visit.link_to("login"), onward)?;
+    for cookie in visit.rules.after_logout(&visit.headers, &visit.sessions().without(page.token.tenant()))? {
         response.headers_mut().append(header::SET_COOKIE, cookie);
     }
     Ok(response)

@@ -22,22 +22,18 @@ use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_passkeys";
 
-pub(super) async fn show(
-    State(account): State<OwnAccountService>,
-    seated: AccountPage,
-) -> ApiResult<Response> {
-    Ok(seated.show(PAGE, values(&account, &seated).await?)?)
+pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(PAGE, values(&account, &page).await?)?)
 }
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
     Extracted(requester): Extracted<Requester>,
-    seated: AccountPage,
+    page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let (person, name) = (seated.principal(), params.get("name"));
-    let done = match (seated.check(&params), params.get("do"), params.get("id").and_then(any_base64::decode))
-    {
+    let (person, name) = (page.principal(), params.get("name"));
+    let done = match (page.check(&params), params.get("do"), params.get("id").and_then(any_base64::decode)) {
         (Err(error), ..) => Err(error),
         (Ok(()), None, _) => match params.get("passkey").and_then(PasskeyAnswer::parse) {
             Some(answer) => account
@@ -56,25 +52,25 @@ pub(super) async fn submit(
     };
     Ok(match done {
         Ok((codes, notice)) if codes.is_empty() => {
-            seated.show_done(PAGE, values(&account, &seated).await?, notice)
+            page.show_done(PAGE, values(&account, &page).await?, notice)
         }
-        Ok((codes, notice)) => seated.show_done(PAGE, codes_values(&seated, &codes), notice),
+        Ok((codes, notice)) => page.show_done(PAGE, codes_values(&page, &codes), notice),
         Err(error) => {
             let told = match error.code() {
                 Code::InvalidMfaCode => Some((StatusCode::BAD_REQUEST, "passkey_failed")),
                 _ => factor_error(&error),
             };
-            seated.show_error(PAGE, values(&account, &seated).await?, error, told)
+            page.show_error(PAGE, values(&account, &page).await?, error, told)
         }
     }?)
 }
 
-async fn values(account: &OwnAccountService, seated: &AccountPage) -> Result<Value> {
-    if seated.tenant.document().settings.passkey_domain().is_none() {
+async fn values(account: &OwnAccountService, page: &AccountPage) -> Result<Value> {
+    if page.tenant.document().settings.passkey_domain().is_none() {
         return Err(Code::RouteNotFound.into());
     }
-    let (passkeys, options) = account.list_passkeys(&seated.principal()).await?;
-    let (fresh, date) = (account.is_fresh(&seated.principal()).await?, |at| day(seated.request.language, at));
+    let (passkeys, options) = account.list_passkeys(&page.principal()).await?;
+    let (fresh, date) = (account.is_fresh(&page.principal()).await?, |at| day(page.request.language, at));
     let shown = |Passkey { credential, name, created_at, last_used_at }| {
         context! { id => URL_SAFE_NO_PAD.encode(credential.id), name, since => date(created_at), used => last_used_at.map(date) }
     };

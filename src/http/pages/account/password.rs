@@ -20,56 +20,56 @@ use crate::server::state::AppState;
 
 const PAGE: &str = "account_password";
 
-pub(super) async fn show(State(state): State<AppState>, seated: AccountPage) -> ApiResult<Response> {
-    Ok(seated.show(PAGE, values(&state, &seated, "").await?)?)
+pub(super) async fn show(State(state): State<AppState>, page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(PAGE, values(&state, &page, "").await?)?)
 }
 
 pub(super) async fn submit(
     State(state): State<AppState>,
     Extracted(requester): Extracted<Requester>,
-    mut seated: AccountPage,
+    mut page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let typed = |name| params.secret(name).cloned().unwrap_or_else(|| SecretString::from(""));
-    let changed = match seated.check(&params).and_then(|()| parse_proof(&params)) {
+    let changed = match page.check(&params).and_then(|()| parse_proof(&params)) {
         Ok(proof) => {
             let change = PasswordChange { current: typed("password"), new: typed("new_password"), proof };
-            state.own_account.change_password_in_browser(&requester, &seated.login, &change).await
+            state.own_account.change_password_in_browser(&requester, &page.login, &change).await
         }
         Err(error) => Err(error),
     };
     let error = match changed {
         Ok(start) => {
-            let stays = seated.request.rules.stays(&seated.request.headers, &seated.token);
-            seated.token = start.token;
-            let mut response = seated.show_done(PAGE, context! { changed => true }, "password_changed")?;
-            let cookie = seated.request.rules.add_session(&seated.request.headers, &seated.token)?;
+            let stays = page.request.rules.stays(&page.request.headers, &page.token);
+            page.token = start.token;
+            let mut response = page.show_done(PAGE, context! { changed => true }, "password_changed")?;
+            let cookie = page.request.rules.add_session(&page.request.headers, &page.token)?;
             response.headers_mut().append(header::SET_COOKIE, cookie);
             if stays {
-                stay(&state.accounts, &seated.request, &seated.token, &mut response).await?;
+                stay(&state.login_service, &page.request, &page.token, &mut response).await?;
             }
             return Ok(response);
         }
         Err(error) if error.code() == Code::InvalidToken => {
-            return Ok(seated.show_error(PAGE, context! {}, error, None)?);
+            return Ok(page.show_error(PAGE, context! {}, error, None)?);
         }
         Err(error) => error,
     };
     let (wrong, told) = match error.payload() {
         Payload::Fields(fields) => {
-            let words = describe_password_errors(seated.request.language, fields);
+            let words = describe_password_errors(page.request.language, fields);
             (words, Some((StatusCode::UNPROCESSABLE_ENTITY, "")))
         }
         _ => (String::new(), account_error(&error)),
     };
-    Ok(seated.show_error(PAGE, values(&state, &seated, &wrong).await?, error, told)?)
+    Ok(page.show_error(PAGE, values(&state, &page, &wrong).await?, error, told)?)
 }
 
-async fn values(state: &AppState, seated: &AccountPage, wrong: &str) -> Result<Value> {
-    let policy = state.accounts.password_policy(seated.tenant.slug());
+async fn values(state: &AppState, page: &AccountPage, wrong: &str) -> Result<Value> {
+    let policy = state.login_service.password_policy(page.tenant.slug());
     Ok(context! {
         wrong,
-        new_rules => describe_password_rules(seated.request.language, &policy),
-        asks_for_code => asks_for_code(&state.own_account, seated).await?,
+        new_rules => describe_password_rules(page.request.language, &policy),
+        asks_for_code => asks_for_code(&state.own_account, page).await?,
     })
 }

@@ -18,22 +18,19 @@ use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_phone";
 
-pub(super) async fn show(
-    State(account): State<OwnAccountService>,
-    seated: AccountPage,
-) -> ApiResult<Response> {
-    Ok(seated.show(PAGE, values(&account, &seated, "", false).await?)?)
+pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(PAGE, values(&account, &page, "", false).await?)?)
 }
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
     Extracted(requester): Extracted<Requester>,
-    seated: AccountPage,
+    page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let (person, wanted, typed) =
-        (seated.principal(), params.get("do"), params.get("number").unwrap_or_default());
-    let done = match (seated.check(&params), wanted) {
+        (page.principal(), params.get("do"), params.get("number").unwrap_or_default());
+    let done = match (page.check(&params), wanted) {
         (Err(error), _) => Err(error),
         (Ok(()), Some("send")) => match typed.parse::<PhoneNumber>() {
             Ok(number) => {
@@ -51,11 +48,11 @@ pub(super) async fn submit(
         (Ok(()), _) => return Err(nothing_to_do().into()),
     };
     Ok(match done {
-        Ok(_) if wanted == Some("send") => seated.show(PAGE, values(&account, &seated, typed, true).await?),
+        Ok(_) if wanted == Some("send") => page.show(PAGE, values(&account, &page, typed, true).await?),
         Ok((codes, notice)) if codes.is_empty() => {
-            seated.show_done(PAGE, values(&account, &seated, "", false).await?, notice)
+            page.show_done(PAGE, values(&account, &page, "", false).await?, notice)
         }
-        Ok((codes, notice)) => seated.show_done(PAGE, codes_values(&seated, &codes), notice),
+        Ok((codes, notice)) => page.show_done(PAGE, codes_values(&page, &codes), notice),
         Err(error) => {
             let told = match error.code() {
                 Code::ValidationFailed => Some((StatusCode::BAD_REQUEST, "phone_wrong")),
@@ -64,16 +61,16 @@ pub(super) async fn submit(
                 _ => factor_error(&error),
             };
             let sent = params.get("sent").is_some();
-            seated.show_error(PAGE, values(&account, &seated, typed, sent).await?, error, told)
+            page.show_error(PAGE, values(&account, &page, typed, sent).await?, error, told)
         }
     }?)
 }
 
 /// `sent`: whether a code went to the `typed` number.
-async fn values(account: &OwnAccountService, seated: &AccountPage, typed: &str, sent: bool) -> Result<Value> {
-    if seated.tenant.document().settings.sms.is_none() {
+async fn values(account: &OwnAccountService, page: &AccountPage, typed: &str, sent: bool) -> Result<Value> {
+    if page.tenant.document().settings.sms.is_none() {
         return Err(Code::RouteNotFound.into());
     }
-    let number = account.phone_number(&seated.principal()).await?.map(|number| number.hint());
-    Ok(context! { number, typed, sent, fresh => account.is_fresh(&seated.principal()).await? })
+    let number = account.phone_number(&page.principal()).await?.map(|number| number.hint());
+    Ok(context! { number, typed, sent, fresh => account.is_fresh(&page.principal()).await? })
 }

@@ -38,14 +38,14 @@ const LANGUAGES: [(&str, &str); 10] = [
     ("pt-BR", "Português (Brasil)"),
 ];
 
-pub(super) async fn show(seated: AccountPage) -> ApiResult<Response> {
-    Ok(seated.show(PAGE, stored_values(&seated))?)
+pub(super) async fn show(page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(PAGE, stored_values(&page))?)
 }
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
     Extracted(requester): Extracted<Requester>,
-    mut seated: AccountPage,
+    mut page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let field = |name| params.get(name).map_or(Patch::Clear, |text| Patch::Set(text.to_owned()));
@@ -55,20 +55,20 @@ pub(super) async fn submit(
         picture: field("picture"),
         locale: field("locale"),
     };
-    let edited = match seated.check(&params) {
-        Ok(()) => account.edit_profile(&requester, &seated.principal(), patch).await,
+    let edited = match page.check(&params) {
+        Ok(()) => account.edit_profile(&requester, &page.principal(), patch).await,
         Err(error) => Err(error),
     };
     let error = match edited {
         Ok(user) => {
-            let is_new_language = user.locale != seated.login.user.locale;
+            let is_new_language = user.locale != page.login.user.locale;
             if is_new_language {
-                seated.request = seated.request.with_new_profile(user.locale.as_deref());
+                page.request = page.request.with_new_profile(user.locale.as_deref());
             }
-            seated.login.user = user;
-            let mut response = seated.show_done(PAGE, stored_values(&seated), "saved")?;
+            page.login.user = user;
+            let mut response = page.show_done(PAGE, stored_values(&page), "saved")?;
             if is_new_language {
-                keep_language(response.headers_mut(), None, seated.request.rules.is_https());
+                keep_language(response.headers_mut(), None, page.request.rules.is_https());
             }
             return Ok(response);
         }
@@ -77,18 +77,18 @@ pub(super) async fn submit(
     let (wrong, told) = match error.payload() {
         Payload::Fields(fields) => {
             let wrong = |name: &str| fields.iter().any(|field| field.field == name);
-            let language = seated.request.language;
+            let language = page.request.language;
             let wrong = FIELDS.map(|(name, why)| if wrong(name) { text(language, why) } else { "" });
             (wrong, Some((StatusCode::UNPROCESSABLE_ENTITY, "")))
         }
         _ => ([""; 4], account_error(&error)),
     };
     let typed = values(FIELDS.map(|(name, _)| params.get(name)), wrong);
-    Ok(seated.show_error(PAGE, typed, error, told)?)
+    Ok(page.show_error(PAGE, typed, error, told)?)
 }
 
-fn stored_values(seated: &AccountPage) -> Value {
-    let user = &seated.login.user;
+fn stored_values(page: &AccountPage) -> Value {
+    let user = &page.login.user;
     let fields = [&user.given_name, &user.family_name, &user.picture, &user.locale];
     values(fields.map(Option::as_deref), [""; 4])
 }

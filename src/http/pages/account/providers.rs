@@ -21,46 +21,43 @@ use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_providers";
 
-pub(super) async fn show(
-    State(account): State<OwnAccountService>,
-    seated: AccountPage,
-) -> ApiResult<Response> {
-    Ok(seated.show(PAGE, values(&account, &seated).await?)?)
+pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(PAGE, values(&account, &page).await?)?)
 }
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
     Extracted(requester): Extracted<Requester>,
-    seated: AccountPage,
+    page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let changed = match (seated.check(&params), params.get("issuer").zip(params.get("subject"))) {
+    let changed = match (page.check(&params), params.get("issuer").zip(params.get("subject"))) {
         (Err(error), _) => Err(error),
         (Ok(()), None) if let Some(provider) = params.get("link") => {
-            match account.begin_provider_link(&requester, &seated.principal(), provider).await {
-                Ok(begun) => return Ok(go_to_provider(&seated, &begun)?),
+            match account.begin_provider_link(&requester, &page.principal(), provider).await {
+                Ok(begun) => return Ok(go_to_provider(&page, &begun)?),
                 Err(error) => Err(error),
             }
         }
         (Ok(()), Some(link)) => {
             account
-                .set_provider_link(&requester, &seated.principal(), link, params.get("do") == Some("allow"))
+                .set_provider_link(&requester, &page.principal(), link, params.get("do") == Some("allow"))
                 .await
         }
         (Ok(()), None) => return Err(nothing_to_do().into()),
     };
-    let Err(error) = changed else { return Ok(redirect(&seated.request.link_to("account/providers"))?) };
+    let Err(error) = changed else { return Ok(redirect(&page.request.link_to("account/providers"))?) };
     let told = match error.code() {
         Code::ProviderFailed => Some((StatusCode::BAD_GATEWAY, "provider_failed")),
         _ => factor_error(&error),
     };
-    Ok(seated.show_error(PAGE, values(&account, &seated).await?, error, told)?)
+    Ok(page.show_error(PAGE, values(&account, &page).await?, error, told)?)
 }
 
-fn go_to_provider(seated: &AccountPage, begun: &ProviderRedirect) -> Result<Response> {
-    let page =
-        HtmlPage { go_to: Some(&begun.location), ..seated.request.page(Some(&seated.tenant), "one_moment") };
-    let (mut response, rules) = (page.show_message("")?, &seated.request.rules);
+fn go_to_provider(page: &AccountPage, begun: &ProviderRedirect) -> Result<Response> {
+    let html =
+        HtmlPage { go_to: Some(&begun.location), ..page.request.page(Some(&page.tenant), "one_moment") };
+    let (mut response, rules) = (html.show_message("")?, &page.request.rules);
     response.headers_mut().append(
         header::SET_COOKIE,
         rules.set(&rules.own_name(social::COOKIE), &begun.cookie, social::COOKIE_LIFE)?,
@@ -69,9 +66,9 @@ fn go_to_provider(seated: &AccountPage, begun: &ProviderRedirect) -> Result<Resp
 }
 
 /// The providers that the account can be linked to.
-pub(super) fn linkable(seated: &AccountPage) -> Vec<LoginMethod> {
+pub(super) fn linkable(page: &AccountPage) -> Vec<LoginMethod> {
     let (user, mut offers) =
-        (&seated.login.user, seated.request.oauth.login_methods(&seated.tenant.without_client()));
+        (&page.login.user, page.request.oauth.login_methods(&page.tenant.without_client()));
     offers.retain(|offer| {
         offer.kind != "password"
             && user.directory.is_none()
@@ -80,18 +77,18 @@ pub(super) fn linkable(seated: &AccountPage) -> Vec<LoginMethod> {
     offers
 }
 
-async fn values(account: &OwnAccountService, seated: &AccountPage) -> Result<Value> {
+async fn values(account: &OwnAccountService, page: &AccountPage) -> Result<Value> {
     let shown = |(name, link): (String, ProviderLink)| {
-        let since = day(seated.request.language, link.since);
+        let since = day(page.request.language, link.since);
         context! { name, since, issuer => link.issuer, subject => link.subject, ended => link.is_ended }
     };
-    let links = account.list_provider_links(&seated.principal()).await?;
+    let links = account.list_provider_links(&page.principal()).await?;
     let is_linked = |offer: &LoginMethod| {
         links.iter().any(|(_, link)| !link.is_ended && link.provider.as_ref() == Some(&offer.name))
     };
-    let offers = linkable(seated).into_iter().filter(|offer| !is_linked(offer));
+    let offers = linkable(page).into_iter().filter(|offer| !is_linked(offer));
     let offers: Vec<Value> =
         offers.map(|offer| context! { name => offer.name, label => offer.label }).collect();
-    let fresh = !offers.is_empty() && account.is_fresh(&seated.principal()).await?;
+    let fresh = !offers.is_empty() && account.is_fresh(&page.principal()).await?;
     Ok(context! { offers, fresh, links => links.into_iter().map(shown).collect::<Vec<Value>>() })
 }

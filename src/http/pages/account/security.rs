@@ -37,49 +37,46 @@ enum FormResult {
     Off,
 }
 
-pub(super) async fn show(
-    State(account): State<OwnAccountService>,
-    seated: AccountPage,
-) -> ApiResult<Response> {
-    Ok(seated.show(PAGE, status(&account, &seated).await?)?)
+pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(PAGE, status(&account, &page).await?)?)
 }
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
     Extracted(requester): Extracted<Requester>,
-    seated: AccountPage,
+    page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let Some(wanted) = params.get("do").filter(|wanted| FORMS.contains(wanted)) else {
         return Err(nothing_to_do().into());
     };
-    let done = match seated.check(&params) {
-        Ok(()) => submit_form(&account, &requester, &seated, wanted, &params).await,
+    let done = match page.check(&params) {
+        Ok(()) => submit_form(&account, &requester, &page, wanted, &params).await,
         Err(error) => Err(error),
     };
     let error = match done {
-        Ok(FormResult::Secret(secret)) => return Ok(seated.show(PAGE, secret)?),
+        Ok(FormResult::Secret(secret)) => return Ok(page.show(PAGE, secret)?),
         Ok(FormResult::Codes(codes)) => {
             let notice = if wanted == "verify" { "security_on_now" } else { "codes_new" };
-            return Ok(seated.show_done(PAGE, codes_values(&seated, &codes), notice)?);
+            return Ok(page.show_done(PAGE, codes_values(&page, &codes), notice)?);
         }
         Ok(FormResult::Off) => {
-            let is_off = account.mfa_status(&seated.principal()).await?.methods.is_empty();
+            let is_off = account.mfa_status(&page.principal()).await?.methods.is_empty();
             let notice = if is_off { "security_off_now" } else { "factor_removed" };
-            return Ok(seated.show_done(PAGE, status(&account, &seated).await?, notice)?);
+            return Ok(page.show_done(PAGE, status(&account, &page).await?, notice)?);
         }
         Err(error) => error,
     };
     let began = params.get("began").and_then(|millis| millis.parse().ok()).map(Timestamp::from_millis);
     // The form was sent again, long after the answer with the codes.
-    if error.code() == Code::MfaEnrolmentNotFound && is_on_since(&account, &seated, began).await? {
-        let values = context! { open => "rotate", ..status(&account, &seated).await? };
-        return Ok(seated.show_done(PAGE, values, "security_on_before")?);
+    if error.code() == Code::MfaEnrolmentNotFound && is_on_since(&account, &page, began).await? {
+        let values = context! { open => "rotate", ..status(&account, &page).await? };
+        return Ok(page.show_done(PAGE, values, "security_on_before")?);
     }
     let told = match error.code() {
         Code::MfaEnrolmentNotFound => Some((StatusCode::CONFLICT, "enrol_over")),
         Code::MfaNotEnabled => Some((StatusCode::CONFLICT, "security_is_off")),
-        Code::ReauthenticationRequired if seated.login.user.password_hash.is_none() => {
+        Code::ReauthenticationRequired if page.login.user.password_hash.is_none() => {
             Some((StatusCode::UNAUTHORIZED, "confirm_by_login"))
         }
         _ => account_error(&error),
@@ -92,19 +89,19 @@ pub(super) async fn submit(
             .unwrap_or(context! { waits => true }),
         (_, Code::InvalidToken) => context! {},
         // The form stays open for another try.
-        _ => context! { open => wanted, ..status(&account, &seated).await? },
+        _ => context! { open => wanted, ..status(&account, &page).await? },
     };
-    Ok(seated.show_error(PAGE, values, error, told)?)
+    Ok(page.show_error(PAGE, values, error, told)?)
 }
 
 async fn submit_form(
     account: &OwnAccountService,
     requester: &Requester,
-    seated: &AccountPage,
+    page: &AccountPage,
     wanted: &str,
     params: &Params,
 ) -> Result<FormResult> {
-    let (person, password) = (seated.principal(), params.secret("password").cloned());
+    let (person, password) = (page.principal(), params.secret("password").cloned());
     let both = || {
         let proof = parse_proof(params)?.ok_or(Code::InvalidMfaCode)?;
         Ok::<_, Error>((password.clone().unwrap_or_else(|| SecretString::from("")), proof))
@@ -113,7 +110,7 @@ async fn submit_form(
         "enrol" => {
             let said = Reauthentication { password, proof: parse_proof(params)? };
             let enrolled = account.enrol_totp(requester, &person, &said).await?;
-            secret_values(enrolled.otpauth_url.expose(), seated.login.at).map(FormResult::Secret)
+            secret_values(enrolled.otpauth_url.expose(), page.login.at).map(FormResult::Secret)
         }
         "verify" => {
             let code = params.get("code").and_then(|text| text.parse::<TotpCode>().ok());
@@ -150,12 +147,12 @@ fn secret_values(link: &str, began: Timestamp) -> Result<Value> {
 }
 
 /// New recovery codes, also as a file that needs no request.
-pub(super) fn codes_values(seated: &AccountPage, codes: &[SecretString]) -> Value {
+pub(super) fn codes_values(page: &AccountPage, codes: &[SecretString]) -> Value {
     let codes: Vec<&str> = codes.iter().map(SecretString::expose).collect();
-    let names = [("email", seated.login.user.label()), ("app", seated.tenant.display_name())];
+    let names = [("email", page.login.user.label()), ("app", page.tenant.display_name())];
     let file = format!(
         "{}\r\n\r\n{}\r\n",
-        fill(seated.request.language, "codes_file_head", &names),
+        fill(page.request.language, "codes_file_head", &names),
         codes.join("\r\n")
     );
     let file = form_urlencoded::byte_serialize(file.as_bytes()).collect::<String>().replace('+', "%20");
@@ -166,23 +163,23 @@ pub(super) fn codes_values(seated: &AccountPage, codes: &[SecretString]) -> Valu
 /// Whether the set-up that `began` then has led to the present authenticator.
 async fn is_on_since(
     account: &OwnAccountService,
-    seated: &AccountPage,
+    page: &AccountPage,
     began: Option<Timestamp>,
 ) -> Result<bool> {
-    let since = account.mfa_status(&seated.principal()).await?.totp_since;
+    let since = account.mfa_status(&page.principal()).await?.totp_since;
     Ok(since.zip(began).is_some_and(|(since, began)| since > began))
 }
 
-async fn status(account: &OwnAccountService, seated: &AccountPage) -> Result<Value> {
-    let status = account.mfa_status(&seated.principal()).await?;
+async fn status(account: &OwnAccountService, page: &AccountPage) -> Result<Value> {
+    let status = account.mfa_status(&page.principal()).await?;
     let has_other = status.totp_since.is_none() && !status.methods.is_empty();
     // Whether a fresh login takes the place of password and code.
-    let by_login = has_other || seated.login.user.directory.is_some();
+    let by_login = has_other || page.login.user.directory.is_some();
     Ok(context! {
         has_other,
         by_login,
-        fresh => by_login && account.is_fresh(&seated.principal()).await?,
-        since => status.totp_since.map(|since| day(seated.request.language, since)),
+        fresh => by_login && account.is_fresh(&page.principal()).await?,
+        since => status.totp_since.map(|since| day(page.request.language, since)),
         codes_left => status.recovery_codes_left,
     })
 }
@@ -191,8 +188,8 @@ async fn status(account: &OwnAccountService, seated: &AccountPage) -> Result<Val
 ///
 /// # Errors
 /// `invalid_token`, `storage_unavailable`.
-pub(super) async fn asks_for_code(account: &OwnAccountService, seated: &AccountPage) -> Result<bool> {
-    Ok(!seated.login.has_both_factors() && !account.mfa_status(&seated.principal()).await?.methods.is_empty())
+pub(super) async fn asks_for_code(account: &OwnAccountService, page: &AccountPage) -> Result<bool> {
+    Ok(!page.login.has_both_factors() && !account.mfa_status(&page.principal()).await?.methods.is_empty())
 }
 
 /// The typed second factor, if any: a TOTP code or a recovery code.

@@ -19,22 +19,19 @@ const PAGE: &str = "account_sessions";
 /// Most sessions on the page. All others can still be ended at once.
 const MOST: usize = 200;
 
-pub(super) async fn show(
-    State(account): State<OwnAccountService>,
-    seated: AccountPage,
-) -> ApiResult<Response> {
-    Ok(seated.show(PAGE, values(&account, &seated).await?)?)
+pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(PAGE, values(&account, &page).await?)?)
 }
 
 pub(super) async fn submit(
     State(account): State<OwnAccountService>,
     Extracted(requester): Extracted<Requester>,
-    seated: AccountPage,
+    page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let (person, session) = (seated.principal(), params.get("session").and_then(|id| id.parse().ok()));
-    let language = seated.request.language;
-    let ended = match (seated.check(&params), params.get("do"), session.map(FamilyId)) {
+    let (person, session) = (page.principal(), params.get("session").and_then(|id| id.parse().ok()));
+    let language = page.request.language;
+    let ended = match (page.check(&params), params.get("do"), session.map(FamilyId)) {
         (Err(error), _, _) => Err(error),
         (Ok(()), Some("end"), Some(id)) => {
             let live = account.list_own_sessions(&person, None, MOST).await?;
@@ -56,30 +53,30 @@ pub(super) async fn submit(
         (Ok(()), _, _) => return Err(nothing_to_do().into()),
     };
     let error = match ended {
-        Ok(notice) => return Ok(seated.show_notice(PAGE, values(&account, &seated).await?, &notice)?),
+        Ok(notice) => return Ok(page.show_notice(PAGE, values(&account, &page).await?, &notice)?),
         Err(error) => error,
     };
     let told = account_error(&error);
-    Ok(seated.show_error(PAGE, values(&account, &seated).await?, error, told)?)
+    Ok(page.show_error(PAGE, values(&account, &page).await?, error, told)?)
 }
 
 /// Browsers, and applications in which people logged in directly. Tokens that a browser session granted belong to
 /// the connected applications instead.
-async fn values(account: &OwnAccountService, seated: &AccountPage) -> Result<Value> {
-    let (language, now) = (seated.request.language, seated.login.at);
-    let mut sessions = account.list_own_sessions(&seated.principal(), None, MOST).await?;
+async fn values(account: &OwnAccountService, page: &AccountPage) -> Result<Value> {
+    let (language, now) = (page.request.language, page.login.at);
+    let mut sessions = account.list_own_sessions(&page.principal(), None, MOST).await?;
     sessions.retain(|session| session.grant == FamilyGrant::Login);
-    sessions.sort_by_key(|session| (session.id != seated.login.session.id, -session.last_used_at.millis()));
+    sessions.sort_by_key(|session| (session.id != page.login.session.id, -session.last_used_at.millis()));
     let shown = |session: &Session| {
         let app = match session.kind {
             SessionKind::Tokens => {
-                session.client_id.as_ref().map(|id| seated.tenant.client_name(id).unwrap_or(id.as_str()))
+                session.client_id.as_ref().map(|id| page.tenant.client_name(id).unwrap_or(id.as_str()))
             }
             SessionKind::Browser => None,
         };
         context! {
             id => session.id.to_string(),
-            this => session.id == seated.login.session.id,
+            this => session.id == page.login.session.id,
             device => device(language, session.user_agent.as_deref()),
             app,
             ip => session.ip.as_deref(),

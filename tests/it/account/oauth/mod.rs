@@ -108,16 +108,16 @@ impl World {
 
     /// Adds scopes to a tenant.
     pub(super) async fn add_scopes(&self, tenant: &str, scopes: Value) {
-        let (control, stores) = (&self.state.control, &self.state.stores);
+        let (catalogue, stores) = (&self.state.catalogue, &self.state.stores);
         let scopes = serde_json::from_value(scopes).unwrap();
-        control.put_scopes(&context(), &slug(tenant), scopes, ScopesMode::Merge, stores).await.unwrap();
+        catalogue.put_scopes(&context(), &slug(tenant), scopes, ScopesMode::Merge, stores).await.unwrap();
     }
 
     /// A new secret of a confidential client.
     pub(super) async fn secret(&self, tenant: &str, client: &str) -> String {
         let client = hellojohn_control::ClientId::parse(client).unwrap();
         let rotated =
-            self.state.control.rotate_client_secret(&context(), &slug(tenant), &client, 0, None).await;
+            self.state.catalogue.rotate_client_secret(&context(), &slug(tenant), &client, 0, None).await;
         rotated.unwrap().secret.unwrap().expose().to_owned()
     }
 

@@ -25,7 +25,7 @@ async fn the_installation_has_google_for_its_tenants() {
     let view = world.plane.view();
     let offers = |tenant: &str, client: &str| {
         let entry = view.tenant(&super::super::world::slug(tenant)).unwrap();
-        served.state.accounts.login_methods(entry, entry.clients.get(client).map(AsRef::as_ref)).len()
+        served.state.login_service.login_methods(entry, entry.clients.get(client).map(AsRef::as_ref)).len()
     };
     assert_eq!((offers("acme", "app"), offers("local", "web")), (1, 0));
 
@@ -58,7 +58,11 @@ async fn the_installation_has_google_for_its_tenants() {
     let view = world.plane.view();
     let entry = view.tenant(&super::super::world::slug("acme")).unwrap();
     assert!(
-        served.state.accounts.login_methods(entry, entry.clients.get("app").map(AsRef::as_ref)).is_empty()
+        served
+            .state
+            .login_service
+            .login_methods(entry, entry.clients.get("app").map(AsRef::as_ref))
+            .is_empty()
     );
     world.end().await;
 }

@@ -31,7 +31,7 @@ impl World {
     /// Runs the job as it runs when its four minutes are over.
     async fn watch_directories(&self) {
         self.sql("DELETE FROM jobs").await;
-        self.state.accounts.watch_directories().await.unwrap();
+        self.state.login_service.watch_directories().await.unwrap();
     }
 }
 
