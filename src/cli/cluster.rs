@@ -112,7 +112,7 @@ impl ClusterCommand {
 }
 
 /// The answer of a node about itself.
-struct NodeReport {
+struct NodeReadiness {
     url: BaseUrl,
     name: Option<String>,
     answer: Result<(u16, Value), String>,
@@ -123,9 +123,9 @@ impl ClusterStatus {
         let api = self.address.open(context)?;
         let said = if self.all { ask_all_nodes(&api, context).await? } else { vec![ask(&api, None).await] };
         let ready = said.iter().all(|said| matches!(said.answer, Ok((200, _))));
-        let nodes: Vec<Value> = said.iter().map(NodeReport::to_json).collect();
+        let nodes: Vec<Value> = said.iter().map(NodeReadiness::to_json).collect();
         context.terminal.show(&json!({ "nodes": nodes }), || {
-            let rows: Vec<Vec<String>> = said.iter().map(NodeReport::row).collect();
+            let rows: Vec<Vec<String>> = said.iter().map(NodeReadiness::row).collect();
             let headings =
                 ["NODE", "URL", "STATUS", "ROLE", "LEADER", "TERM", "APPLIED", "COMMITTED", "QUORUM", "NOTE"];
             table(&headings, &rows, "no nodes")
@@ -138,7 +138,7 @@ impl ClusterStatus {
 async fn ask_all_nodes(
     api: &ApiClient,
     context: &CommandContext<'_>,
-) -> Result<Vec<NodeReport>, CommandError> {
+) -> Result<Vec<NodeReadiness>, CommandError> {
     let asked = addresses(api, context).await?.into_iter().map(|(name, url)| async move {
         let hosts = AllowedHosts::new(url.clone(), Vec::new());
         let api = ApiClient::new(url, hosts, RetryLimits::default(), context.rng.clone())?;
@@ -183,15 +183,15 @@ async fn fetch_node_urls(api: &ApiClient) -> Result<BTreeMap<String, BaseUrl>, C
     Ok(nodes)
 }
 
-async fn ask(api: &ApiClient, name: Option<String>) -> NodeReport {
+async fn ask(api: &ApiClient, name: Option<String>) -> NodeReadiness {
     let answer = api.look("/readyz").await.map_err(|error| {
         let failure = CommandError::from(error);
         failure.particulars.first().cloned().unwrap_or(failure.what)
     });
-    NodeReport { url: api.base().clone(), name, answer }
+    NodeReadiness { url: api.base().clone(), name, answer }
 }
 
-impl NodeReport {
+impl NodeReadiness {
     fn to_json(&self) -> Value {
         match &self.answer {
             Ok((status, body)) => {
@@ -282,7 +282,7 @@ mod tests {
             "raft": {"applied_index": 0, "commit_index": 0, "quorum_ok": false},
         });
         let url = BaseUrl::parse("http://localhost:8081").unwrap();
-        let said = NodeReport { url: url.clone(), name: None, answer: Ok((503, body)) };
+        let said = NodeReadiness { url: url.clone(), name: None, answer: Ok((503, body)) };
         assert_eq!(
             said.row().join("|"),
             "node1|http://localhost:8081|unavailable|follower||0|0|0|false|\
@@ -292,7 +292,8 @@ mod tests {
         assert_eq!(failing(&differs), "no majority agrees");
         let outvoted = json!({"failing": [{"detail": "one"}], "cluster": {"state_differs": "one"}});
         assert_eq!(failing(&outvoted), "one");
-        let gone = NodeReport { url, name: Some("node2".into()), answer: Err("connection refused".into()) };
+        let gone =
+            NodeReadiness { url, name: Some("node2".into()), answer: Err("connection refused".into()) };
         assert_eq!(gone.row().join("|"), "node2|http://localhost:8081|unreachable|||||||connection refused");
         assert_eq!(gone.to_json()["reachable"], false);
     }

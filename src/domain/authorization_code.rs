@@ -50,7 +50,7 @@ pub struct AuthorizationCode {
 
 /// Whether a code can still be redeemed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CodeUse {
+pub enum Redemption {
     /// It was not redeemed yet.
     Unused,
     /// It was redeemed. Holds the token family that this opened, if it opened one.

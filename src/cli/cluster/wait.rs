@@ -11,7 +11,7 @@ use hellojohn_config::value::url::BaseUrl;
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 
-use super::{NodeReport, addresses, ask, failing};
+use super::{NodeReadiness, addresses, ask, failing};
 use crate::cli::api::{AllowedHosts, ApiClient, RetryLimits};
 use crate::cli::connection::NodeAddress;
 use crate::cli::context::CommandContext;
@@ -136,7 +136,7 @@ async fn leader(nodes: &BTreeMap<String, ApiClient>) -> Option<CatchUpGoal> {
 }
 
 /// What is missing until the node is a full member; `None` if nothing is.
-fn missing_condition(said: &NodeReport, goal: Option<&CatchUpGoal>) -> Option<String> {
+fn missing_condition(said: &NodeReadiness, goal: Option<&CatchUpGoal>) -> Option<String> {
     let body = match &said.answer {
         Ok((200, body)) => body,
         Ok((_, body)) => return Some(format!("not ready: {}", failing(body))),
@@ -169,8 +169,8 @@ fn missing_condition(said: &NodeReport, goal: Option<&CatchUpGoal>) -> Option<St
 mod tests {
     use super::*;
 
-    fn said(answer: Result<(u16, Value), String>) -> NodeReport {
-        NodeReport { url: BaseUrl::parse("http://localhost:8081").unwrap(), name: None, answer }
+    fn said(answer: Result<(u16, Value), String>) -> NodeReadiness {
+        NodeReadiness { url: BaseUrl::parse("http://localhost:8081").unwrap(), name: None, answer }
     }
 
     #[test]

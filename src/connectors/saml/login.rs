@@ -12,7 +12,7 @@ use super::binding::SamlMessage;
 use super::signature::signed;
 use super::xml::{self, Xml, escaped, instant};
 use super::{
-    ASSERTION, BEARER, Envelope, POST_BINDING, PROTOCOL, SKEW, STATUS, SamlError, SamlResult, require,
+    ASSERTION, BEARER, MessageHeader, POST_BINDING, PROTOCOL, SKEW, STATUS, SamlError, SamlResult, require,
 };
 
 /// How long an application may take an assertion.
@@ -79,7 +79,7 @@ pub struct NewAssertion<'a> {
     pub sign: SamlSigning,
 }
 
-impl Envelope<'_> {
+impl MessageHeader<'_> {
     /// Our request to an identity provider.
     pub fn authn_request(&self, acs_url: &str, force: bool) -> String {
         let more = [

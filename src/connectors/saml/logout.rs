@@ -8,7 +8,7 @@ use hellojohn_domain::saml_subject::SamlSubject;
 use super::binding::SamlMessage;
 use super::metadata::SamlPeer;
 use super::xml::{self, Xml, XmlNode, escaped};
-use super::{ASSERTION, Envelope, PROTOCOL, SKEW, STATUS, SamlError, SamlResult, require};
+use super::{ASSERTION, MessageHeader, PROTOCOL, SKEW, STATUS, SamlError, SamlResult, require};
 
 /// How long after it was made a request is taken. It stands in histories of browsers.
 const REQUEST_LIFE: Duration = Duration::from_secs(5 * 60);
@@ -65,7 +65,7 @@ impl SamlMessage {
     }
 }
 
-impl Envelope<'_> {
+impl MessageHeader<'_> {
     pub fn logout_request(&self, subject: &SamlSubject) -> String {
         let index = subject
             .session_index

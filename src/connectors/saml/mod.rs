@@ -54,7 +54,7 @@ fn require(holds: bool, why: &str) -> SamlResult<()> {
 
 /// What every message of ours begins with.
 #[derive(Debug, Clone, Copy)]
-pub struct Envelope<'a> {
+pub struct MessageHeader<'a> {
     /// An `xs:ID`.
     pub id: &'a str,
     /// Our entity id.
@@ -63,7 +63,7 @@ pub struct Envelope<'a> {
     pub now: hellojohn_control::Timestamp,
 }
 
-impl Envelope<'_> {
+impl MessageHeader<'_> {
     /// The start of the message `name` with `more` attributes, up to where a signature would stand.
     fn open(&self, name: &str, more: &[(&str, Option<&str>)]) -> String {
         let now = xml::instant(self.now);

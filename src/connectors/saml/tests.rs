@@ -13,7 +13,7 @@ use super::binding::{self, SamlMessage};
 use super::login::NewAssertion;
 use super::metadata::{OwnMetadata, SamlPeer};
 use super::response::{ExpectedResponse, VerifiedAssertion};
-use super::{Envelope, SamlResult};
+use super::{MessageHeader, SamlResult};
 
 const ACS: &str = "https://app.example/acs";
 static KEY: LazyLock<CertifiedKey> = LazyLock::new(new_key);
@@ -27,8 +27,8 @@ fn new_key() -> CertifiedKey {
     CertifiedKey::read(&certificate, &key).unwrap()
 }
 
-fn envelope() -> Envelope<'static> {
-    Envelope { id: "_response", issuer: "idp", destination: ACS, now: now() }
+fn envelope() -> MessageHeader<'static> {
+    MessageHeader { id: "_response", issuer: "idp", destination: ACS, now: now() }
 }
 
 fn peer() -> SamlPeer {

@@ -27,12 +27,12 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b
 
 /// A refusal, as the API tells it (RFC 9457).
 #[derive(Debug)]
-pub(super) struct Problem {
+pub(super) struct ApiProblem {
     pub(super) status: StatusCode,
     pub(super) body: Value,
 }
 
-impl From<Error> for Problem {
+impl From<Error> for ApiProblem {
     fn from(error: Error) -> Self {
         log(&error);
         let status = status_of(error.code());
@@ -83,11 +83,11 @@ impl VisitParts {
         format!("/tenants/{}{below}", segment(&self.slug))
     }
 
-    pub(super) async fn get(&self, path: &str) -> Result<Value, Problem> {
+    pub(super) async fn get(&self, path: &str) -> Result<Value, ApiProblem> {
         Ok(self.call(Method::GET, path, &Value::Null, WriteCondition::None).await?.body)
     }
 
-    pub(super) async fn send(&self, method: Method, path: &str, body: &Value) -> Result<Value, Problem> {
+    pub(super) async fn send(&self, method: Method, path: &str, body: &Value) -> Result<Value, ApiProblem> {
         Ok(self.call(method, path, body, WriteCondition::None).await?.body)
     }
 
@@ -98,7 +98,7 @@ impl VisitParts {
         path: &str,
         body: &Value,
         condition: WriteCondition,
-    ) -> Result<ApiReply, Problem> {
+    ) -> Result<ApiReply, ApiProblem> {
         let (parts, body) = self.exchange(method, path, body, condition).await?.into_parts();
         Ok(ApiReply {
             body: json_of(body).await?,
@@ -113,7 +113,7 @@ impl VisitParts {
         path: &str,
         body: &Value,
         condition: WriteCondition,
-    ) -> Result<Response, Problem> {
+    ) -> Result<Response, ApiProblem> {
         let (client, is_read) = (ClientInfo::of(&self.parts.extensions), method == Method::GET);
         let mut request = Request::builder()
             .method(method)
@@ -157,7 +157,7 @@ impl VisitParts {
             return Err(Error::new(Code::UpgradePending).detail(detail).into());
         }
         if !status.is_success() {
-            return Err(Problem { status, body: json_of(response.into_body()).await? });
+            return Err(ApiProblem { status, body: json_of(response.into_body()).await? });
         }
         Ok(response)
     }

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use super::Shown;
 use super::addresses::addresses;
-use super::api::{Problem, items, text_at};
+use super::api::{ApiProblem, items, text_at};
 use super::visit::{Visit, with_query};
 
 const FILTERS: [&str; 7] = ["tenant_id", "action", "outcome", "actor", "target", "from", "to"];
@@ -80,7 +80,7 @@ pub(super) async fn download(visit: Visit) -> Shown {
     Ok((headers.map(|(name, value)| (name, HeaderValue::from_static(value))), body).into_response())
 }
 
-async fn events(visit: &Visit, cursor: &str, limit: &str) -> Result<Value, Problem> {
+async fn events(visit: &Visit, cursor: &str, limit: &str) -> Result<Value, ApiProblem> {
     // A browser's field for a time has no zone, and no seconds. The page says that times are UTC.
     let value = |name| match (name, visit.value(name)) {
         ("from" | "to", time) if time.len() == "2026-01-31T08:00".len() => format!("{time}:00Z"),

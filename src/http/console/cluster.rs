@@ -9,7 +9,7 @@ use hellojohn_service::console::Minute;
 use serde_json::{Value, json};
 
 use super::Shown;
-use super::api::{Problem, items, text_at};
+use super::api::{ApiProblem, items, text_at};
 use super::node_report::NodeReport;
 use super::visit::{Visit, go_to, with_query};
 
@@ -35,7 +35,7 @@ pub(super) async fn hand_over(visit: Visit) -> Shown {
     }
 }
 
-async fn page(visit: &Visit, problem: Option<&Problem>) -> Shown {
+async fn page(visit: &Visit, problem: Option<&ApiProblem>) -> Shown {
     let mut values = picture(visit).await?;
     values["members"] = json!(visit.app().catalogue.plane().node().members());
     values["is_cluster"] = json!(visit.app().settings.cluster.embedded.is_some());
@@ -43,7 +43,7 @@ async fn page(visit: &Visit, problem: Option<&Problem>) -> Shown {
     visit.show_again("cluster", values, problem)
 }
 
-async fn picture(visit: &Visit) -> Result<Value, Problem> {
+async fn picture(visit: &Visit) -> Result<Value, ApiProblem> {
     visit.rights().check_installation()?;
     let app = visit.app();
     let node = app.catalogue.plane().node();

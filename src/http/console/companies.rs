@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::Shown;
 use super::api::segment;
 use super::editor::Editor;
-use super::fields::{DIRECTORY, Field, SCIM_SOURCE, SETUP_LINK};
+use super::fields::{DIRECTORY, FormField, SCIM_SOURCE, SETUP_LINK};
 use super::visit::{Visit, go_to};
 
 /// A map of the settings.
@@ -16,7 +16,7 @@ pub(super) struct SettingsMap {
     /// Its name in addresses and texts.
     pub(super) page: &'static str,
     pub(super) member: &'static str,
-    fields: &'static LazyLock<Vec<Field>>,
+    fields: &'static LazyLock<Vec<FormField>>,
     usual: &'static [&'static str],
 }
 

@@ -10,7 +10,7 @@ use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use serde_json::{Value, json};
 
 use super::Shown;
-use super::api::{Problem, items, segment, text_at};
+use super::api::{ApiProblem, items, segment, text_at};
 use super::visit::Visit;
 
 /// Kinds of applications that are not in the table.
@@ -59,7 +59,11 @@ pub(super) async fn connect(visit: Visit) -> Shown {
 }
 
 /// Makes the client. Returns the values of the page that follows.
-async fn make_client(visit: &Visit, tenant: &Value, known: Option<&Application>) -> Result<Value, Problem> {
+async fn make_client(
+    visit: &Visit,
+    tenant: &Value,
+    known: Option<&Application>,
+) -> Result<Value, ApiProblem> {
     let (name, typed) = (visit.value("client_id"), visit.value("url"));
     let url = typed.trim_end_matches('/');
     let client = match known {

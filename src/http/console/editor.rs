@@ -7,15 +7,15 @@ use axum::http::Method;
 use hellojohn_service::WriteCondition;
 use serde_json::{Value, json};
 
-use super::api::Problem;
-use super::fields::{Field, FieldKind, SAML};
+use super::api::ApiProblem;
+use super::fields::{FieldKind, FormField, SAML};
 use super::visit::Visit;
 
 /// A form with these fields, as the visitor sees or has sent it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Editor<'a> {
     pub(super) visit: &'a Visit,
-    pub(super) fields: &'a [Field],
+    pub(super) fields: &'a [FormField],
     /// Members that stand first, in this order. The others are folded away.
     pub(super) usual: &'a [&'a str],
 }
@@ -23,7 +23,12 @@ pub(super) struct Editor<'a> {
 impl Editor<'_> {
     /// Writes `body` if the document still has the revision that the form showed. A change that locks people out, or lets
     /// others in, `is_sensitive`.
-    pub(super) async fn save(&self, path: &str, body: &Value, is_sensitive: bool) -> Result<Value, Problem> {
+    pub(super) async fn save(
+        &self,
+        path: &str,
+        body: &Value,
+        is_sensitive: bool,
+    ) -> Result<Value, ApiProblem> {
         self.visit.check_fresh(is_sensitive).await?;
         let condition = WriteCondition::Revision(self.visit.value("revision").parse().unwrap_or(0));
         Ok(self.visit.call(Method::PUT, path, body, condition).await?.body)
@@ -48,9 +53,9 @@ impl Editor<'_> {
 
     /// The values of the template `editor`.
     pub(super) fn values(&self, document: &Value, revision: u64) -> Value {
-        let mut fields: Vec<&Field> = self.fields.iter().collect();
+        let mut fields: Vec<&FormField> = self.fields.iter().collect();
         fields.retain(|field| field.kind != FieldKind::Remove || field.is_set(document));
-        let place = |field: &Field| self.usual.iter().position(|usual| *usual == field.path);
+        let place = |field: &FormField| self.usual.iter().position(|usual| *usual == field.path);
         fields.sort_by_key(|field| place(field).unwrap_or(usize::MAX));
         let mut groups: Vec<(&str, Vec<Value>)> = Vec::new();
         for field in fields {
@@ -79,7 +84,7 @@ impl Editor<'_> {
     }
 
     /// What the visitor has typed, if it differs from what the field showed.
-    fn changed(&self, field: &Field) -> Option<String> {
+    fn changed(&self, field: &FormField) -> Option<String> {
         let name = field.name();
         let is_sent = self.visit.is_post() && self.visit.values(&name).next().is_some();
         Some(self.sent(&name)).filter(|typed| is_sent && *typed != self.sent(&format!("was.{name}")))

@@ -18,12 +18,12 @@ const ELSEWHERE: [&str; 4] =
 /// The object of clients and providers that is a group of its own.
 pub(super) const SAML: &str = "saml";
 
-pub(super) static TENANT: LazyLock<Vec<Field>> = LazyLock::new(|| declared(Tenant::describe));
-pub(super) static CLIENT: LazyLock<Vec<Field>> = LazyLock::new(|| declared(Client::describe));
-pub(super) static PROVIDER: LazyLock<Vec<Field>> = LazyLock::new(|| declared(SocialProvider::describe));
-pub(super) static DIRECTORY: LazyLock<Vec<Field>> = LazyLock::new(|| declared(Directory::describe));
-pub(super) static SCIM_SOURCE: LazyLock<Vec<Field>> = LazyLock::new(|| declared(ScimSource::describe));
-pub(super) static SETUP_LINK: LazyLock<Vec<Field>> = LazyLock::new(|| declared(SetupLink::describe));
+pub(super) static TENANT: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Tenant::describe));
+pub(super) static CLIENT: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Client::describe));
+pub(super) static PROVIDER: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(SocialProvider::describe));
+pub(super) static DIRECTORY: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Directory::describe));
+pub(super) static SCIM_SOURCE: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(ScimSource::describe));
+pub(super) static SETUP_LINK: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(SetupLink::describe));
 
 /// How a member is entered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -47,7 +47,7 @@ pub(super) enum FieldKind {
 
 /// The field of one member.
 #[derive(Debug, Clone, Serialize)]
-pub(super) struct Field {
+pub(super) struct FormField {
     /// The path of the member, with dots, as errors of the API have it.
     pub(super) path: String,
     pub(super) kind: FieldKind,
@@ -58,7 +58,7 @@ pub(super) struct Field {
     choices: Vec<Value>,
 }
 
-fn declared(describe: fn(SchemaSide, &mut Schemas) -> MemberSchemas) -> Vec<Field> {
+fn declared(describe: fn(SchemaSide, &mut Schemas) -> MemberSchemas) -> Vec<FormField> {
     let (mut schemas, mut root, mut fields) = (Schemas::default(), json!({}), Vec::new());
     describe(SchemaSide::Patch, &mut schemas).extend(&mut root);
     collect(&root, "", &schemas, &mut fields);
@@ -71,7 +71,7 @@ fn resolved<'a>(schema: &'a Value, schemas: &'a Schemas) -> &'a Value {
     text_at(schema, "/$ref").rsplit('/').next().and_then(|name| schemas.0.get(name)).unwrap_or(schema)
 }
 
-fn collect(object: &Value, above: &str, schemas: &Schemas, fields: &mut Vec<Field>) {
+fn collect(object: &Value, above: &str, schemas: &Schemas, fields: &mut Vec<FormField>) {
     let members = &object["properties"];
     for (name, declared) in members.as_object().into_iter().flatten() {
         let (path, schema) = (format!("{above}{name}"), resolved(declared, schemas));
@@ -94,24 +94,26 @@ fn collect(object: &Value, above: &str, schemas: &Schemas, fields: &mut Vec<Fiel
             () if is("array") => FieldKind::Lines,
             () => FieldKind::Json,
         };
-        let field = Field {
+        let field = FormField {
             example: [schema, item].map(|of| text_at(of, "/example")).concat(),
             choices: [items(&schema["enum"]), items(&item["enum"])].concat(),
-            ..Field::new(&path, kind, &text_at(declared, "/description").replace('`', ""))
+            ..FormField::new(&path, kind, &text_at(declared, "/description").replace('`', ""))
         };
         match kind {
             FieldKind::Remove => {
                 collect(schema, &format!("{path}."), schemas, fields);
                 let group = path.split('.').nth(1).or((path == SAML).then_some(SAML)).map(str::to_owned);
-                fields.extend(group.map(|group| Field { group, ..field }));
+                fields.extend(group.map(|group| FormField { group, ..field }));
             }
-            FieldKind::Secret => fields.extend([field.clone(), Field { kind: FieldKind::Remove, ..field }]),
+            FieldKind::Secret => {
+                fields.extend([field.clone(), FormField { kind: FieldKind::Remove, ..field }])
+            }
             _ => fields.push(field),
         }
     }
 }
 
-impl Field {
+impl FormField {
     pub(super) fn new(path: &str, kind: FieldKind, description: &str) -> Self {
         let mut names = path.split('.').skip(1);
         let group = names.next().filter(|_| names.next().is_some());
@@ -178,7 +180,7 @@ mod tests {
 
     #[test]
     fn members_get_the_field_that_fits() {
-        let kind = |fields: &[Field], name: &str| {
+        let kind = |fields: &[FormField], name: &str| {
             fields.iter().find(|field| field.name() == name).map(|field| field.kind)
         };
         for (fields, name, expected) in [
@@ -201,7 +203,7 @@ mod tests {
     proptest! {
         #[test]
         fn a_list_is_read_as_it_was_shown(list in prop::collection::vec("[!-~]{1,12}", 0..5), end in "\r?\n{1,2} ?") {
-            let field = Field::new("list", FieldKind::Lines, "");
+            let field = FormField::new("list", FieldKind::Lines, "");
             let typed = field.text(&json!({"list": list})).replace('\n', &end) + &end;
             prop_assert_eq!(field.value(&typed), json!(list));
         }

@@ -11,7 +11,7 @@ use hellojohn_service::{AdminTask, Error};
 use serde_json::{Value, json};
 
 use super::Shown;
-use super::api::{Problem, items, text_at};
+use super::api::{ApiProblem, items, text_at};
 use super::form::file_of;
 use super::visit::Visit;
 
@@ -41,7 +41,7 @@ pub(super) async fn import(visit: Visit) -> Shown {
     }
 }
 
-async fn run(visit: &Visit) -> Result<Value, Problem> {
+async fn run(visit: &Visit) -> Result<Value, ApiProblem> {
     let (file, now) = (file_of(visit.value("file")), visit.app().clock.now());
     let (records, left_out) =
         tokio::task::spawn_blocking(move || read(file, now)).await.map_err(Error::internal)??;

@@ -9,7 +9,7 @@ use hellojohn_service::{AdminRights, Code, Error};
 use serde_json::json;
 
 use super::Shown;
-use super::api::Problem;
+use super::api::ApiProblem;
 use super::visit::{Cookie, Visit, go_to, with_query};
 
 /// How long a login at the issuer may take, a forgotten password included.
@@ -27,7 +27,7 @@ pub(super) async fn begin(visit: Visit) -> Shown {
     let (app, typed) = (visit.app(), visit.value("tenant").to_lowercase());
     let tenant = Slug::parse(&typed).ok().filter(|slug| app.catalogue.plane().view().tenant(slug).is_some());
     let Some(tenant) = tenant else {
-        let problem = (!typed.is_empty()).then(|| Problem::from(Error::new(Code::TenantNotFound)));
+        let problem = (!typed.is_empty()).then(|| ApiProblem::from(Error::new(Code::TenantNotFound)));
         let usual = app.settings.admin.tenants.first().map_or("", Slug::as_str);
         let values =
             json!({"tenant": if typed.is_empty() { usual } else { &typed }, "next": visit.value("next")});
@@ -50,7 +50,7 @@ pub(super) async fn finish(visit: Visit) -> Shown {
     if let Ok(tenant) = Slug::parse(visit.value("refused")) {
         let logout = format!("{}/t/{tenant}/oauth2/logout", visit.app().settings.server.public_url);
         let problem =
-            Problem::from(Error::new(Code::Forbidden).detail("this account has no administrator's role"));
+            ApiProblem::from(Error::new(Code::Forbidden).detail("this account has no administrator's role"));
         return visit.show_again("login", json!({"tenant": tenant, "logout": logout}), Some(&problem));
     }
     let [verifier, former] =

@@ -39,7 +39,7 @@ use futures::FutureExt as _;
 use hellojohn_service::{Code, Error};
 pub use node_report::with_node_report;
 
-use self::api::Problem;
+use self::api::ApiProblem;
 use self::visit::{Audience, Visit};
 use crate::server::same_origin::OwnOrigins;
 use crate::server::state::AppState;
@@ -72,7 +72,7 @@ impl ConsoleState {
 }
 
 /// A page, or the problem to show in its place.
-type Shown = Result<Response, Problem>;
+type Shown = Result<Response, ApiProblem>;
 
 /// The routes.
 pub fn surface() -> Surface<ConsoleState> {

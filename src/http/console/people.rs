@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::Shown;
 use super::addresses::addresses;
-use super::api::{Problem, items, segment, text_at};
+use super::api::{ApiProblem, items, segment, text_at};
 use super::visit::{Visit, go_to};
 
 /// Events and sessions on a person's page.
@@ -57,7 +57,7 @@ pub(super) async fn person(visit: Visit) -> Shown {
     }
 }
 
-async fn change(visit: &Visit, id: &str, add: &[&str], remove: &[&str]) -> Result<Value, Problem> {
+async fn change(visit: &Visit, id: &str, add: &[&str], remove: &[&str]) -> Result<Value, ApiProblem> {
     // Either gives somebody the rights of another, or takes them.
     let is_about_rights = add.iter().chain(remove).any(|role| role.starts_with("sys:"));
     visit.check_fresh(is_about_rights || visit.value("email") != visit.value("was.email")).await?;
@@ -74,7 +74,7 @@ async fn change(visit: &Visit, id: &str, add: &[&str], remove: &[&str]) -> Resul
     visit.send(Method::PATCH, &visit.people_api(&format!("/users/{id}"), &[]), &patch).await
 }
 
-async fn page(visit: &Visit, id: &str, problem: Option<&Problem>) -> Shown {
+async fn page(visit: &Visit, id: &str, problem: Option<&ApiProblem>) -> Shown {
     let get = async |path: String, more: &[(&str, &str)]| visit.get(&visit.people_api(&path, more)).await;
     let user = get(format!("/users/{id}"), &[]).await?;
     let latest = [("limit", LATEST)];

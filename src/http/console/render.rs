@@ -12,7 +12,7 @@ use minijinja::{AutoEscape, Environment, UndefinedBehavior, context, escape_form
 use serde_json::{Value, json};
 
 use super::Shown;
-use super::api::{Problem, segment};
+use super::api::{ApiProblem, segment};
 use super::visit::VisitParts;
 use crate::pages::hash_for_policy;
 use crate::pages::language::RequestLanguage as _;
@@ -95,7 +95,7 @@ impl VisitParts {
     }
 
     /// Renders a template, with the refusal of its form if there was one.
-    pub(super) fn show_again(&self, template: &str, values: Value, problem: Option<&Problem>) -> Shown {
+    pub(super) fn show_again(&self, template: &str, values: Value, problem: Option<&ApiProblem>) -> Shown {
         let language = self.requester.language;
         let texts: BTreeMap<&str, &str> = language
             .texts()
@@ -124,7 +124,7 @@ impl VisitParts {
     }
 
     /// The page in place of one that cannot be shown.
-    pub(super) fn show_problem(&self, problem: &Problem) -> Response {
+    pub(super) fn show_problem(&self, problem: &ApiProblem) -> Response {
         self.show_again("problem", json!({}), Some(problem)).unwrap_or_else(|_| {
             ApiError::from(Error::internal("cannot render the page of a problem")).into_response()
         })

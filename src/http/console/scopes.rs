@@ -9,14 +9,14 @@ use serde_json::{Value, json};
 use super::Shown;
 use super::api::{items, segment};
 use super::editor::Editor;
-use super::fields::{Field, FieldKind};
+use super::fields::{FieldKind, FormField};
 use super::visit::{Visit, go_to};
 
-static SCOPE: LazyLock<[Field; 3]> = LazyLock::new(|| {
+static SCOPE: LazyLock<[FormField; 3]> = LazyLock::new(|| {
     [
-        Field::new("description", FieldKind::Text, "What the consent page says of it."),
-        Field::new("claims", FieldKind::Lines, "The standard claims of a person that it tells."),
-        Field::new(
+        FormField::new("description", FieldKind::Text, "What the consent page says of it."),
+        FormField::new("claims", FieldKind::Lines, "The standard claims of a person that it tells."),
+        FormField::new(
             "claim_sources",
             FieldKind::Json,
             r#"Claims that it adds, and what they tell: {"groups": "roles"}."#,

@@ -11,7 +11,7 @@ use hellojohn_service::{Code, Error};
 use serde_json::json;
 
 use super::Shown;
-use super::api::{Problem, segment};
+use super::api::{ApiProblem, segment};
 use super::visit::{Cookie, Visit, go_to};
 
 /// How long the login may take.
@@ -49,7 +49,7 @@ pub(super) async fn try_it(visit: Visit) -> Shown {
     };
     match tokens {
         Ok(tokens) => show(&visit, &tokens),
-        Err(error) => visit.show_again("trial", json!({}), Some(&Problem::from(error))),
+        Err(error) => visit.show_again("trial", json!({}), Some(&ApiProblem::from(error))),
     }
 }
 

@@ -18,7 +18,7 @@ use hellojohn_texts::Language;
 use sha2::{Digest as _, Sha256};
 use url::form_urlencoded;
 
-use super::api::Problem;
+use super::api::ApiProblem;
 use super::{ConsoleState, Shown, form};
 use crate::pages::language::RequestLanguage as _;
 use crate::server::cookies::value_of;
@@ -206,7 +206,7 @@ impl VisitParts {
     }
 
     /// Whether the visitor may take a destructive step.
-    pub(super) async fn is_fresh(&self) -> Result<bool, Problem> {
+    pub(super) async fn is_fresh(&self) -> Result<bool, ApiProblem> {
         match self.user.as_ref().and_then(|user| user.login.as_ref()) {
             Some(login) => Ok(self.app().console.is_fresh(login).await?),
             None => Ok(false),
@@ -215,7 +215,7 @@ impl VisitParts {
 
     /// Refuses a form that `is_sensitive` after an old login. The page then keeps what was typed, and offers the login in
     /// another tab.
-    pub(super) async fn check_fresh(&self, is_sensitive: bool) -> Result<(), Problem> {
+    pub(super) async fn check_fresh(&self, is_sensitive: bool) -> Result<(), ApiProblem> {
         if is_sensitive && !self.is_fresh().await? {
             return Err(Error::new(Code::ReauthenticationRequired).into());
         }

@@ -23,7 +23,7 @@ pub use setup::{SetupAccess, SetupPart};
 pub use tickets::{ConsoleTickets, LINK_LIFE};
 use uuid::Uuid;
 
-use self::tickets::{Holder, Purpose, Ticket};
+use self::tickets::{Holder, Ticket, TicketPurpose};
 use super::audit::{AccountAction, AccountEvent, AdminAction, AdminEvent, Administrator, Requester};
 use super::authenticator::{Authenticator, invalid_token};
 use super::login::{BrowserUser, LoginService};
@@ -106,7 +106,7 @@ impl ConsoleService {
         self.stores.audit_outcome(&event, self.rights_of(login).await).await?;
         let content = (Holder::Person { tenant, user: login.user.id, session }, login.session.expires_at);
         self.tickets.seal(
-            Purpose::Code { challenge: &challenge.text() },
+            TicketPurpose::Code { challenge: &challenge.text() },
             content,
             self.stores.now().plus(BRIEF),
         )
@@ -123,16 +123,16 @@ impl ConsoleService {
             return Err(invalid_token("this browser has not begun a login"));
         }
         let (holder, until): (Holder, Timestamp) =
-            self.open(Purpose::Code { challenge: &challenge.text() }, code)?.content;
+            self.open(TicketPurpose::Code { challenge: &challenge.text() }, code)?.content;
         match self
             .tickets
-            .open::<Holder>(Purpose::Cookie, former)
+            .open::<Holder>(TicketPurpose::Cookie, former)
             .filter(|former| former.content.account() == holder.account())
         {
             Some(Ticket { id, .. }) => {
-                self.tickets.seal_ticket(Purpose::Cookie, &Ticket { content: holder, id, until })
+                self.tickets.seal_ticket(TicketPurpose::Cookie, &Ticket { content: holder, id, until })
             }
-            None => self.tickets.seal(Purpose::Cookie, holder, until),
+            None => self.tickets.seal(TicketPurpose::Cookie, holder, until),
         }
     }
 
@@ -143,7 +143,7 @@ impl ConsoleService {
     pub async fn redeem_link(&self, requester: &Requester, token: &str) -> Result<SecretString> {
         let (node, now) = (self.stores.plane().node().name(), self.stores.now());
         let Ticket { content: subject, id, until }: Ticket<String> =
-            self.open(Purpose::Link { node }, token)?;
+            self.open(TicketPurpose::Link { node }, token)?;
         let is_new = until >= self.started_at.plus(LINK_LIFE) && {
             let mut used = self.used_links.lock().unwrap_or_else(PoisonError::into_inner);
             used.retain(|_, until| *until > now);
@@ -154,7 +154,7 @@ impl ConsoleService {
         }
         let actor = format!("{}/{subject}", break_glass::TENANT);
         let by = Administrator { actor, rights: AdminRights::Installation, requester: requester.clone() };
-        let cookie = self.tickets.seal(Purpose::Cookie, Holder::Host(subject), now.plus(HOST_LIFE));
+        let cookie = self.tickets.seal(TicketPurpose::Cookie, Holder::Host(subject), now.plus(HOST_LIFE));
         self.stores.audit_outcome(&AdminEvent::of_node(&by, AdminAction::UseConsoleLink, node), cookie).await
     }
 
@@ -163,13 +163,13 @@ impl ConsoleService {
     /// # Errors
     /// `invalid_token` if the session has ended; `forbidden` if the rights have; `storage_unavailable`.
     pub async fn user(&self, cookie: &str) -> Result<ConsoleUser> {
-        self.user_of(self.open(Purpose::Cookie, cookie)?).await
+        self.user_of(self.open(TicketPurpose::Cookie, cookie)?).await
     }
 
     /// The tenant of a person's cookie, also after its session has ended.
     pub fn tenant_of(&self, cookie: &str) -> Option<Slug> {
         self.tickets
-            .open::<Holder>(Purpose::Cookie, cookie)?
+            .open::<Holder>(TicketPurpose::Cookie, cookie)?
             .content
             .account()
             .map(|(tenant, _)| tenant.clone())
@@ -180,7 +180,7 @@ impl ConsoleService {
     /// # Errors
     /// `internal` when nothing can be sealed.
     pub fn api_token(&self, user: &ConsoleUser) -> Result<SecretString> {
-        let sealed = self.tickets.seal(Purpose::Api, &user.holder, self.stores.now().plus(BRIEF))?;
+        let sealed = self.tickets.seal(TicketPurpose::Api, &user.holder, self.stores.now().plus(BRIEF))?;
         Ok(SecretString::from(format!("{TOKEN_PREFIX}{}", sealed.expose())))
     }
 
@@ -189,7 +189,7 @@ impl ConsoleService {
     /// # Errors
     /// `storage_unavailable`.
     pub async fn log_out(&self, requester: &Requester, cookie: &str) -> Result<()> {
-        let ticket = self.tickets.open(Purpose::Cookie, cookie);
+        let ticket = self.tickets.open(TicketPurpose::Cookie, cookie);
         let Some(Ticket { content: Holder::Person { tenant, session, .. }, .. }) = ticket else {
             return Ok(());
         };
@@ -204,7 +204,11 @@ impl ConsoleService {
         }
     }
 
-    fn open<T: serde::de::DeserializeOwned>(&self, purpose: Purpose<'_>, text: &str) -> Result<Ticket<T>> {
+    fn open<T: serde::de::DeserializeOwned>(
+        &self,
+        purpose: TicketPurpose<'_>,
+        text: &str,
+    ) -> Result<Ticket<T>> {
         let ticket = self.tickets.open(purpose, text).filter(|ticket| self.stores.now() < ticket.until);
         ticket.ok_or_else(|| invalid_token("a ticket of the console is invalid or has ended"))
     }
@@ -271,7 +275,8 @@ impl Authorizer for ConsoleService {
     fn authorize_admin<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal>> {
         match bearer.strip_prefix(TOKEN_PREFIX) {
             Some(token) => {
-                async move { Ok(self.user_of(self.open(Purpose::Api, token)?).await?.principal) }.boxed()
+                async move { Ok(self.user_of(self.open(TicketPurpose::Api, token)?).await?.principal) }
+                    .boxed()
             }
             None => self.authenticator.authorize_admin(bearer),
         }

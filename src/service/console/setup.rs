@@ -9,7 +9,7 @@ use hellojohn_crypto::secret::SecretString;
 use serde_json::{Value, json};
 use subtle::ConstantTimeEq as _;
 
-use super::tickets::{Holder, Purpose};
+use super::tickets::{Holder, TicketPurpose};
 use super::{BRIEF, ConsoleService, TOKEN_PREFIX};
 use crate::{AdminRights, Code, Error, Result};
 
@@ -147,7 +147,7 @@ impl ConsoleService {
                 .detail("something with the link's name is for more than the link's domains"));
         }
         let holder = Holder::SetupLink { tenant: tenant.clone(), name: name.clone() };
-        let sealed = self.tickets.seal(Purpose::Api, holder, now.plus(BRIEF))?;
+        let sealed = self.tickets.seal(TicketPurpose::Api, holder, now.plus(BRIEF))?;
         let api_token = SecretString::from(format!("{TOKEN_PREFIX}{}", sealed.expose()));
         Ok(SetupAccess {
             tenant: tenant.clone(),

@@ -40,7 +40,7 @@ impl Holder {
 
 /// The kinds of tickets.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Purpose<'a> {
+pub(super) enum TicketPurpose<'a> {
     /// Carries a login from the issuer to the browser that knows the verifier of this challenge (RFC 7636).
     Code { challenge: &'a str },
     /// The session, in the console's cookie.
@@ -51,7 +51,7 @@ pub(super) enum Purpose<'a> {
     Link { node: &'a str },
 }
 
-impl<'a> Purpose<'a> {
+impl<'a> TicketPurpose<'a> {
     fn context(self) -> [&'a str; 2] {
         match self {
             Self::Code { challenge } => ["code", challenge],
@@ -92,12 +92,12 @@ impl ConsoleTickets {
     /// # Errors
     /// `internal` when nothing can be sealed.
     pub fn link(&self, node: &str, subject: &str, now: Timestamp) -> Result<SecretString> {
-        self.seal(Purpose::Link { node }, subject, now.plus(LINK_LIFE))
+        self.seal(TicketPurpose::Link { node }, subject, now.plus(LINK_LIFE))
     }
 
     pub(super) fn seal(
         &self,
-        purpose: Purpose<'_>,
+        purpose: TicketPurpose<'_>,
         content: impl Serialize,
         until: Timestamp,
     ) -> Result<SecretString> {
@@ -106,7 +106,7 @@ impl ConsoleTickets {
 
     pub(super) fn seal_ticket(
         &self,
-        purpose: Purpose<'_>,
+        purpose: TicketPurpose<'_>,
         ticket: &Ticket<impl Serialize>,
     ) -> Result<SecretString> {
         let bytes = serde_json::to_vec(ticket).map_err(Error::internal)?;
@@ -117,7 +117,11 @@ impl ConsoleTickets {
     }
 
     /// The ticket, unless it is forged or of another kind. It may have ended.
-    pub(super) fn open<T: DeserializeOwned>(&self, purpose: Purpose<'_>, text: &str) -> Option<Ticket<T>> {
+    pub(super) fn open<T: DeserializeOwned>(
+        &self,
+        purpose: TicketPurpose<'_>,
+        text: &str,
+    ) -> Option<Ticket<T>> {
         serde_json::from_slice(self.sealer.open(&purpose.context(), text)?.expose()).ok()
     }
 }

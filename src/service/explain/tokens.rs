@@ -3,7 +3,7 @@
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::jwt::{TokenType, UnverifiedToken};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
-use hellojohn_domain::authorization_code::CodeUse;
+use hellojohn_domain::authorization_code::Redemption;
 use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_texts::{Language, text};
 use serde_json::Value;
@@ -167,8 +167,8 @@ impl ExplainService {
             .await?;
         Ok(found.map(|(code, used)| {
             let reason = match used {
-                CodeUse::Used(_) => Some("it was used before"),
-                CodeUse::Unused => (code.expires_at <= self.stores.now())
+                Redemption::Used(_) => Some("it was used before"),
+                Redemption::Unused => (code.expires_at <= self.stores.now())
                     .then_some("a code is good for a minute, and that is over"),
             };
             let facts = vec![

@@ -8,7 +8,7 @@ use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{Client, GrantType};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::pkce::CodeChallenge;
-use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, CodeUse};
+use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
 use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::refresh_token::{
     Authentication, FamilyGrant, FamilyId, RevocationReason, TokenFamily, TokenHash,
@@ -91,7 +91,7 @@ impl OAuthService {
             target: None,
             client_id: Some(client.client_id.as_str()),
         };
-        if let CodeUse::Used(yielded) = used {
+        if let Redemption::Used(yielded) = used {
             return Err(self.revoke_reused_code(work, &event, yielded, now).await?);
         }
         let standing = match self.check_code(&mut work, tenant_client, &code, &user, params, now).await? {

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use hellojohn_connectors::saml::binding::{self, SamlMessage};
-use hellojohn_connectors::saml::{Envelope, SamlError};
+use hellojohn_connectors::saml::{MessageHeader, SamlError};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_domain::browser_session::BrowserSession;
@@ -139,7 +139,7 @@ impl SamlService<'_> {
                 .keep((&token.hash(), &sealed), counted_as, now, now.plus(PATIENCE))
                 .await?;
             work.commit().await?;
-            let write = |envelope: Envelope<'_>| (binding::REQUEST, envelope.logout_request(&subject));
+            let write = |envelope: MessageHeader<'_>| (binding::REQUEST, envelope.logout_request(&subject));
             if let Some(url) = self.logout_url(entry, &party, (token.expose(), None), write).await? {
                 return Ok(Some(url));
             }
@@ -147,7 +147,8 @@ impl SamlService<'_> {
         match round.then {
             AfterLogout::GoTo(back) => Ok(back),
             AfterLogout::Answer { party, request, relay_state } => {
-                let write = |envelope: Envelope<'_>| (binding::RESPONSE, envelope.logout_response(&request));
+                let write =
+                    |envelope: MessageHeader<'_>| (binding::RESPONSE, envelope.logout_response(&request));
                 self.logout_url(entry, &party, (&self.new_id(), relay_state.as_deref()), write).await
             }
         }
@@ -159,7 +160,7 @@ impl SamlService<'_> {
         entry: &TenantEntry,
         party: &SamlParty,
         (id, relay_state): (&str, Option<&str>),
-        write: impl FnOnce(Envelope<'_>) -> (&'static str, String),
+        write: impl FnOnce(MessageHeader<'_>) -> (&'static str, String),
     ) -> Result<Option<String>> {
         let tenant = &entry.tenant;
         let destination = match self.peer(entry, party).await {
@@ -170,7 +171,7 @@ impl SamlService<'_> {
         let provider = tenant.settings.social_providers.get(&party.name).filter(|_| party.is_provider);
         let issuer =
             &provider.map_or_else(|| self.url(tenant, "metadata"), |provider| provider.client_id.clone());
-        let (name, xml) = write(Envelope { id, issuer, destination, now: self.parts.clock.now() });
+        let (name, xml) = write(MessageHeader { id, issuer, destination, now: self.parts.clock.now() });
         binding::redirect(destination, (name, &xml), relay_state, &self.signing_key(tenant)?)
             .map(Some)
             .map_err(Error::internal)

@@ -9,7 +9,7 @@ use std::time::Duration;
 use hellojohn_connectors::providers::{Provider, ProviderIdentity, SamlLogin};
 use hellojohn_connectors::saml::binding::{self, SamlMessage};
 use hellojohn_connectors::saml::response::ExpectedResponse;
-use hellojohn_connectors::saml::{Envelope, SamlError};
+use hellojohn_connectors::saml::{MessageHeader, SamlError};
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, TenantEntry, Timestamp};
 use hellojohn_crypto::secret::SecretString;
@@ -72,7 +72,7 @@ impl SamlService<'_> {
         let (tenant, peer) = (&entry.tenant, self.peer(entry, &party(name)).await?);
         let issuer = &tenant.settings.social_providers.get(name).ok_or(Code::ProviderNotAllowed)?.client_id;
         let destination = peer.login_urls.first().ok_or(Code::ProviderFailed)?;
-        let request = Envelope { id, issuer, destination, now: self.parts.clock.now() }
+        let request = MessageHeader { id, issuer, destination, now: self.parts.clock.now() }
             .authn_request(&self.acs_url(tenant, name), force);
         binding::redirect(destination, (binding::REQUEST, &request), None, &self.signing_key(tenant)?)
             .map_err(Error::internal)

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hellojohn_connectors::saml::Envelope;
+use hellojohn_connectors::saml::MessageHeader;
 use hellojohn_connectors::saml::binding::{self, SamlMessage};
 use hellojohn_connectors::saml::login::{AuthnRequest, NewAssertion};
 use hellojohn_control::documents::{Client, SamlApplication, SamlValue};
@@ -170,7 +170,7 @@ impl SamlService<'_> {
         };
         if request.passive {
             let (id, issuer) = (self.new_id(), self.url(&entry.tenant, "metadata"));
-            let envelope = Envelope {
+            let envelope = MessageHeader {
                 id: &id,
                 issuer: &issuer,
                 destination: &checked.acs_url,
@@ -266,7 +266,7 @@ impl SamlService<'_> {
             attributes: &attributes,
             sign: settings.sign,
         };
-        let envelope = Envelope {
+        let envelope = MessageHeader {
             id: &self.new_id(),
             issuer: &self.url(tenant, "metadata"),
             destination: &checked.acs_url,

@@ -4,7 +4,7 @@
 //! finds the code unused.
 
 use hellojohn_control::{ScopeName, Timestamp};
-use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, CodeUse};
+use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
 use hellojohn_domain::browser_session::ClientRef;
 use hellojohn_domain::refresh_token::{FamilyId, TokenHash};
 use hellojohn_domain::user::UserId;
@@ -31,7 +31,7 @@ const USE: &str = "UPDATE authorization_codes SET used_at = $3, yielded = $4 \
     WHERE tenant = $1 AND code_hash = $2 AND used_at IS NULL";
 
 /// A code and its use.
-struct StoredCode(AuthorizationCode, CodeUse);
+struct StoredCode(AuthorizationCode, Redemption);
 
 impl FromRow<'_, PgRow> for StoredCode {
     fn from_row(row: &PgRow) -> sqlx::Result<Self> {
@@ -43,8 +43,8 @@ impl FromRow<'_, PgRow> for StoredCode {
         let challenge: Option<&[u8]> = row.try_get("challenge")?;
         let challenge = challenge.map(|_| hash(row, "challenge")).transpose()?;
         let used = match optional_moment(row, "used_at")? {
-            None => CodeUse::Unused,
-            Some(_) => CodeUse::Used(row.try_get::<Option<_>, _>("yielded")?.map(FamilyId)),
+            None => Redemption::Unused,
+            Some(_) => Redemption::Used(row.try_get::<Option<_>, _>("yielded")?.map(FamilyId)),
         };
         let code = AuthorizationCode {
             user_id: UserId(row.try_get("user_id")?),
@@ -96,7 +96,7 @@ impl AuthorizationCodes<'_> {
     pub async fn find(
         &mut self,
         hash: &TokenHash,
-    ) -> Result<Option<(AuthorizationCode, CodeUse)>, StoreError> {
+    ) -> Result<Option<(AuthorizationCode, Redemption)>, StoreError> {
         let (connection, tenant, call) = self.0.call("authorization_codes.find")?;
         let query = sqlx::query_as(FIND).bind(tenant.as_str()).bind(hash.0.as_slice());
         let found: Option<StoredCode> = call.run(query.fetch_optional(connection)).await?;

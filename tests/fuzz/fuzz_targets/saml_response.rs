@@ -10,7 +10,7 @@ use hellojohn_connectors::saml::binding::SamlMessage;
 use hellojohn_connectors::saml::login::NewAssertion;
 use hellojohn_connectors::saml::metadata::SamlPeer;
 use hellojohn_connectors::saml::response::{ExpectedResponse, VerifiedAssertion};
-use hellojohn_connectors::saml::{Envelope, SamlResult};
+use hellojohn_connectors::saml::{MessageHeader, SamlResult};
 use hellojohn_control::documents::SamlSigning;
 use hellojohn_domain::saml_subject::{NameId, SamlSubject};
 use hellojohn_fuzz::{KEY, now, spliced};
@@ -33,7 +33,7 @@ static GOOD: LazyLock<[(String, VerifiedAssertion); 2]> = LazyLock::new(|| {
             attributes: &[("roles", vec!["staff".to_owned()])],
             sign,
         };
-        let envelope = Envelope { id: "_response", issuer: "idp", destination: ACS, now: now() };
+        let envelope = MessageHeader { id: "_response", issuer: "idp", destination: ACS, now: now() };
         let xml = envelope.response(Some("_request"), &new, &KEY).unwrap();
         let signed = verify(xml.as_bytes()).unwrap();
         (xml, signed)

@@ -22,7 +22,7 @@ use hellojohn_store::UnitOfWork;
 
 use self::passkey::PasskeyKind;
 use self::recovery_code::RecoveryCodeKind;
-use self::sms::SmsKind;
+use self::sms::SmsCodeKind;
 use self::totp::TotpKind;
 use super::audited::{AuditReason, AuditedError, AuditedResult};
 use super::{LoginParts, LoginService, PasskeyProof};
@@ -119,7 +119,7 @@ macro_rules! kinds {
         }
     };
 }
-kinds!(PasskeyKind, TotpKind, SmsKind, RecoveryCodeKind);
+kinds!(PasskeyKind, TotpKind, SmsCodeKind, RecoveryCodeKind);
 
 impl<'a> FactorAccount<'a> {
     pub(crate) async fn load(

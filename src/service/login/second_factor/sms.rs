@@ -17,9 +17,9 @@ use crate::login::sent_codes::CodeUse;
 use crate::login::{LoginParts, LoginService};
 use crate::{Code, Error, Result};
 
-pub(super) struct SmsKind;
+pub(super) struct SmsCodeKind;
 
-impl SecondFactor for SmsKind {
+impl SecondFactor for SmsCodeKind {
     const NAME: &'static str = "sms";
     const AMR: &'static [&'static str] = &[AMR_SMS, AMR_MFA];
 
