@@ -89,6 +89,7 @@ fn violations(sources: &[SourceFile]) -> BTreeSet<String> {
     }
     found.extend(sibling_cycles(sources));
     found.extend(second_homes_of_yaml(sources));
+    found.extend(doubled_type_names(sources));
     found
 }
 
@@ -164,6 +165,18 @@ fn second_homes_of_yaml(sources: &[SourceFile]) -> Vec<String> {
                 .then(|| format!("{root}: serde_yaml in more than one module: {}", files.join(", ")))
         })
         .collect()
+}
+
+/// A type name has one meaning in the whole product.
+fn doubled_type_names(sources: &[SourceFile]) -> Vec<String> {
+    let mut files: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for source in sources {
+        for name in &source.types {
+            files.entry(name).or_default().insert(&source.path);
+        }
+    }
+    let doubled = files.into_iter().filter(|(_, files)| files.len() > 1);
+    doubled.map(|(name, files)| format!("{name} is the name of several types: {files:?}")).collect()
 }
 
 fn read_tree(root: &Path, dir: &Path, into: &mut Vec<SourceFile>) {

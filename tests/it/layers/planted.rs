@@ -66,6 +66,13 @@ fn yaml_has_one_module_a_crate() {
 }
 
 #[test]
+fn a_type_name_has_one_meaning() {
+    let one = ("src/domain/user.rs", "pub struct Problem;");
+    assert!(found(&[one, ("src/store/error.rs", "enum Problems {}")]).is_empty());
+    assert_eq!(found(&[one, ("raft/src/node.rs", "enum Problem {}")]).len(), 1);
+}
+
+#[test]
 fn what_only_looks_like_a_violation_is_none() {
     for (path, text) in [
         ("src/service/login.rs", "//! Never names `axum::Edge`.\n/* use axum; /* sqlx */ */"),

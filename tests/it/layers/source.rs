@@ -9,6 +9,8 @@ pub(super) struct SourceFile {
     pub(super) names: Vec<String>,
     /// Every string literal of the production code, unescaped only as far as the rules need it.
     pub(super) literals: Vec<String>,
+    /// The structs, enums and traits that the production code declares.
+    pub(super) types: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -27,7 +29,7 @@ impl SourceFile {
         let production = cut_tests(&tokens);
         let literals = if production.len() == tokens.len() { literals } else { lex(before_tests(text)).1 };
         let literals = if is_test_file(path) { Vec::new() } else { literals };
-        Self { path: path.to_owned(), names: names(production), literals }
+        Self { path: path.to_owned(), names: names(production), literals, types: types(production) }
     }
 
     /// The module path below `src/` or `src/connectors/`: `src/cli/api/error.rs` → `cli`, `api`, `error`.
@@ -174,6 +176,16 @@ fn char_or_lifetime(chars: &[char], i: usize) -> usize {
         (Some(_), Some('\'')) => i + 3,
         _ => i + 1,
     }
+}
+
+fn types(tokens: &[SourceToken]) -> Vec<String> {
+    let declared = |pair: &[SourceToken]| match pair {
+        [SourceToken::Ident(word), SourceToken::Ident(name)] => {
+            matches!(word.as_str(), "struct" | "enum" | "trait").then(|| name.clone())
+        }
+        _ => None,
+    };
+    tokens.windows(2).filter_map(declared).collect()
 }
 
 /// Every path in the tokens. A single name counts only after `use` or `extern crate`.
