@@ -160,7 +160,7 @@ pub(super) fn dsn(config: &Config) -> Result<Option<Dsn>, BootError> {
     Ok(config.storage.dsn.as_ref().map(|dsn| Dsn::parse(dsn.expose())).transpose()?)
 }
 
-pub(super) fn sealers(config: &Config) -> Result<(Arc<Sealer>, Arc<Sealer>), BootError> {
+pub(crate) fn sealers(config: &Config) -> Result<(Arc<Sealer>, Arc<Sealer>), BootError> {
     let signing = Sealer::signing(config.keys.signing_master_key.expose())?;
     let base64 = Zeroizing::new(STANDARD.encode(config.keys.secretbox_master_key.expose()));
     Ok((Arc::new(signing), Arc::new(Sealer::secretbox(&base64)?)))

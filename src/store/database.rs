@@ -273,6 +273,11 @@ impl Database {
     pub(super) async fn dial(&self, operation: &'static str) -> Result<PgConnection, StoreError> {
         dial(&self.0.dsn, self.0.limits.acquire, operation).await
     }
+
+    /// Whether connections go through a pooler in transaction mode. It is known once one has been made.
+    pub(super) fn is_behind_pooler(&self) -> bool {
+        self.0.dsn.is_behind_pooler()
+    }
 }
 
 /// Connects within `limit` and sets the session up.

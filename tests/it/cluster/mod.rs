@@ -21,6 +21,7 @@ mod leadership;
 mod linearizable;
 mod lost_disks;
 mod members;
+mod migrate_command;
 mod mixed_releases;
 mod node_list;
 mod old_disks;

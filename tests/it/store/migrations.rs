@@ -47,7 +47,7 @@ async fn an_unknown_migration_is_refused_by_number() {
     lock_is_free(&db).await;
 }
 
-fn nickname(sql: &'static str) -> Migrations {
+pub(super) fn nickname(sql: &'static str) -> Migrations {
     let (version, name) = (29_990_101_000_000, "add users nickname".into());
     let sql = sql.into_sql_str();
     Migrations::with_additive(vec![Migration::new(version, name, MigrationType::Simple, sql, false)])
@@ -63,9 +63,9 @@ async fn a_release_works_on_the_schema_of_a_newer_one() {
 
     let newer = nickname("ALTER TABLE users ADD COLUMN nickname text");
     assert_eq!(newer.state(&mut connection).await.unwrap(), MigrationState::Pending(1));
-    assert_eq!(newer.run(&mut connection).await.unwrap(), 1);
+    assert_eq!(db.database().migrate_to(&newer, drop).await.unwrap(), 1);
     assert_eq!(newer.state(&mut connection).await.unwrap(), MigrationState::Current);
-    assert_eq!(newer.run(&mut connection).await.unwrap(), 0);
+    assert_eq!(db.database().migrate_to(&newer, drop).await.unwrap(), 0);
     lock_is_free(&db).await;
 
     // The first release refuses a database with an unknown migration in this table.
@@ -79,8 +79,8 @@ async fn a_release_works_on_the_schema_of_a_newer_one() {
     let altered = nickname("ALTER TABLE users ADD COLUMN nickname varchar");
     assert_eq!(altered.state(&mut connection).await.unwrap(), MigrationState::Altered(29_990_101_000_000));
     assert!(matches!(
-        altered.run(&mut connection).await.unwrap_err(),
-        sqlx::migrate::MigrateError::VersionMismatch(29_990_101_000_000)
+        database.migrate_to(&altered, drop).await.unwrap_err(),
+        MigrationError::Altered(29_990_101_000_000)
     ));
 }
 

@@ -4,6 +4,7 @@
 
 mod audit;
 mod migrations;
+mod migrations_under_load;
 mod outages;
 mod poolers;
 mod private_postgres;

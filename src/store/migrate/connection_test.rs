@@ -1,0 +1,54 @@
+//! Tests whether a database can be used, without changing it.
+
+use sqlx::postgres::PgConnection;
+use sqlx::{Executor as _, Row as _};
+use tokio::time::timeout;
+
+use super::{MigrationState, Migrations};
+use crate::database::dial;
+use crate::dsn::Dsn;
+use crate::error::{Outage, StoreError};
+use crate::requirements::{TEST, UnsuitableDatabase, unsuitable};
+
+/// Shows whether tables can be made, and leaves none.
+const TRY_A_TABLE: &str = "BEGIN; CREATE TABLE hellojohn_connection_test (); ROLLBACK";
+
+/// The result of a connection test.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TestedConnection {
+    /// PostgreSQL's version, such as `15.14`.
+    pub server_version: String,
+    /// How its schema stands.
+    pub migrations: MigrationState,
+    /// What speaks against the database.
+    pub unsuitable: Option<UnsuitableDatabase>,
+    /// Whether it has none of our tables yet. Only then an unsuitable database is refused.
+    pub is_new: bool,
+    /// PostgreSQL's reason, if migrations are missing and this user may not make tables.
+    pub cannot_migrate: Option<String>,
+}
+
+/// Connects, reads version and schema, and disconnects. Takes at most ten seconds.
+pub async fn test_connection(dsn: &Dsn) -> Result<TestedConnection, StoreError> {
+    const NAME: &str = "test_connection";
+    let mut connection = dial(dsn, TEST, NAME).await?;
+    match timeout(TEST, look_at(&mut connection)).await {
+        Ok(tested) => tested.map_err(|error| StoreError::from_sqlx(NAME, &error)),
+        Err(_) => Err(StoreError::unavailable(Outage::TimedOut, NAME, "no answer in time")),
+    }
+}
+
+async fn look_at(connection: &mut PgConnection) -> sqlx::Result<TestedConnection> {
+    let embedded = Migrations::embedded();
+    let server_version = connection.fetch_one("SHOW server_version").await?.try_get(0)?;
+    let migrations = embedded.state(connection).await?;
+    let (unsuitable, is_new) = (unsuitable(connection).await?, embedded.is_new(connection).await?);
+    let cannot_migrate = match migrations {
+        MigrationState::Pending(_) => match connection.execute(TRY_A_TABLE).await {
+            Err(sqlx::Error::Database(refusal)) => Some(refusal.message().to_owned()),
+            tried => tried.map(|_| None)?,
+        },
+        _ => None,
+    };
+    Ok(TestedConnection { server_version, migrations, unsuitable, is_new, cannot_migrate })
+}
