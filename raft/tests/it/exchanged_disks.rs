@@ -44,11 +44,12 @@ async fn saved(names: &[&str]) -> (TestCluster, u64) {
     (cluster, term)
 }
 
-/// Restores the disks of these nodes from `before` and starts them, until the first one is elected in this term. Its
-/// entries then get the log ids that the lost entries had.
-async fn go_on(cluster: &mut TestCluster, names: &[&str], term: u64) {
+/// Restores the disks of these nodes from `before`, lets the first one be elected in this term, and writes these
+/// tenants, one entry each. The entries then have the log ids that the lost entries had. `None`, with all nodes
+/// stopped, if the elections did not go that way.
+async fn go_on(cluster: &mut TestCluster, names: &[&str], term: u64, slugs: &[&str]) -> Option<()> {
     let leader = names[0];
-    for _ in 0..30 {
+    for _ in 0..8 {
         restore(cluster, names, "before");
         // The first node that runs starts the first election, as soon as the others are there.
         cluster.start(leader).await;
@@ -57,28 +58,43 @@ async fn go_on(cluster: &mut TestCluster, names: &[&str], term: u64) {
             cluster.start(name).await;
         }
         if cluster.leader().await == leader && cluster.nodes[leader].status().await.term == term {
-            return;
+            let first = cluster.nodes[leader].status().await.raft.last_log_index;
+            for slug in slugs {
+                cluster.put_everywhere(slug).await;
+            }
+            let status = cluster.nodes[leader].status().await;
+            if (status.term, status.raft.last_log_index) == (term, first + slugs.len() as u64) {
+                return Some(());
+            }
         }
         cluster.stop_all().await;
     }
-    panic!("{leader} was never the first leader");
+    None
+}
+
+/// The cluster that `arrange` makes. On a busy machine an unplanned election can spoil the copies; then it begins anew.
+async fn arranged(arrange: impl AsyncFn() -> Option<TestCluster>) -> TestCluster {
+    for _ in 0..5 {
+        if let Some(cluster) = arrange().await {
+            return cluster;
+        }
+    }
+    panic!("the elections never went as planned");
 }
 
 /// Three nodes. n1 and n2 were restored from before a write and go on without n3, whose disk is from after it.
 /// `leader` is the first to lead them again. If it wrote the lost entries, too, all log ids are the same and only
 /// the states differ; otherwise the logs differ.
 async fn two_restored(leader: &str) -> TestCluster {
-    let (mut cluster, term) = saved(&NAMES).await;
-    go_on(&mut cluster, &NAMES, term + 1).await;
-    cluster.put_everywhere("old-a").await;
-    cluster.put_everywhere("old-b").await;
-    cluster.stop_all().await;
-
-    let other = if leader == "n1" { "n2" } else { "n1" };
-    go_on(&mut cluster, &[leader, other], term + 1).await;
-    cluster.put_everywhere("new-a").await;
-    cluster.put_everywhere("new-b").await;
-    cluster
+    arranged(async || {
+        let (mut cluster, term) = saved(&NAMES).await;
+        go_on(&mut cluster, &NAMES, term + 1, &["old-a", "old-b"]).await?;
+        cluster.stop_all().await;
+        let other = if leader == "n1" { "n2" } else { "n1" };
+        go_on(&mut cluster, &[leader, other], term + 1, &["new-a", "new-b"]).await?;
+        Some(cluster)
+    })
+    .await
 }
 
 /// Whether the node serves, has a vote, and has the same state as the others.
@@ -162,13 +178,16 @@ async fn a_node_with_another_state_is_found_under_constant_writes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_without_a_majority_for_one_state_report_it_and_go_on_serving() {
     let both = ["n1", "n2"];
-    let (mut cluster, term) = saved(&both).await;
-    for (slug, keep) in [("a", "n1"), ("b", "n2")] {
-        go_on(&mut cluster, &both, term + 1).await;
-        cluster.put_everywhere(slug).await;
-        cluster.stop_all().await;
-        save(&cluster, &[keep], "after");
-    }
+    let mut cluster = arranged(async || {
+        let (mut cluster, term) = saved(&both).await;
+        for (slug, keep) in [("a", "n1"), ("b", "n2")] {
+            go_on(&mut cluster, &both, term + 1, &[slug]).await?;
+            cluster.stop_all().await;
+            save(&cluster, &[keep], "after");
+        }
+        Some(cluster)
+    })
+    .await;
     restore(&cluster, &both, "after");
     cluster.start_all().await;
     cluster

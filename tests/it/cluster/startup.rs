@@ -157,6 +157,15 @@ async fn another_master_key_than_before_is_refused_and_named() {
     until_there(&noted, &process).await;
     let text = std::fs::read_to_string(&noted).unwrap();
     assert!(!text.contains(SIGNING_MASTER_KEY) && !text.contains(SECRETBOX_MASTER_KEY), "{text}");
+    // The command reads the keys from the files, which follow the log.
+    let deadline = std::time::Instant::now() + PATIENCE;
+    let token = loop {
+        let minted = run(&["--env", "admin", "mint-token", "--ttl", "10m"], &node.env);
+        if minted.status.success() {
+            break String::from_utf8(minted.stdout).unwrap();
+        }
+        assert!(std::time::Instant::now() < deadline, "{minted:?}");
+    };
     process.kill9().unwrap();
 
     let others = [
@@ -187,8 +196,6 @@ async fn another_master_key_than_before_is_refused_and_named() {
     std::fs::remove_file(&noted).unwrap();
     let mut process = start(&with(others[0]));
     ready_says(&node, &process, 503, "keystore_failed").await;
-    let token = run(&["--env", "admin", "mint-token", "--ttl", "5m"], &node.env);
-    let token = String::from_utf8(token.stdout).unwrap();
     let api = NodeApi::new(&format!("http://{}", node.env["SERVER_ADDR"])).bearer(token.trim());
     let refused = api.post("/v1/admin/keys/rotate", serde_json::json!({})).await.expect(503);
     assert_eq!(refused.code(), "node_failed", "nobody else would open the new key");
