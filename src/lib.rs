@@ -5,3 +5,12 @@
 pub mod boot;
 pub mod cli;
 pub mod jobs;
+
+use hellojohn_domain::build_info::BuildInfo;
+
+/// This build. `build.rs` finds the commit.
+pub const BUILD: BuildInfo = BuildInfo {
+    version: env!("CARGO_PKG_VERSION"),
+    commit: env!("BUILD_COMMIT"),
+    format: hellojohn_control::FORMAT,
+};

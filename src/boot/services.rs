@@ -229,6 +229,7 @@ impl Services {
         let edge_settings = EdgeSettings::from_config(&config);
         let redirects = edge_settings.redirects.clone();
         let health = HealthState::new(HealthParts {
+            build: crate::BUILD,
             health,
             leader_redirects: redirects.clone(),
             metrics: process.metrics.clone(),

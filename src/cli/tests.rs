@@ -164,7 +164,12 @@ fn help_and_version_are_output() {
     assert_eq!((help.code, help.err.as_str()), (0, ""));
     assert!(help.out.contains("Exit codes:"));
     let version = ran("hellojohn --version", &[]);
-    assert_eq!((version.code, version.out), (0, format!("hellojohn {}\n", env!("CARGO_PKG_VERSION"))));
+    let (number, commit, format) =
+        (env!("CARGO_PKG_VERSION"), env!("BUILD_COMMIT"), hellojohn_control::FORMAT);
+    assert_eq!(
+        (version.code, version.out),
+        (0, format!("hellojohn {number} (commit {commit}, format {format})\n"))
+    );
 }
 
 /// No subcommand means `serve`; a node without its master keys does not start and says why.

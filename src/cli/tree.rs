@@ -3,6 +3,7 @@
 //! What a command does is in the file of its name.
 
 use std::path::PathBuf;
+use std::sync::LazyLock;
 
 use clap::{Args, CommandFactory as _, Parser, Subcommand};
 use hellojohn_config::{Flag, Options};
@@ -24,6 +25,8 @@ use super::terminal::Output;
 use super::users::UsersCommand;
 use super::whoami::Whoami;
 
+static VERSION: LazyLock<String> = LazyLock::new(|| crate::BUILD.to_string());
+
 /// hellojohn: a multi-tenant identity provider with a replicated control plane
 ///
 /// Without a command it serves. Client commands talk to the HTTP API of a node and follow the leader by
@@ -31,7 +34,7 @@ use super::whoami::Whoami;
 #[derive(Debug, Parser)]
 #[command(
     name = "hellojohn",
-    version,
+    version = VERSION.as_str(),
     after_long_help = "Examples:
   hellojohn dev                               # everything for one machine, nothing to set up
   hellojohn --config config.yaml              # run a node

@@ -5,6 +5,7 @@ pub mod applications;
 pub mod audit;
 pub mod authorization_code;
 pub mod browser_session;
+pub mod build_info;
 pub mod change_id;
 pub mod client_secret;
 pub mod clock;

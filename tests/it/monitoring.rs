@@ -2,12 +2,14 @@
 
 #![expect(clippy::unwrap_used, reason = "a helper of tests that meets the unexpected should fail them")]
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use serde_json::json;
 use serde_yaml::Value;
 
 use crate::harness::cluster::{NAMES, ProcessCluster};
+use crate::harness::process::run;
 
 const ALERTS: &str = include_str!("../../deployments/prometheus/alerts.yaml");
 const MANUAL: &str = include_str!("../../docs/alerts.md");
@@ -50,6 +52,19 @@ fn every_alert_is_explained_and_every_figure_of_the_manual_is_exported() {
     for name in names(MANUAL) {
         assert!(knows(&exported, &name), "docs/alerts.md names {name}, which nothing exports");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_program_readiness_and_the_metrics_name_the_same_build() {
+    let (cluster, _) = ProcessCluster::start_without_database().await;
+    let build = cluster.ready("node1").await["build"].clone();
+    let (version, commit, format) = (&build["version"], &build["commit"], &build["format"]);
+    assert_eq!((version, format), (&json!(env!("CARGO_PKG_VERSION")), &json!(hellojohn_control::FORMAT)));
+    let figures = String::from_utf8(cluster.api("node1").get("/metrics").await.expect(200).body).unwrap();
+    let line = format!("hellojohn_build_info{{version={version},commit={commit},format=\"{format}\"}} 1\n");
+    assert!(figures.contains(&line), "{figures}");
+    let told = String::from_utf8(run(&["--version"], &BTreeMap::new()).stdout).unwrap();
+    assert_eq!(told, format!("hellojohn {version} (commit {commit}, format {format})\n").replace('"', ""));
 }
 
 /// `HellojohnPeerSilent` needs a series for every peer, because Prometheus has no result for a missing one.

@@ -55,7 +55,7 @@ impl NodeReport {
         let now = app.clock.now();
         Self {
             ready: serde_json::from_slice(&ready).unwrap_or_default(),
-            release: Some(env!("CARGO_PKG_VERSION").to_owned()),
+            release: Some(app.health.build().to_string()),
             minutes: app.history.minutes(now, &app.health.render_metrics()),
             leader_changes: app.history.leader_changes(),
         }

@@ -3,11 +3,15 @@
 
 use hellojohn_cluster::Role;
 use hellojohn_control::FORMAT;
+use hellojohn_domain::build_info::BuildInfo;
 use hellojohn_service::health::{HealthService, RequiredRole};
 use hellojohn_store::Outage;
 
 /// Sets the gauges.
-pub async fn publish(health: &HealthService) {
+pub async fn publish(health: &HealthService, build: &BuildInfo) {
+    let BuildInfo { version, commit, format } = *build;
+    metrics::gauge!("hellojohn_build_info", "version" => version, "commit" => commit, "format" => format.to_string())
+        .set(1.0);
     let report = health.report(RequiredRole::Any).await;
     let (status, pools) = (&report.cluster, health.pools());
     metrics::gauge!("hellojohn_ready").set(flag(report.failing.is_empty()));

@@ -7,6 +7,7 @@ use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_cluster::{NodeStatus, RaftStatus};
+use hellojohn_domain::build_info::BuildInfo;
 use hellojohn_service::health::{HealthReport, RequiredRole};
 use hellojohn_service::{Code, Error};
 use serde::{Deserialize, Serialize};
@@ -32,6 +33,7 @@ struct ReadyBody<'a> {
     fs_degraded: bool,
     cluster: ReadyCluster<'a>,
     raft: &'a RaftStatus,
+    build: &'a BuildInfo,
 }
 
 #[derive(Debug, Serialize)]
@@ -64,15 +66,19 @@ pub(super) async fn ready(
         Some(_) => return Err(Error::bad_input(Code::InvalidParameter, "role must be `leader`").into()),
     };
     let report = state.health().report(wanted).await;
-    Ok(answer(&report, &state.leader_redirects()))
+    Ok(answer(&report, &state.leader_redirects(), state.build()))
 }
 
 /// The answer to a plain `/readyz`.
 pub(crate) async fn readiness(state: &HealthState) -> Response {
-    answer(&state.health().report(RequiredRole::Any).await, &state.leader_redirects())
+    answer(&state.health().report(RequiredRole::Any).await, &state.leader_redirects(), state.build())
 }
 
-pub(super) fn answer(report: &HealthReport, leader_redirects: &BTreeMap<String, String>) -> Response {
+pub(super) fn answer(
+    report: &HealthReport,
+    leader_redirects: &BTreeMap<String, String>,
+    build: &BuildInfo,
+) -> Response {
     let is_ready = report.failing.is_empty();
     let body = ReadyBody {
         status: if is_ready { "ready" } else { "unavailable" },
@@ -86,6 +92,7 @@ pub(super) fn answer(report: &HealthReport, leader_redirects: &BTreeMap<String, 
         fs_degraded: report.cluster.fs_degraded.is_some(),
         cluster: ReadyCluster { status: &report.cluster, leader_redirects },
         raft: &report.cluster.raft,
+        build,
     };
     let status = if is_ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     let mut response = (status, Json(body)).into_response();

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use hellojohn_domain::build_info::BuildInfo;
 use hellojohn_service::health::HealthService;
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio_util::sync::CancellationToken;
@@ -12,6 +13,8 @@ use crate::server::error::leader::LeaderRedirects;
 
 /// The parts of a [`HealthState`].
 pub struct HealthParts {
+    /// The program that runs.
+    pub build: BuildInfo,
     /// Checks this node.
     pub health: HealthService,
     /// `LEADER_REDIRECTS`, by node.
@@ -44,6 +47,10 @@ impl HealthState {
     /// The state of these parts.
     pub fn new(parts: HealthParts) -> Self {
         Self(Arc::new(parts))
+    }
+
+    pub(crate) fn build(&self) -> &BuildInfo {
+        &self.0.build
     }
 
     pub(super) fn health(&self) -> &HealthService {

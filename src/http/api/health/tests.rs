@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use hellojohn_cluster::{FsStatus, NodeStatus, PeerStatus, RaftStatus, Role};
+use hellojohn_domain::build_info::BuildInfo;
 use hellojohn_service::health::{Check, HealthReport, ReadinessFailure};
 use http_body_util::BodyExt as _;
 use serde_json::Value;
@@ -66,7 +67,8 @@ fn report() -> HealthReport {
 
 async fn read(report: &HealthReport) -> (StatusCode, Value) {
     let redirects = BTreeMap::from([("n1".to_owned(), "https://n1.example.com".to_owned())]);
-    let response = answer(report, &redirects);
+    let build = BuildInfo { version: "1.2.3", commit: "0a1b2c3d", format: 5 };
+    let response = answer(report, &redirects, &build);
     let status = response.status();
     let body = response.into_body().collect().await.unwrap().to_bytes();
     (status, serde_json::from_slice(&body).unwrap())

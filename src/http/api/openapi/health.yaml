@@ -88,6 +88,15 @@ components:
         fs_degraded: {type: boolean, description: Whether the catalogue's files could not be written.}
         cluster: {$ref: '#/components/schemas/ClusterStatus'}
         raft: {$ref: '#/components/schemas/RaftStatus'}
+        build: {$ref: '#/components/schemas/BuildInfo'}
+    BuildInfo:
+      type: object
+      description: The program that the node runs. Nodes of version 0.1 leave it out.
+      required: [version, commit, format]
+      properties:
+        version: {type: string}
+        commit: {type: string, description: '`unknown` if the sources were no git checkout.'}
+        format: {type: integer, minimum: 0, description: The newest format of the control plane that it knows.}
     RaftStatus:
       type: object
       required:
