@@ -28,14 +28,14 @@ fill_prefix() {
   copy_tracked "$prefix/share/hellojohn" configs deployments ':!deployments/debian' ':!deployments/image' ':!*.gitignore'
   copy_tracked "$prefix/share/doc/hellojohn" README.md docs
   ln -s ../../hellojohn/configs ../../hellojohn/deployments "$prefix/share/doc/hellojohn/"
-  install -m644 "$HJ_ROOT/deployments/debian/copyright" "$prefix/share/doc/hellojohn/"
+  fill_notices "$prefix/share/doc/hellojohn"
 }
 
 make_archive() {
   local name=hellojohn-$version
   local file=$work/$name-linux-$architecture.tar.gz
   fill_prefix "$work/$name"
-  install -m644 /usr/share/common-licenses/Apache-2.0 "$work/$name/share/doc/hellojohn/LICENSE"
+  install -m644 "$HJ_ROOT/LICENSE" "$work/$name/share/doc/hellojohn/"
   # No entries for directories: unpacked into /usr/local, they would change owner and mode of those that are there.
   (cd "$work" && find "$name" ! -type d -print0 | LC_ALL=C sort -z | steady_tar --null -T - -c) | gzip -n >"$file"
   publish "$file"

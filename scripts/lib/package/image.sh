@@ -39,7 +39,6 @@ fill_base() {
 }
 
 make_image() {
-  need_command jq jq "it writes the image's description"
   local image=$work/image file=$work/hellojohn-$version-image.tar from=$HJ_ROOT/deployments/image/config.json user
   user=$(jq -r .User "$from")
   mkdir -p "$image" "$work/volume"
@@ -50,7 +49,7 @@ make_image() {
   mkdir -m 700 "$work/volume/data"
   steady_tar -C "$work/volume" --mtime=@0 --owner="${user%:*}" --group="${user#*:}" -rf "$image/base.tar" ./data
   install -D "$work/hellojohn" "$work/program/usr/bin/hellojohn"
-  install -Dm644 "$HJ_ROOT/deployments/debian/copyright" "$work/program/usr/share/doc/hellojohn/copyright"
+  fill_notices "$work/program/usr/share/doc/hellojohn"
   steady_tar -C "$work/program" -cf "$image/hellojohn.tar" .
 
   # Images name processors as Go does.
