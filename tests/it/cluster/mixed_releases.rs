@@ -100,7 +100,7 @@ fn newer_build() -> Option<String> {
     let newer = std::env::var(NEWER).ok();
     if newer.is_none() {
         println!(
-            "SKIPPED: {NEWER} does not name a newer build (scripts/test makes one); nodes of two releases were not tested"
+            "SKIPPED: {NEWER} does not name a newer build (scripts/test --all makes one); nodes of two releases were not tested"
         );
     }
     newer

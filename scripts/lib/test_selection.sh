@@ -1,0 +1,73 @@
+# shellcheck shell=bash disable=SC2034 # the variables are for the scripts that source this file
+# Which tests a run has, and what cargo must build for them; sourced by scripts/test.
+
+# Parts of the names of the tests that plain scripts/test leaves out.
+ONLY_IN_ALL=(
+  # Browsers and outside programs.
+  browser::apache:: browser::console:: browser::double_tap:: browser::forgotten:: browser::framing:: browser::history::
+  browser::keyboard:: browser::look:: browser::ways::
+  applications::gitea:: applications::kubernetes:: applications::minio:: applications::oauth2_proxy::
+  applications::upstreams:: applications::vault::
+  chart:: cluster::relying_parties:: account::ways::directory:: account::ways::setup_link:: store::poolers::
+  # A second build.
+  cluster::mixed_releases::
+  # Faults that take a minute, or need strace or loop mounts.
+  cluster::crash_points:: cluster::dead_database:: cluster::killed_commands:: cluster::snapshot_transfer::
+  cluster::stalled_disks:: cluster::syncs:: failed_write:: power_cut:: syscalls::
+)
+
+# With this package beside it, any other one gets the dependencies that the whole workspace has built.
+SAME_FEATURES=(-p hellojohn-test-features)
+
+# target_of FILE: the arguments of cargo for the target that has the tests of this file.
+target_of() {
+  local crate=${1#src/}
+  crate=${crate%%/*}
+  case $1 in
+    tests/it/*) echo -p hellojohn --test it ;;
+    raft/control/tests/*) echo -p hellojohn-control --test it ;;
+    raft/control/*) echo -p hellojohn-control --lib ;;
+    raft/tests/*) echo -p hellojohn-raft --test it ;;
+    raft/*) echo -p hellojohn-raft --lib ;;
+    tests/drill/*) echo -p hellojohn-drill --lib --test check ;;
+    scripts/load/*) echo -p hellojohn-load --bins ;;
+    *) if [[ -e $HJ_ROOT/src/$crate/Cargo.toml ]]; then echo -p "hellojohn-$crate" --lib; else echo -p hellojohn --lib; fi ;;
+  esac
+}
+
+# test_files NAME: the files that may have a test whose name contains NAME. It reads the sources, because asking the
+# tests would build them all.
+test_files() (
+  cd "$HJ_ROOT" || exit
+  # shellcheck disable=SC2016 # the program is awk's
+  grep -rlZE --include='*.rs' '#\[(tokio::)?test' src raft tests/it tests/drill scripts/load | xargs -0 awk -v name="$1" '
+    FNR == 1 {
+      module = FILENAME
+      if (module ~ /^src\/(boot|cli|jobs)\//) sub(/^src\//, "", module)
+      else sub(/^(src\/[a-z]+|.*\/it|.*\/src|scripts\/load)\//, "", module)
+      sub(/(\/mod)?\.rs$/, "", module)
+      sub(/_tests$/, "", module)
+      gsub(/\//, "::", module)
+    }
+    /#\[(tokio::)?test/ { is_test = 1 }
+    is_test && match($0, /fn [a-z0-9_]+/) {
+      is_test = 0
+      test = substr($0, RSTART + 3, RLENGTH - 3)
+      if (index(module "::" test, name) || index(module "::tests::" test, name)) { print FILENAME; nextfile }
+    }'
+)
+
+# test_targets NAME…: the arguments of cargo that build these tests. If a name is not found, they build all tests.
+test_targets() {
+  local name files file targets=''
+  for name in "$@"; do
+    files=$(test_files "$name")
+    if [[ -z $files ]]; then
+      echo --workspace
+      return
+    fi
+    while IFS= read -r file; do targets+=$(target_of "$file")$'\n'; done <<<"$files"
+  done
+  # cargo refuses --lib twice.
+  echo "${SAME_FEATURES[*]} $(grep -oE -- '(-p|--test) [^ ]+|--lib|--bins' <<<"$targets" | LC_ALL=C sort -u | paste -sd' ' -)"
+}
