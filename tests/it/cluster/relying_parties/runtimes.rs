@@ -64,7 +64,7 @@ impl ProgramRuntime {
         Some(Self::with(directory, "python", vec![installed.join("bin/python")]))
     }
 
-    /// The programs in Rust. They share the target directory with the product, and so its built dependencies.
+    /// The programs in Rust. They are built in the target directory of the product.
     pub(super) async fn rust() -> Option<Self> {
         let package = Path::new(INSTALLED).join("rust");
         std::fs::create_dir_all(package.join("src/bin")).unwrap();
