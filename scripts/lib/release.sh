@@ -1,5 +1,9 @@
 # shellcheck shell=bash
-# A build of an older release, to try beside this tree; sourced by drill and bench-release.
+# A build of an older release, to try beside this tree; sourced by drill and the benchmarks.
+
+# The newest release. This build must work beside it, and be as fast.
+# shellcheck disable=SC2034 # for the scripts that source this file
+PREVIOUS_RELEASE=7af013ef
 
 # released_build COMMIT PROFILE: prints the program of that release. Builds it unless it was built before; false when this clone lacks the commit.
 released_build() {

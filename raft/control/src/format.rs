@@ -28,12 +28,11 @@ pub const APPLICATIONS_FORMAT: u16 = 5;
 /// its nodes could go back.
 pub const FIRST_PUBLISHED_FORMAT: u16 = REGISTRATION_FORMAT;
 
-/// The newest format that this release knows.
-#[cfg(not(feature = "next-format"))]
-pub const FORMAT: u16 = APPLICATIONS_FORMAT;
-/// The newest format of this test build: one more than is released, for tests of upgrades.
-#[cfg(feature = "next-format")]
-pub const FORMAT: u16 = 6;
+/// The newest format of the product.
+const NEWEST_FORMAT: u16 = APPLICATIONS_FORMAT;
+
+/// The newest format that this build knows. For tests of upgrades, the feature `next-format` makes it one more.
+pub const FORMAT: u16 = NEWEST_FORMAT + cfg!(feature = "next-format") as u16;
 
 /// An entry is in a format that only a newer release knows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -60,7 +59,7 @@ impl Command {
     pub fn format(&self) -> u16 {
         match self {
             #[cfg(feature = "next-format")]
-            Command::RenameTenant { .. } => 6,
+            Command::RenameTenant { .. } => FORMAT,
             Command::TrimAudit { .. } => AUDIT_FORMAT,
             Command::PutClient { patch, .. } => Client::patch_format(patch),
             Command::PutTenant { patch, .. } => Tenant::patch_format(patch),

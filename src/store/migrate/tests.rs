@@ -49,6 +49,14 @@ fn the_first_list_is_the_one_of_the_first_release() {
     );
 }
 
+/// A new migration comes after the released ones, so that every database runs them in the same order.
+#[test]
+fn the_additive_list_begins_with_the_released_migrations() {
+    let (embedded, released) = (Migrations::embedded(), include_str!("../additive_migrations/SHA384SUMS"));
+    let embedded = checksums(&embedded.additive);
+    assert_eq!(embedded.get(..released.len()), Some(released), "see src/store/additive_migrations/README.md");
+}
+
 /// Whether a statement may break the previous release, which uses the same schema.
 fn takes_away(sql: &str) -> bool {
     let text = format!(" {} ", words(sql).join(" ").to_ascii_uppercase());

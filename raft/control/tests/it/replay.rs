@@ -1,6 +1,6 @@
 //! The effect of a command changes only with a new format: nodes of two releases apply the same log and must agree, and
-//! a starting node applies what an older release wrote. `testdata/log-e250931.jsonl` is a log of the first release with
-//! what it made of each entry.
+//! a starting node applies what an older release wrote. `testdata/log-*.jsonl` are logs of releases, with what each
+//! made of every entry.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -10,8 +10,6 @@ use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
 use crate::support::machine;
-
-const LOG: &str = include_str!("../../testdata/log-e250931.jsonl");
 
 #[derive(Deserialize)]
 struct ReplayedEntry {
@@ -44,13 +42,14 @@ fn code(result: &Result<Outcome, Reject>) -> String {
     }
 }
 
-/// Claims that discovery lists since then.
+/// Claims that discovery lists since the first release.
 const NEW_CLAIMS: &str = r#","preferred_username","nickname""#;
 
-fn served(view: &View) -> Sha256 {
+/// Without the text `added_since`.
+fn served(view: &View, added_since: &str) -> Sha256 {
     let mut hash = Sha256::new();
     let mut add = |bytes: &[u8]| {
-        let bytes = std::str::from_utf8(bytes).unwrap().replace(NEW_CLAIMS, "").into_bytes();
+        let bytes = std::str::from_utf8(bytes).unwrap().replace(added_since, "").into_bytes();
         hash.update(u64::try_from(bytes.len()).unwrap().to_be_bytes());
         hash.update(&bytes);
     };
@@ -63,11 +62,11 @@ fn served(view: &View) -> Sha256 {
     hash
 }
 
-#[test]
-fn a_log_of_the_first_release_leads_to_the_state_that_it_led_to() {
+/// Applies the log and compares each result. Returns the format at its end, and the kinds of results.
+fn replay(log: &str, added_since: &str) -> (u16, BTreeSet<String>) {
     let mut machine = machine();
     let mut refusals = BTreeSet::new();
-    for (number, line) in (1..).zip(LOG.lines()) {
+    for (number, line) in (1..).zip(log.lines()) {
         let entry: ReplayedEntry =
             serde_json::from_str(line).unwrap_or_else(|error| panic!("line {number}: {error}"));
         let results: Vec<String> = machine.apply(&entry.batch).unwrap().iter().map(code).collect();
@@ -75,10 +74,26 @@ fn a_log_of_the_first_release_leads_to_the_state_that_it_led_to() {
         let image = machine.image();
         let state = Sha256::new().chain_update(image.encode().unwrap());
         assert_eq!(short(state), entry.state, "the state after line {number}: {}", entry.results.join("; "));
-        assert_eq!(short(served(&machine.view(1))), entry.served, "what is served after line {number}");
+        assert_eq!(
+            short(served(&machine.view(1), added_since)),
+            entry.served,
+            "what is served after line {number}"
+        );
         refusals.extend(results.into_iter().map(|result| result.split(':').next().unwrap().to_owned()));
     }
-    assert_eq!(machine.view(1).format(), 4);
+    (machine.view(1).format(), refusals)
+}
+
+#[test]
+fn a_log_of_the_first_release_leads_to_the_state_that_it_led_to() {
+    let (format, refusals) = replay(include_str!("../../testdata/log-e250931.jsonl"), NEW_CLAIMS);
+    assert_eq!(format, 4);
     // `limit_reached` is among them for the members and keys alone: 10,000 clients would make a long file.
     assert_eq!(refusals.len(), 21, "`ok` and every kind of refusal: {refusals:?}");
+}
+
+#[test]
+fn a_log_of_format_5_leads_to_the_state_that_it_led_to() {
+    let (format, refusals) = replay(include_str!("../../testdata/log-7af013ef.jsonl"), "");
+    assert_eq!((format, refusals.len()), (5, 18), "{refusals:?}");
 }

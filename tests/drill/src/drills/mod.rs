@@ -173,7 +173,7 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("F20", "test: cluster::quorum_loss (two of three lost for good)"),
     (
         "F21",
-        "drill: upgrade, which is run by itself (`scripts/drill upgrade --from e250931`: nodes of a release are replaced by this \
+        "drill: upgrade, which is run by itself (`scripts/drill upgrade`: nodes of a release are replaced by this \
          build, and back, under load); test: cluster::skew (a newer build comes node by node, goes back and comes again; older \
          builds are turned down once the format is raised); golden files of commands, snapshots and frames",
     ),
