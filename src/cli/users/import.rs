@@ -158,7 +158,7 @@ impl Import {
         let unread = |error: std::io::Error| {
             CommandError::failed(format!("cannot read {}", self.file.display())).because(error.to_string())
         };
-        while let Some(UserRecord { number, end, user }) = records.next().map_err(unread)? {
+        while let Some(UserRecord { number, end, user }) = records.next_record().map_err(unread)? {
             let size = user.as_ref().map_or(0, |user| user.to_string().len());
             if batch.is_full(usize::from(self.batch), size) {
                 run.send(std::mem::take(&mut batch)).await?;

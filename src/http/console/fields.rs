@@ -106,7 +106,7 @@ fn collect(object: &Value, above: &str, schemas: &Schemas, fields: &mut Vec<Form
                 fields.extend(group.map(|group| FormField { group, ..field }));
             }
             FieldKind::Secret => {
-                fields.extend([field.clone(), FormField { kind: FieldKind::Remove, ..field }])
+                fields.extend([field.clone(), FormField { kind: FieldKind::Remove, ..field }]);
             }
             _ => fields.push(field),
         }

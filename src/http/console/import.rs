@@ -99,7 +99,7 @@ fn read(file: Vec<u8>, now: Timestamp) -> Result<(Vec<UserRecord>, Vec<String>),
     }
     let opened = UserRecords::open(Box::new(Cursor::new(file)), Columns::new(Vec::new(), None, now));
     let (mut file, mut records) = (opened.map_err(|error| unusable(error.to_string()))?, Vec::new());
-    while let Some(record) = file.next().map_err(|error| unusable(error.to_string()))? {
+    while let Some(record) = file.next_record().map_err(|error| unusable(error.to_string()))? {
         records.push(record);
         if records.len() > MAX_PEOPLE {
             return Err(too_large());

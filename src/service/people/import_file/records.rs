@@ -84,7 +84,7 @@ impl UserRecords {
         Ok(Self { format, columns, last: 0 })
     }
 
-    pub fn next(&mut self) -> io::Result<Option<UserRecord>> {
+    pub fn next_record(&mut self) -> io::Result<Option<UserRecord>> {
         let record = match &mut self.format {
             RecordFormat::JsonLines(lines) => lines.next()?.map(of_json),
             RecordFormat::Json(records) => records.next()?.map(of_json),
@@ -195,7 +195,10 @@ mod tests {
         )
         .map_err(|error| error.to_string())?;
         let next = || {
-            records.next().unwrap().map(|record| (record.number, record.user.map_err(|problem| problem.code)))
+            records
+                .next_record()
+                .unwrap()
+                .map(|record| (record.number, record.user.map_err(|problem| problem.code)))
         };
         Ok(std::iter::from_fn(next).collect())
     }
