@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Many accounts in the tenant `crowd`, made in PostgreSQL itself. Sourced by bench-people and bench-console.
+# Many accounts in the tenant `crowd`, made in PostgreSQL itself. Sourced by the benchmarks that need them.
 
 psql() {
   local directory bin
