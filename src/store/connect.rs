@@ -29,6 +29,8 @@ macro_rules! limits {
     };
 }
 
+/// Without a pooler: the limits of every session.
+pub(super) const SESSION_LIMITS: &str = limits!("SET");
 /// Behind a pooler: begins the transaction of one use. Another client may have left statements with our names.
 pub(super) const POOLED_BEGIN: &str = concat!("BEGIN; DEALLOCATE ALL; ", limits!("SET LOCAL"));
 pub(super) const POOLED_COMMIT: &str = "COMMIT; DEALLOCATE ALL";
@@ -95,7 +97,7 @@ async fn connect_to(dsn: &Dsn, options: PgConnectOptions) -> sqlx::Result<Connec
             Err(error) if shows_pooler(&error) => dsn.found_pooler(),
             read_only => {
                 check_primary(dsn, read_only?)?;
-                connection.execute(limits!("SET")).await?;
+                connection.execute(SESSION_LIMITS).await?;
                 return Ok(Connected { connection, behind_pooler: false });
             }
         }

@@ -139,11 +139,22 @@ fn explain(error: MigrationError, setting: &str) -> CommandError {
     match error {
         MigrationError::Failed(error) => {
             let remedy = match error {
-                StoreError::Internal(_) => {
+                // insufficient_privilege
+                StoreError::Internal(_) if error.with_detail().contains("SQLSTATE 42501") => {
                     format!("let the user of {setting} make tables: GRANT CREATE ON SCHEMA public TO …")
                 }
                 StoreError::Unavailable { reason: Outage::Locked, .. } => {
                     "end the long transaction that pg_stat_activity shows, and run this again".to_owned()
+                }
+                StoreError::Unavailable { reason: Outage::TimedOut, .. } => format!(
+                    "check that PostgreSQL answers at {setting}; behind a pooler, the role's statement_timeout also \
+                     ends the build of an index"
+                ),
+                StoreError::Unavailable { reason: Outage::DiskFull, .. } => {
+                    "make room on the disk of PostgreSQL, and run this again".to_owned()
+                }
+                StoreError::Internal(_) | StoreError::Conflict(_) => {
+                    "run this again; if it fails again, the log of PostgreSQL has the statement".to_owned()
                 }
                 _ => format!("start PostgreSQL, and check {setting}"),
             };

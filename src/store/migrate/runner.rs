@@ -14,6 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use super::steps::{MigrationStep, divide, names_after};
 use super::{ANSWER, MigrationError, MigrationProgress, Migrations, MissingMigration, name, within};
+use crate::connect::SESSION_LIMITS;
 use crate::database::Database;
 use crate::error::{Outage, StoreError};
 use crate::requirements::TEST;
@@ -159,7 +160,8 @@ impl<R: FnMut(MigrationProgress)> MigrationRunner<'_, R> {
 
     async fn build_index(&mut self, name: &str, sql: &str) -> Result<(), MigrationError> {
         // Behind a pooler the session is somebody else's afterwards, and it has none of our limits.
-        if !self.database.is_behind_pooler() {
+        let owns_session = !self.database.is_behind_pooler();
+        if owns_session {
             self.connection.execute(NO_SESSION_LIMITS).await?;
         }
         let watch = async {
@@ -174,9 +176,13 @@ impl<R: FnMut(MigrationProgress)> MigrationRunner<'_, R> {
             }
         };
         tokio::select! {
-            built = ensure_index(&mut self.connection, name, sql) => Ok(built?),
-            never = watch => never,
+            built = ensure_index(&mut self.connection, name, sql) => built?,
+            () = watch => {}
         }
+        if owns_session {
+            self.connection.execute(SESSION_LIMITS).await?;
+        }
+        Ok(())
     }
 }
 
@@ -253,8 +259,13 @@ async fn record(
 
 /// Builds the index unless it is there. `name` is one word of our own files.
 async fn ensure_index(connection: &mut PgConnection, name: &str, sql: &str) -> sqlx::Result<()> {
-    // PostgreSQL goes on with the build of a client that has gone. That work is not thrown away.
-    while index_build(connection, name).await?.is_some() {
+    // PostgreSQL goes on with the build of a client that has gone. That work is not thrown away. Such a
+    // build may still wait for its table, so only its statement shows it.
+    let abandoned = format!(
+        "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND state = 'active' \
+         AND query ~* 'CONCURRENTLY[[:space:]]+{name}[[:>:]]'"
+    );
+    while connection.fetch_optional(AssertSqlSafe(abandoned.as_str())).await?.is_some() {
         sleep(REPORT_PAUSE).await;
     }
     let validity = format!("SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass('{name}')");

@@ -15,6 +15,8 @@ const NEW_EVENT: &str = "INSERT INTO audit_events (tenant, at, id, action, outco
 const TOUCH_USERS: &str = "UPDATE users SET failed_logins = 0 WHERE false";
 const INDEX_IS_BUILT: &str = "SELECT EXISTS (SELECT 1 FROM pg_stat_progress_create_index \
     WHERE datname = current_database() AND index_relid <> 0)";
+const WAITS_FOR_USERS: &str = "SELECT EXISTS (SELECT 1 FROM pg_locks JOIN pg_database d ON d.oid = database \
+    WHERE datname = current_database() AND relation = 'users'::regclass AND NOT granted)";
 const NICKNAME_INDEX: &str = "CREATE INDEX CONCURRENTLY users_nickname ON users (given_name)";
 
 /// A database with the schema of the first release.
@@ -63,8 +65,7 @@ async fn a_migration_that_waits_for_a_long_transaction_lets_requests_pass() {
     let mut backup = in_transaction(&db, "SELECT count(*) FROM users").await;
     let (run, mut reports) = start(&db, nickname("ALTER TABLE users ADD COLUMN nickname text"));
     let mut request = impatient(&db).await;
-    let waits = "SELECT EXISTS (SELECT 1 FROM pg_locks WHERE relation = 'users'::regclass AND NOT granted)";
-    eventually_sql(&mut request, waits).await;
+    eventually_sql(&mut request, WAITS_FOR_USERS).await;
     request.execute(TOUCH_USERS).await.unwrap();
     reported(&mut reports, "waiting for a lock").await;
     backup.execute("COMMIT").await.unwrap();
@@ -143,6 +144,24 @@ async fn the_index_of_an_interrupted_run_is_kept() {
     writer.execute("COMMIT").await.unwrap();
     assert_eq!(run.await.unwrap(), 1);
     assert_eq!(valid_index(&db, "users_nickname").await, Some(begun));
+}
+
+#[tokio::test]
+async fn an_interrupted_build_that_still_waits_for_its_table_is_not_begun_twice() {
+    let db = TestDb::new().await;
+    let mut vacuum = in_transaction(&db, "LOCK TABLE users IN SHARE UPDATE EXCLUSIVE MODE").await;
+    let (interrupted, _reports) = start(&db, nickname(NICKNAME_INDEX));
+    let mut look = db.connection().await;
+    eventually_sql(&mut look, WAITS_FOR_USERS).await;
+    interrupted.abort();
+
+    let (run, _reports) = start(&db, nickname(NICKNAME_INDEX));
+    let has_looked = "SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() \
+        AND state = 'idle' AND query LIKE 'SELECT 1 FROM pg_stat_activity%'";
+    eventually_sql(&mut look, has_looked).await;
+    vacuum.execute("COMMIT").await.unwrap();
+    assert_eq!(run.await.unwrap(), 1);
+    assert!(valid_index(&db, "users_nickname").await.is_some());
 }
 
 #[tokio::test]
