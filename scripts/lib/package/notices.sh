@@ -4,7 +4,7 @@
 # Name, version, license, repository and directory of each crate that is linked, with tabs between them.
 linked_crates() (
   cd "$HJ_ROOT" || exit
-  linked=$(cargo tree --locked --package hellojohn --edges normal,no-proc-macro --prefix none --format '{p}')
+  linked=$(cargo tree --locked --package hellojohn --edges normal,no-proc-macro --prefix none --format '{p}') || exit
   cargo metadata --locked --format-version 1 --filter-platform "$(rustc --print host-tuple)" |
     jq -r --arg linked "$linked" '($linked | split("\n") | map(split(" ")[:2] | join(" "))) as $linked
       | .packages | sort_by(.name, .version)[] | select(.source and ("\(.name) v\(.version)" | IN($linked[])))
@@ -14,7 +14,8 @@ linked_crates() (
 # Prints the notices.
 third_party_notices() {
   local crates name version license repository directory files file
-  crates=$(linked_crates)
+  crates=$(linked_crates) || crates=''
+  [[ -n $crates ]] || die "cargo cannot list the linked crates; the reason is above"
   echo "hellojohn is linked with these Rust crates. None of them was changed. Each has its own license."
   while IFS=$'\t' read -r name version license repository directory; do
     printf '\n======== %s %s\nLicense: %s\nSource: %s\n' "$name" "$version" "$license" "$repository"
