@@ -16,13 +16,15 @@ profile_program() {
   echo "$(cargo_target_dir)/$directory/hellojohn"
 }
 
-# A checksum of every file of the checkout that git does not ignore, and of the variables that ask for other code.
+# A checksum of every file of the checkout that git does not ignore, of the commit, and of the variables that ask for other code.
 # False outside a clone: then only cargo knows what changed.
 sources_checksum() (
   cd "$HJ_ROOT" && [[ -e .git ]] && git ls-files --error-unmatch Cargo.toml >/dev/null 2>&1 || exit 1
   {
     # cksum fails on a file that was deleted; its missing line changes the sum.
     git ls-files -z --cached --others --exclude-standard | LC_ALL=C sort -z | xargs -0 cksum -- 2>/dev/null || true
+    # The program names its commit.
+    git rev-parse --quiet --verify HEAD || true
     env | grep -E '^(RUSTFLAGS|CARGO_(BUILD_|ENCODED_)RUSTFLAGS|CARGO_PROFILE_[A-Z_]+)=' | LC_ALL=C sort || true
   } | cksum
 )
