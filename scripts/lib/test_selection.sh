@@ -30,6 +30,7 @@ target_of() {
     raft/tests/*) echo -p hellojohn-raft --test it ;;
     raft/*) echo -p hellojohn-raft --lib ;;
     tests/drill/*) echo -p hellojohn-drill --lib --test check ;;
+    tests/harness/*) echo -p hellojohn-harness --lib ;;
     scripts/load/*) echo -p hellojohn-load --bins ;;
     *) if [[ -e $HJ_ROOT/src/$crate/Cargo.toml ]]; then echo -p "hellojohn-$crate" --lib; else echo -p hellojohn --lib; fi ;;
   esac
@@ -40,7 +41,7 @@ target_of() {
 test_files() (
   cd "$HJ_ROOT" || exit
   # shellcheck disable=SC2016 # the program is awk's
-  grep -rlZE --include='*.rs' '#\[(tokio::)?test' src raft tests/it tests/drill scripts/load | xargs -0 awk -v name="$1" '
+  grep -rlZE --include='*.rs' '#\[(tokio::)?test' src raft tests/it tests/drill tests/harness scripts/load | xargs -0 awk -v name="$1" '
     FNR == 1 {
       module = FILENAME
       if (module ~ /^src\/(boot|cli|jobs)\//) sub(/^src\//, "", module)
