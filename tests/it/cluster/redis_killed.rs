@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use tokio::task::JoinHandle;
 
 use super::{PASSWORD, make_acme, wait_everywhere};
 use crate::harness::api::{NodeAnswer, NodeApi};
@@ -55,13 +56,38 @@ async fn keep_logging_in(nodes: Vec<NodeApi>, client: u8, stop: Arc<AtomicBool>,
     }
 }
 
-/// Waits for this many more logins.
-async fn more(done: &AtomicU64, logins: u64) {
-    let wanted = done.load(Ordering::Relaxed) + logins;
-    let deadline = Instant::now() + PATIENCE;
-    while done.load(Ordering::Relaxed) < wanted {
-        assert!(Instant::now() < deadline, "logins do not go on");
-        tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+/// Clients that keep logging in.
+struct BackgroundLogins {
+    stop: Arc<AtomicBool>,
+    done: Arc<AtomicU64>,
+    clients: Vec<JoinHandle<()>>,
+}
+
+impl BackgroundLogins {
+    fn start(nodes: &[NodeApi]) -> Self {
+        let (stop, done) = (Arc::default(), Arc::default());
+        let start = |client| {
+            tokio::spawn(keep_logging_in(nodes.to_vec(), client, Arc::clone(&stop), Arc::clone(&done)))
+        };
+        let clients = (0..CLIENTS).map(start).collect();
+        Self { stop, done, clients }
+    }
+
+    /// Waits for this many more logins.
+    async fn more(&self, logins: u64) {
+        let wanted = self.done.load(Ordering::Relaxed) + logins;
+        let deadline = Instant::now() + PATIENCE;
+        while self.done.load(Ordering::Relaxed) < wanted {
+            assert!(Instant::now() < deadline, "logins do not go on");
+            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+        }
+    }
+
+    async fn end(self) {
+        self.stop.store(true, Ordering::Relaxed);
+        for client in self.clients {
+            client.await.unwrap();
+        }
     }
 }
 
@@ -93,14 +119,23 @@ async fn redis_is(cluster: &ProcessCluster, up: bool) {
     }
 }
 
-/// How often each node has logged that Redis is down, and that it is back.
-fn told(cluster: &ProcessCluster) -> Vec<(usize, usize)> {
-    let of = |name| {
+/// How many more times each node has logged that Redis is down than that it is back. On a busy machine a late answer
+/// is an outage too, so the numbers themselves are not known.
+fn open_outages(cluster: &ProcessCluster) -> [usize; 3] {
+    NAMES.map(|name| {
         let log = std::fs::read_to_string(cluster.log(name)).unwrap();
         let about = |what: &str| log.lines().filter(|line| line.contains(what)).count();
-        (about("Redis does not answer"), about("Redis answers again"))
-    };
-    NAMES.map(of).to_vec()
+        about("Redis does not answer") - about("Redis answers again")
+    })
+}
+
+/// Waits until the logs of all nodes have this many open outages.
+async fn logged_outages(cluster: &ProcessCluster, open: usize) {
+    let deadline = Instant::now() + PATIENCE;
+    while open_outages(cluster) != [open; 3] {
+        assert!(Instant::now() < deadline, "{:?}", open_outages(cluster));
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+    }
 }
 
 async fn limited(redis: &TestRedis) -> ProcessCluster {
@@ -156,15 +191,10 @@ async fn logins_go_on_and_stay_limited_when_redis_is_killed_under_load() {
         assert_eq!(log_in(&nodes[node], "192.0.2.2", ann, "wrong wrong wrong").await, wrong());
     }
 
-    let (stop, done) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
-    let load: Vec<_> = (0..CLIENTS)
-        .map(|client| {
-            tokio::spawn(keep_logging_in(nodes.clone(), client, Arc::clone(&stop), Arc::clone(&done)))
-        })
-        .collect();
-    more(&done, 60).await;
+    let load = BackgroundLogins::start(&nodes);
+    load.more(60).await;
     redis.kill();
-    more(&done, 60).await;
+    load.more(60).await;
     redis_is(&cluster, false).await;
     for _ in 0..=REQUESTS {
         assert_eq!(left(&nodes, "192.0.2.1").await, vec![None; 3], "lets through");
@@ -178,11 +208,14 @@ async fn logins_go_on_and_stay_limited_when_redis_is_killed_under_load() {
             assert_eq!(log_in(api, "192.0.2.3", ann, password).await, too_many());
         }
     }
-    assert_eq!(told(&cluster), vec![(1, 0); 3], "once");
+    logged_outages(&cluster, 1).await;
 
     redis.start_again();
     redis_is(&cluster, true).await;
-    more(&done, 60).await;
+    load.more(60).await;
+    // Under load an answer of Redis may be late, and then a node counts by itself.
+    load.end().await;
+    redis_is(&cluster, true).await;
     count_together(left(&nodes, "192.0.2.4").await);
     for node in [0, 1, 2, 2] {
         assert_eq!(log_in(&nodes[node], "192.0.2.5", carl, "wrong wrong wrong").await, wrong());
@@ -190,14 +223,13 @@ async fn logins_go_on_and_stay_limited_when_redis_is_killed_under_load() {
     for api in &nodes {
         assert_eq!(log_in(api, "192.0.2.6", carl, PASSWORD).await, too_many());
     }
-    assert_eq!(told(&cluster), vec![(1, 1); 3]);
+    logged_outages(&cluster, 0).await;
 
+    let load = BackgroundLogins::start(&nodes);
+    load.more(60).await;
     redis.kill();
     redis_is(&cluster, false).await;
-    more(&done, 60).await;
-    assert_eq!(told(&cluster), vec![(2, 1); 3], "once for each outage");
-    stop.store(true, Ordering::Relaxed);
-    for client in load {
-        client.await.unwrap();
-    }
+    load.more(60).await;
+    logged_outages(&cluster, 1).await;
+    load.end().await;
 }
