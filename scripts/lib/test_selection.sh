@@ -11,9 +11,9 @@ ONLY_IN_ALL=(
   chart:: cluster::relying_parties:: account::ways::directory:: account::ways::setup_link:: store::poolers::
   # A second build.
   cluster::mixed_releases::
-  # Faults that take a minute, or need strace or loop mounts.
+  # Faults that take long, or need strace or loop mounts.
   cluster::crash_points:: cluster::dead_database:: cluster::killed_commands:: cluster::snapshot_transfer::
-  cluster::stalled_disks:: cluster::syncs:: failed_write:: power_cut:: syscalls::
+  cluster::stalled_disks:: cluster::syncs:: failed_write:: node_snapshots:: power_cut:: syscalls::
 )
 
 # With this package beside it, any other one gets the dependencies that the whole workspace has built.
