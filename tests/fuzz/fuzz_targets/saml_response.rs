@@ -52,9 +52,12 @@ fn verify(xml: &[u8]) -> SamlResult<VerifiedAssertion> {
     SamlMessage::read(&format!("SAMLResponse={}", STANDARD.encode(xml)))?.assertion(&expected)
 }
 
-fuzz_target!(|input: (bool, Vec<(u16, u8, &[u8])>)| {
+/// A place, how many bytes are cut there, and what replaces them.
+type Splice<'a> = (u16, u8, &'a [u8]);
+
+fuzz_target!(|input: (bool, Vec<Splice<'_>>)| {
     let (xml, signed) = &GOOD[usize::from(input.0)];
-    let edit = |xml: Vec<u8>, (at, cut, new): &(u16, u8, &[u8])| spliced(&xml, *at, u16::from(*cut), new);
+    let edit = |xml: Vec<u8>, (at, cut, new): &Splice<'_>| spliced(&xml, *at, u16::from(*cut), new);
     if let Ok(read) = verify(&input.1.iter().fold(xml.as_bytes().to_vec(), edit)) {
         assert_eq!(&read, signed);
     }
