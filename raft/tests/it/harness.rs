@@ -54,6 +54,10 @@ impl TestCluster {
         let mut cluster = Self { change, ..Self::new(names) };
         cluster.start_all().await;
         cluster.put_everywhere("first").await;
+        // A node applies entries a moment before its disk says that it is a member.
+        cluster
+            .wait_for_all("members", |statuses| statuses.values().all(|status| status.waiting.is_none()))
+            .await;
         cluster
     }
 
