@@ -6,7 +6,6 @@ use hellojohn_domain::host_list;
 use libfuzzer_sys::fuzz_target;
 
 #[path = "../../../src/store/dsn_parts.rs"]
-#[expect(dead_code, reason = "only the driver reads most parts")]
 mod dsn_parts;
 
 fuzz_target!(|text: &str| {
