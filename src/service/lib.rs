@@ -18,6 +18,7 @@ mod implied_tenant;
 pub mod json;
 pub mod limits;
 pub mod login;
+mod long_work;
 pub mod oauth;
 pub mod own_account;
 pub mod people;

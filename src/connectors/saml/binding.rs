@@ -65,6 +65,11 @@ impl SamlMessage {
         Ok(Self { text, relay_state, signature })
     }
 
+    /// The length of its XML in bytes.
+    pub fn size(&self) -> usize {
+        self.text.len()
+    }
+
     /// The message, if one of the keys has signed it in either way.
     pub(super) fn verified(&self, trusted: &[PinnedCertificate]) -> SamlResult<Xml> {
         if let Some((algorithm, signed, value)) = &self.signature {

@@ -284,3 +284,14 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_tag_with_too_many_attributes_is_refused_before_it_is_parsed() {
+    for (name, most) in [("a", 64), ("xmlns:a", 48)] {
+        let tag =
+            |count| format!("<a {}/>", (0..count).map(|n| format!("{name}{n} = 'u' ")).collect::<String>());
+        assert!(super::xml::Xml::parse(&tag(most)).is_ok());
+        let refusal = super::xml::Xml::parse(&tag(10_000)).unwrap_err();
+        assert_eq!(refusal.to_string(), "a tag of the XML has more than 64 attributes");
+    }
+}

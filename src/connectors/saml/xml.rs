@@ -20,6 +20,8 @@ const MAX_TAGS: usize = 20_000;
 /// bytes of a declaration, and the declarations in scope at an element.
 const MAX_DECLARATION: usize = 256;
 const MAX_IN_SCOPE: usize = 48;
+/// Most attributes of a tag, with its declarations. The parser compares each with all others.
+const MAX_ATTRIBUTES: usize = 64;
 
 /// A document without a DTD.
 #[derive(Debug)]
@@ -39,6 +41,12 @@ impl Xml {
     pub(super) fn parse(text: &str) -> SamlResult<Self> {
         require(text.len() <= limits::FILE, "the XML is longer than 256 KiB")?;
         require(text.matches('<').count() <= MAX_TAGS, "the XML has too many elements")?;
+        // No attribute can hold a `<`, so a tag lies between two of them.
+        let has_few_attributes = |tag: &str| {
+            tag.split('=').skip(1).filter(|value| value.trim_start().starts_with(['"', '\''])).count()
+                <= MAX_ATTRIBUTES
+        };
+        require(text.split('<').all(has_few_attributes), "a tag of the XML has more than 64 attributes")?;
         let is_short = |(at, _): (usize, &str)| {
             let mut declaration = text.as_bytes().iter().skip(at).take(MAX_DECLARATION);
             let quote = declaration.find(|byte| matches!(byte, b'"' | b'\''));

@@ -4,14 +4,18 @@ use std::collections::HashSet;
 
 use serde_json::Value;
 
+use super::members::MemberChanges;
 use super::path::ScimPath;
 use super::schema::{ScimAttribute, ScimKind, ScimShape, find};
 use super::{ScimFault, ScimObject, ScimResult, member};
 
-/// Most operations of a request. Each may look at every member of a group.
+/// Most operations of a request.
 const MAX_OPERATIONS: usize = 1000;
 /// Most values of any other list.
 const MAX_VALUES: usize = 200;
+/// Most members that the operations of a request may search. Adding members and removing them by id searches none.
+const MAX_SEARCHED_MEMBERS: usize = 200_000;
+const MEMBERS: &str = "members";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum PatchVerb {
@@ -26,6 +30,7 @@ pub fn patched(kind: ScimKind, resource: ScimObject, request: &Value) -> ScimRes
     let operations =
         member(request, "Operations").and_then(Value::as_array).filter(|all| all.len() <= MAX_OPERATIONS);
     let (mut resource, mut left) = (Value::Object(resource), MAX_OPERATIONS);
+    let (mut members, mut searched) = (MemberChanges::default(), 0);
     for operation in operations.ok_or_else(|| syntax("Operations must be a list of at most 1000"))? {
         let verb =
             match member(operation, "op").and_then(Value::as_str).map(str::to_ascii_lowercase).as_deref() {
@@ -47,16 +52,53 @@ pub fn patched(kind: ScimKind, resource: ScimObject, request: &Value) -> ScimRes
         };
         for (path, value) in changes {
             left = left.checked_sub(1).ok_or_else(|| syntax("a request may make at most 1000 changes"))?;
-            if let Some(path) = ScimPath::parse(kind, path)? {
-                change(&mut resource, &path.steps, &path, verb, value)?;
+            let Some(path) = ScimPath::parse(kind, path)? else { continue };
+            if path.steps.first().is_some_and(|list| list.name == MEMBERS) {
+                if note_members(&mut members, &path, verb, value)? {
+                    continue;
+                }
+                std::mem::take(&mut members).apply(&mut resource[MEMBERS]);
+                if searched > MAX_SEARCHED_MEMBERS {
+                    let why = "the operations search the group too often; add members, or remove them by their value";
+                    return Err(ScimFault::new("tooMany", why));
+                }
+                searched += resource[MEMBERS].as_array().map_or(0, Vec::len);
             }
+
+            change(&mut resource, &path.steps, &path, verb, value)?;
         }
     }
+    members.apply(&mut resource[MEMBERS]);
     if resource[kind.naming_attribute()].is_null() {
         // §3.5.2.2.
         return Err(ScimFault::new("mutability", format!("{} cannot be removed", kind.naming_attribute())));
     }
     kind.read(&resource)
+}
+
+/// Notes an operation that adds members or removes them by id. False for any other.
+fn note_members(
+    members: &mut MemberChanges,
+    path: &ScimPath,
+    verb: PatchVerb,
+    sent: &Value,
+) -> ScimResult<bool> {
+    let [list] = path.steps[..] else { return Ok(false) };
+    match (verb, path.only.len()) {
+        (PatchVerb::Add, 0) => members.add(items_of(list.read(sent)?)),
+        (PatchVerb::Remove, 0) if !sent.is_null() => {
+            items_of(list.read(sent)?).iter().for_each(|member| members.remove(member));
+        }
+        (PatchVerb::Remove, 1) if path.only.contains_key("value") => {
+            members.remove(&path.only.clone().into())
+        }
+        _ => return Ok(false),
+    }
+    Ok(true)
+}
+
+fn items_of(list: Option<Value>) -> Vec<Value> {
+    if let Some(Value::Array(items)) = list { items } else { Vec::new() }
 }
 
 /// Changes what `steps` lead to from the object `parent`. What is removed becomes `null`.
@@ -111,11 +153,9 @@ fn change_list(
     verb: PatchVerb,
     sent: &Value,
 ) -> ScimResult<()> {
-    let items_of =
-        |value: Option<Value>| if let Some(Value::Array(items)) = value { items } else { Vec::new() };
     let mut items = items_of(Some(place.take()));
     match (verb, below.is_empty(), path.only.is_empty()) {
-        // Entra ID names the members that it removes in the value.
+        // Entra ID names the items that it removes in the value.
         (PatchVerb::Remove, true, true) if !sent.is_null() => {
             let gone = items_of(list.read(sent)?);
             let gone: HashSet<&Value> = gone.iter().map(|item| &item["value"]).collect();
@@ -150,7 +190,7 @@ fn change_list(
             }
         }
     }
-    if list.name != "members" && items.len() > MAX_VALUES {
+    if list.name != MEMBERS && items.len() > MAX_VALUES {
         return Err(ScimFault::new("tooMany", format!("{} may have {MAX_VALUES} values", list.name)));
     }
     *place = Value::Array(items);

@@ -93,3 +93,30 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_large_group_takes_many_usual_operations_and_few_others() {
+    let group = json!({"displayName": "g", "members": (0..25_000).map(|n| n.to_string()).collect::<Value>()});
+    let remove = |n| json!({"op": "remove", "path": format!("members[value eq \"{n}\"]")});
+    let changed = after(ScimKind::Group, &group, &(0..1000).map(remove).collect()).unwrap();
+    assert_eq!(changed["members"].as_array().unwrap().len(), 24_000);
+    let search = json!({"op": "replace", "path": "members[value eq \"1\"].value", "value": "1"});
+    assert_eq!(after(ScimKind::Group, &group, &vec![search; 1000].into()), Err("tooMany"));
+}
+
+proptest! {
+    #[test]
+    fn members_are_added_and_removed_in_the_order_of_the_operations(
+        steps in prop::collection::vec((any::<bool>(), "[a-d]"), 0..12),
+    ) {
+        let (mut expected, mut operations) = (vec!["a".to_owned()], Vec::new());
+        for (adds, id) in steps {
+            operations.push(json!({"op": if adds { "add" } else { "remove" }, "path": "members", "value": id}));
+            expected.retain(|known| adds || *known != id);
+            expected.extend((adds && !expected.contains(&id)).then_some(id));
+        }
+        let group = |members: Value| json!({"displayName": "g", "members": members});
+        let expected = ScimKind::Group.read(&group(expected.into())).unwrap();
+        prop_assert_eq!(after(ScimKind::Group, &group(json!(["a"])), &operations.into()), Ok(expected.into()));
+    }
+}

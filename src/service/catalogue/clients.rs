@@ -18,6 +18,7 @@ use super::token_revocation::{
 };
 use super::{CHECKED_ATTEMPTS, CatalogueService, errors, tenant_admin_rules, unexpected};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::long_work::parse_message;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result, WriteCondition, WriteContext};
 
@@ -91,7 +92,9 @@ impl CatalogueService {
         stores: &UserStores,
     ) -> Result<StoredClient> {
         context.principal.rights.check_tenant(slug)?;
-        super::saml_settings::complete_application(&mut patch)?;
+        let metadata_bytes =
+            patch.saml.as_set().and_then(|saml| saml.metadata.as_set()).map_or(0, String::len);
+        parse_message(metadata_bytes, || super::saml_settings::complete_application(&mut patch)).await?;
         if patch.admin_role.as_set().is_some() && self.defaults.admin_tenants.contains(slug) {
             let why =
                 "whoever manages a tenant of ADMIN_TENANTS could become sys:admin, so it has no tenant roles";

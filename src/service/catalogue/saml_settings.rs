@@ -127,6 +127,13 @@ fn complete_provider(saml: &mut SamlProviderPatch, field: &str) -> Result<()> {
     clean_certificate(&mut saml.certificate, field)
 }
 
+/// The bytes of all metadata in a tenant's patch.
+pub(super) fn metadata_bytes(input: &TenantInput) -> usize {
+    let providers =
+        input.settings.as_set().into_iter().flat_map(|settings| changed(&settings.social_providers));
+    providers.filter_map(|(_, provider)| Some(provider.saml.as_set()?.metadata.as_set()?.len())).sum()
+}
+
 /// Completes a client that is a SAML application.
 pub(super) fn complete_application(patch: &mut ClientPatch) -> Result<()> {
     let Patch::Set(saml) = &mut patch.saml else { return Ok(()) };

@@ -10,10 +10,11 @@ use hellojohn_crypto::secret::SecretString;
 use super::keys::check_known_to_all;
 use super::login_settings::check_passkey_domain;
 use super::new_documents::complete_tenant;
-use super::saml_settings::generate_keys;
+use super::saml_settings::{generate_keys, metadata_bytes};
 use super::tenant_rules::{TenantRules, check_dsn_is_known_to_all};
 use super::token_revocation::{DeletedDocument, TokenCleanup, revoke_tenant_tokens, wait_for_revocation};
 use super::{CHECKED_ATTEMPTS, CatalogueService, errors, tenant_admin_rules, unexpected};
+use crate::long_work::parse_message;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result, WriteContext};
 
@@ -37,7 +38,7 @@ impl CatalogueService {
         stores: &UserStores,
     ) -> Result<(Arc<Tenant>, bool, u64)> {
         context.principal.rights.check_tenant(slug)?;
-        let mut input = self.completed(slug, input)?;
+        let mut input = parse_message(metadata_bytes(&input), || self.completed(slug, input)).await?;
         let current = self.plane.view().tenant(slug).map(|entry| Arc::clone(&entry.tenant));
         Box::pin(check_passkey_domain(&input, current.as_deref(), stores)).await?;
         Box::pin(generate_keys(&mut input, slug, current.as_deref(), self.plane.now())).await?;

@@ -16,6 +16,7 @@ use uuid::Uuid;
 
 use super::SamlService;
 use crate::audit::Requester;
+use crate::long_work::parse_message;
 use crate::{Code, Error, Result};
 
 /// How long a party may take.
@@ -64,10 +65,13 @@ impl SamlService<'_> {
         message: &SamlMessage,
     ) -> Result<Option<String>> {
         let entry = self.entry(tenant)?;
-        let round = match message.logout_requester()? {
+        let round = match parse_message(message.size(), || message.logout_requester()).await? {
             Some(issuer) => Some(self.end_named_sessions(requester, &entry, &issuer, message).await?),
             // An answer needs no signature: it only moves on a round whose token it knows.
-            None => self.find_round(&entry, &message.in_response_to().unwrap_or_default()).await?,
+            None => {
+                let request = parse_message(message.size(), || message.in_response_to()).await;
+                self.find_round(&entry, &request.unwrap_or_default()).await?
+            }
         };
         match round {
             Some(round) => self.next_stop(&entry, round).await,
@@ -86,14 +90,14 @@ impl SamlService<'_> {
         let mut outcome = Err(SamlError::new("no provider and no client has the request's Issuer"));
         for party in self.parties_named(entry, issuer).await? {
             let peer = self.peer(entry, &party).await?;
-            let request =
-                match message.logout_request(&peer, &self.url(tenant, "slo"), self.parts.clock.now()) {
-                    Ok(request) => request,
-                    Err(error) => {
-                        outcome = outcome.or(Err(error));
-                        continue;
-                    }
-                };
+            let read = || message.logout_request(&peer, &self.url(tenant, "slo"), self.parts.clock.now());
+            let request = match parse_message(message.size(), read).await {
+                Ok(request) => request,
+                Err(error) => {
+                    outcome = outcome.or(Err(error));
+                    continue;
+                }
+            };
             let sessions = stores
                 .read(tenant)
                 .await?

@@ -13,6 +13,7 @@ use hellojohn_control::documents::Tenant;
 use hellojohn_domain::saml_subject::SamlParty;
 
 use super::SamlService;
+use crate::long_work::parse_message;
 use crate::{Code, Error, Result};
 
 const REFRESH: Duration = Duration::from_secs(60 * 60);
@@ -151,7 +152,8 @@ impl SamlService<'_> {
             if answer.status != 200 {
                 return Err(SamlError::new(format!("the address of the metadata answers {}", answer.status)));
             }
-            let peer = SamlPeer::read(&String::from_utf8_lossy(&answer.body), party.is_provider)?;
+            let text = String::from_utf8_lossy(&answer.body);
+            let peer = parse_message(text.len(), || SamlPeer::read(&text, party.is_provider)).await?;
             if !stated.is_empty() && peer.entity_id != stated {
                 return Err(SamlError::new(format!(
                     "the metadata is that of {}, not of {stated}",

@@ -22,6 +22,7 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::saml::NewSamlSession;
 
 use super::SamlService;
+use crate::long_work::parse_message;
 use crate::{Code, Error, Result};
 
 /// What the id of a request begins with: a login's, and a test's.
@@ -83,7 +84,8 @@ impl SamlService<'_> {
     /// # Errors
     /// `tenant_not_found`, `provider_not_allowed`, `provider_failed`, `invalid_login_state`, `storage_unavailable`.
     pub async fn receive(&self, tenant: &Slug, name: &str, message: &SamlMessage) -> Result<SamlReturn> {
-        let (entry, request) = (self.entry(tenant)?, message.in_response_to().unwrap_or_default());
+        let entry = self.entry(tenant)?;
+        let request = parse_message(message.size(), || message.in_response_to()).await.unwrap_or_default();
         if let Some(sealed) = request.strip_prefix(TEST) {
             if self.parts.clock.now() >= self.open(["saml", "test", tenant.as_str(), name], sealed)? {
                 return Err(Code::InvalidLoginState.into());
@@ -132,9 +134,8 @@ impl SamlService<'_> {
             keys: &self.keys(tenant).collect::<Result<Vec<_>>>()?,
             now: self.parts.clock.now(),
         };
-        Ok(message
-            .assertion(&expected)
-            .and_then(|assertion| SamlLogin::of(settings, &peer.entity_id, assertion)))
+        let assertion = parse_message(message.size(), || message.assertion(&expected)).await;
+        Ok(assertion.and_then(|assertion| SamlLogin::of(settings, &peer.entity_id, assertion)))
     }
 
     /// The identity in a `code`, if it was sealed for this `state`.

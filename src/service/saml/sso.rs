@@ -25,6 +25,7 @@ use uuid::Uuid;
 use super::SamlService;
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::login::{BrowserUser, check_client};
+use crate::long_work::parse_message;
 use crate::{Code, Error, Result};
 
 /// How long a login may take.
@@ -73,7 +74,8 @@ impl SamlService<'_> {
     /// # Errors
     /// `invalid_parameter`, `client_not_found`, and the refusals of tenant and client.
     pub async fn begin_sso(&self, tenant: &Slug, message: &SamlMessage) -> Result<SsoTicket> {
-        let (entry, (issuer, request)) = (self.entry(tenant)?, message.authn_request()?);
+        let entry = self.entry(tenant)?;
+        let (issuer, request) = parse_message(message.size(), || message.authn_request()).await?;
         let named = self.parties_named(&entry, &issuer).await?;
         let mut clients = named.iter().filter(|party| !party.is_provider);
         let Some(party) = clients.next().filter(|_| clients.next().is_none()) else {

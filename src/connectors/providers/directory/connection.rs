@@ -2,28 +2,22 @@
 
 use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
-use std::sync::{Arc, LazyLock};
 
 use futures::FutureExt as _;
 use hellojohn_config::value::net::Network;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::pem_blocks::pem_blocks;
 use ldap3::adapters::{Adapter, EntriesOnly, PagedResults};
 use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, LdapError, Scope, SearchEntry, StdStream};
-use rustls::pki_types::CertificateDer;
-use rustls::{ClientConfig, RootCertStore};
-use tokio::net::TcpStream;
-use url::Url;
+use tokio::net::UnixStream;
 
 use super::entry::first_text;
+use super::transport::{self, BUSY, UNAVAILABLE, unreachable};
 use super::{DirectoryAccess, DirectoryError, DirectoryPerson, DirectoryResult, DirectoryVerdict, filter};
 
 /// Result codes (RFC 4511 appendix A).
 const REFERRAL: u32 = 10;
 const NO_SUCH_OBJECT: u32 = 32;
 const INVALID_CREDENTIALS: u32 = 49;
-const BUSY: u32 = 51;
-const UNAVAILABLE: u32 = 52;
 
 /// Entries of a page; Active Directory cuts an answer at 1,000.
 const PAGE: i32 = 500;
@@ -38,23 +32,6 @@ pub(super) struct DirectoryConnection<'a> {
     access: &'a DirectoryAccess,
 }
 
-/// The address of a directory, if it is one.
-pub fn parse_server(server: &str) -> Option<Url> {
-    let is_bare =
-        |url: &Url| url.username().is_empty() && url.password().is_none() && matches!(url.path(), "" | "/");
-    let has_host = |url: &Url| url.host_str().is_some_and(|host| !host.is_empty());
-    Url::parse(server)
-        .ok()
-        .filter(|url| matches!(url.scheme(), "ldap" | "ldaps") && has_host(url) && is_bare(url))
-}
-
-/// The certificates in `ca`, if it has any and all can be read.
-pub fn trusted_roots(ca: &str) -> Option<RootCertStore> {
-    let mut roots = RootCertStore::empty();
-    pem_blocks(ca)?.into_iter().try_for_each(|der| roots.add(CertificateDer::from(der)).ok())?;
-    Some(roots)
-}
-
 /// Connects, binds, and asks the question. The connection ends with this future.
 pub(super) async fn converse<'a, T, F>(
     access: &'a DirectoryAccess,
@@ -65,7 +42,12 @@ where
     F: Future<Output = DirectoryResult<T>>,
 {
     let talk = async {
-        let (driver, ldap) = connect(access, networks).await?;
+        let directory = transport::connect(access, networks).await?;
+        let (ours, theirs) = UnixStream::pair().map_err(unreachable)?;
+        let settings =
+            LdapConnSettings::new().set_std_stream(StdStream::Unix(theirs.into_std().map_err(unreachable)?));
+        let (driver, ldap) =
+            LdapConnAsync::with_settings(settings, "ldapi://relay").await.map_err(unreachable)?;
         let asked = async {
             let mut connection = DirectoryConnection { ldap, access };
             connection.bind_for_searches().await?;
@@ -75,57 +57,13 @@ where
         let driven = driver.drive().then(|_| std::future::pending());
         tokio::select! {
             answer = asked => answer,
+            refusal = transport::relay(directory, ours) => Err(refusal),
             never = driven => never,
         }
     };
     // The library panics at messages that are not LDAP.
     let answer = AssertUnwindSafe(talk).catch_unwind().await;
     answer.unwrap_or_else(|_| Err(DirectoryError::Unreachable("its answer is not LDAP".to_owned())))
-}
-
-async fn connect(access: &DirectoryAccess, networks: &[Network]) -> DirectoryResult<(LdapConnAsync, Ldap)> {
-    static MACHINE: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        Arc::new(roots)
-    });
-    let unusable = |why: &str| DirectoryError::Unusable(why.to_owned());
-    let unreachable = |error: std::io::Error| DirectoryError::Unreachable(error.to_string());
-    let url = parse_server(&access.settings.server).ok_or_else(|| unusable("server is no LDAP address"))?;
-    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
-    let port = url.port().unwrap_or(if url.scheme() == "ldaps" { 636 } else { 389 });
-    let found = tokio::net::lookup_host((host, port)).await.map_err(unreachable)?;
-    let allowed: Vec<_> =
-        found.filter(|address| networks.iter().any(|network| network.contains(address.ip()))).collect();
-    if allowed.is_empty() {
-        return Err(unusable(&format!(
-            "{host} lies in no network of SERVER_DIRECTORY_NETWORKS; ask the operator to add it"
-        )));
-    }
-    // A domain's name leads to all of its controllers. The first that answers is asked.
-    let (stream, _) = futures::future::select_ok(
-        allowed.into_iter().take(8).map(|address| TcpStream::connect(address).boxed()),
-    )
-    .await
-    .map_err(unreachable)?;
-    stream.set_nodelay(true).map_err(unreachable)?;
-    let roots = match &access.settings.ca {
-        Some(ca) => Arc::new(trusted_roots(ca).ok_or_else(|| unusable("ca has no certificate"))?),
-        None => Arc::clone(&MACHINE),
-    };
-    let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(|error| unusable(&error.to_string()))?;
-    let settings = LdapConnSettings::new()
-        .set_starttls(true)
-        .set_config(Arc::new(tls.with_root_certificates(roots).with_no_client_auth()))
-        .set_std_stream(StdStream::Tcp(stream.into_std().map_err(unreachable)?));
-    LdapConnAsync::from_url_with_settings(settings, &url).await.map_err(|error| match error.to_string() {
-        why if why.contains("certificate") => unusable(&format!(
-            "{why}; set ca to its authority, and check that it has {host} as a subject alternative name"
-        )),
-        _ => failed("StartTLS", error),
-    })
 }
 
 fn failed(step: &str, error: LdapError) -> DirectoryError {

@@ -6,12 +6,13 @@
 mod connection;
 mod entry;
 pub mod filter;
+mod reply_limits;
+mod transport;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-pub use connection::{parse_server, trusted_roots};
 pub use entry::DirectoryPerson;
 use hellojohn_config::value::net::Network;
 use hellojohn_control::Slug;
@@ -19,6 +20,7 @@ use hellojohn_control::documents::Directory;
 use hellojohn_crypto::secret::SecretString;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
+pub use transport::{parse_server, trusted_roots};
 
 use self::connection::DirectoryConnection;
 

@@ -22,10 +22,13 @@ use uuid::Uuid;
 
 use super::PeopleService;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
+use crate::long_work::parse_message;
 use crate::{Code, Error, Result};
 
 /// Most bytes of a resource without its members.
 const MAX_RESOURCE: usize = 64 * 1024;
+/// A member of a group as JSON.
+const MEMBER_BYTES: usize = 48;
 
 /// A source whose token was shown.
 #[derive(Debug, Clone)]
@@ -168,10 +171,13 @@ impl PeopleService {
     ) -> Result<ScimResource> {
         let mut work = self.begin_scim(caller, true).await?;
         let before = find(&mut work, caller, kind, id, true).await?;
-        let attributes = match change {
-            ScimChange::Replace(sent) => kind.read(sent)?,
-            ScimChange::Patch(request) => patched(kind, before.attributes.clone(), request)?,
+        let (ScimChange::Replace(sent) | ScimChange::Patch(sent)) = change;
+        let members = before.attributes.get("members").and_then(Value::as_array).map_or(0, Vec::len);
+        let read = || match change {
+            ScimChange::Replace(_) => kind.read(sent),
+            ScimChange::Patch(_) => patched(kind, before.attributes.clone(), sent),
         };
+        let attributes = parse_message(sent.to_string().len() + members * MEMBER_BYTES, read).await?;
         let after = ScimResource { attributes, updated_at: self.0.clock.now(), ..before };
         self.save_scim(work, caller, kind, Some(&before.attributes), after).await
     }
