@@ -24,12 +24,14 @@ pub const REGISTRATION_FORMAT: u16 = 4;
 /// applications, and the defaults of new clients. From it on, audit records tell what changed.
 pub const APPLICATIONS_FORMAT: u16 = 5;
 
+/// The first format with ids of identity sources, budgets of tenants, and providers that are their users' only login method.
+pub const ACCESS_FORMAT: u16 = 6;
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which
 /// its nodes could go back.
 pub const FIRST_PUBLISHED_FORMAT: u16 = REGISTRATION_FORMAT;
 
 /// The newest format of the product.
-const NEWEST_FORMAT: u16 = APPLICATIONS_FORMAT;
+const NEWEST_FORMAT: u16 = ACCESS_FORMAT;
 
 /// The newest format that this build knows. For tests of upgrades, the feature `next-format` makes it one more.
 pub const FORMAT: u16 = NEWEST_FORMAT + cfg!(feature = "next-format") as u16;

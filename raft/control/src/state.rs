@@ -118,6 +118,8 @@ pub struct TenantEntry {
     pub keys: KeyRing,
     // Private, so that only the functions below make an entry, and this always fits the documents.
     discovery: Option<Bytes>,
+    /// The sum of [`json_bytes`] of the clients.
+    client_bytes: usize,
 }
 
 impl TenantEntry {
@@ -130,22 +132,42 @@ impl TenantEntry {
         keys: KeyRing,
     ) -> Self {
         let discovery = discovery::tenant(issuer, &tenant, &scopes, &keys);
-        Self { tenant, clients, scopes, keys, discovery }
+        let client_bytes = clients.values().map(json_bytes).sum();
+        Self { tenant, clients, scopes, keys, discovery, client_bytes }
     }
 
-    /// The same with other clients. Discovery does not depend on them.
-    pub(crate) fn with_clients(&self, clients: OrdMap<ClientId, Arc<Client>>) -> Self {
-        Self { clients, ..self.clone() }
+    /// The same with this client, or without the one of this name. Discovery does not depend on clients.
+    pub(crate) fn with_client(&self, name: &ClientId, client: Option<Arc<Client>>) -> Self {
+        let [old, new] = [self.clients.get(name), client.as_ref()].map(|client| client.map_or(0, json_bytes));
+        let clients = match client {
+            Some(client) => self.clients.update(name.clone(), client),
+            None => self.clients.without(name),
+        };
+        Self { clients, client_bytes: self.client_bytes - old + new, ..self.clone() }
+    }
+
+    /// The same with another tenant document and other keys.
+    pub(crate) fn with_tenant(&self, issuer: &Issuer, tenant: Arc<Tenant>, keys: KeyRing) -> Self {
+        Self { tenant, keys, ..self.clone() }.rendered(issuer)
     }
 
     /// The same with other scopes.
     pub(crate) fn with_scopes(&self, issuer: &Issuer, scopes: Arc<ScopeCatalogue>) -> Self {
-        Self::new(issuer, Arc::clone(&self.tenant), self.clients.clone(), scopes, self.keys.clone())
+        Self { scopes, ..self.clone() }.rendered(issuer)
     }
 
     /// The same with other keys.
     pub(crate) fn with_keys(&self, issuer: &Issuer, keys: KeyRing) -> Self {
-        Self::new(issuer, Arc::clone(&self.tenant), self.clients.clone(), Arc::clone(&self.scopes), keys)
+        Self { keys, ..self.clone() }.rendered(issuer)
+    }
+
+    fn rendered(self, issuer: &Issuer) -> Self {
+        Self { discovery: discovery::tenant(issuer, &self.tenant, &self.scopes, &self.keys), ..self }
+    }
+
+    /// The bytes that count against `budgets.stateBytes`.
+    pub fn state_bytes(&self) -> usize {
+        json_bytes(&self.tenant) + json_bytes(&self.scopes) + self.client_bytes
     }
 
     /// The discovery document, rendered when the tenant, its scopes or its keys last changed; `None` while the
@@ -153,6 +175,10 @@ impl TenantEntry {
     pub fn discovery(&self) -> Option<&Bytes> {
         self.discovery.as_ref()
     }
+}
+
+fn json_bytes(document: &impl Serialize) -> usize {
+    serde_json::to_vec(document).map_or(0, |json| json.len())
 }
 
 /// The global signing keys and the discovery document that follows from them.

@@ -12,7 +12,8 @@ use crate::state::ReplicatedState;
 /// What stands for a secret.
 const HIDDEN: &str = "changed";
 /// Members that hellojohn sets.
-const STAMPS: [&str; 7] = ["slug", "id", "client_id", "version", "revision", "created_at", "updated_at"];
+const STAMPS: [&str; 8] =
+    ["slug", "id", "client_id", "version", "revision", "created_at", "updated_at", "source_revisions"];
 /// Settings whose members are independent of each other, so that the first one to be set is a member like the others.
 const GROUPS: [&str; 7] =
     ["tokens", "passwordPolicy", "branding", "socialProviders", "directories", "scimSources", "setupLinks"];

@@ -6,6 +6,7 @@ use super::SecretField;
 use super::declare::object;
 use super::value::TextRule;
 use crate::Sealed;
+use crate::format::ACCESS_FORMAT;
 
 object! {
     /// An LDAP directory or an Active Directory domain.
@@ -42,6 +43,9 @@ object! {
         link_by_email / "linkByEmail": bool = false;
         /// For a group, by its name or DN, the role that its members get: `{"Finance": "finance"}`.
         group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
+        /// Whether `server` must lie in `budgets.directoryNetworks` also while that is empty; false unless set. It becomes true
+        /// when the tenant's own administrator or a setup link chooses the server.
+        check_address / "checkAddress": bool = false, since ACCESS_FORMAT;
     }
 }
 

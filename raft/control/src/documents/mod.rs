@@ -1,6 +1,7 @@
 //! The documents of the control plane (tenants, clients, scopes, signing keys): their members, how a merge patch
 //! changes them, and when they are valid.
 
+mod budgets;
 mod claim_source;
 pub mod client;
 pub mod client_jwks;
@@ -16,10 +17,12 @@ pub mod secret_hash;
 pub mod settings;
 pub mod signing_key;
 pub mod social;
+mod sources;
 pub mod tenant;
 mod tenant_role;
 mod value;
 
+pub use budgets::Budgets;
 pub use claim_source::{ClaimSource, UnknownClaimSource};
 pub use client::{
     AuthMethod, Client, ClientPatch, ClientSecret, ClientType, GrantType, NewClientSecret, ResponseMode,
@@ -42,6 +45,7 @@ pub use settings::{
 };
 pub use signing_key::{Activation, Alg, KeySet, KeyState, NewKey, PublicJwk, SigningKey};
 pub use social::{SocialKind, SocialProvider, SocialProviderPatch};
+pub use sources::{SourceKind, source_name};
 pub use tenant::{SecretField, Tenant, TenantPatch, TenantStatus};
 pub use tenant_role::TenantRole;
 pub use value::{MemberValue, ShowMembers, ShownObject, TextRule};

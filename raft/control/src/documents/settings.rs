@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::budgets::Budgets;
 use super::declare::object;
 use super::mail::TenantSmtp;
 use super::social::{SocialProvider, check_name};
@@ -12,7 +13,7 @@ use super::{
     Alg, Directory, LoginRules, PasskeySettings, Patch, SamlSettings, ScimSource, SecretField, SetupLink,
     SmsSettings,
 };
-use crate::format::{APPLICATIONS_FORMAT, REGISTRATION_FORMAT};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, REGISTRATION_FORMAT};
 use crate::validate::DocumentErrors;
 use crate::{Sealed, limits};
 
@@ -152,6 +153,8 @@ object! {
         setup_links / "setupLinks": BTreeMap<String, SetupLink> = BTreeMap::new(), since APPLICATIONS_FORMAT;
         /// Keys for SAML; `{}` makes the first, and so does a provider of that kind.
         saml: Option<SamlSettings> = None, since APPLICATIONS_FORMAT;
+        /// What the tenant may use of the installation. Only `sys:admin` changes it.
+        budgets: Option<Budgets> = None, since ACCESS_FORMAT;
     }
 }
 
@@ -174,6 +177,11 @@ impl TenantSettings {
             .chain(scim)
             .chain(saml)
             .chain(links)
+    }
+
+    /// The budgets that are set, or the defaults.
+    pub fn budgets(&self) -> Budgets {
+        self.budgets.clone().unwrap_or_default()
     }
 
     /// The domain that passkeys are made for, if they are switched on.

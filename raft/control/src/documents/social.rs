@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::declare::object;
 use super::value::{TextRule, choices};
 use super::{Patch, SamlProvider, SecretField};
-use crate::format::{APPLICATIONS_FORMAT, FIRST_FORMAT, OIDC_FORMAT};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, FIRST_FORMAT, OIDC_FORMAT};
 use crate::validate::DocumentErrors;
 use crate::{ClientId, Sealed};
 
@@ -94,6 +94,9 @@ object! {
         /// Whether the login page has a button for it; true unless set. Without one, people get there by an address in
         /// `hostedDomains` or `trustedEmailDomains`, at every client that has `password`.
         button: bool = true, since APPLICATIONS_FORMAT;
+        /// Whether it is the only login method of its users; false unless set. Its users are those who are linked to it, and
+        /// those with an email address in `hostedDomains` or `trustedEmailDomains` who are no administrators.
+        sso_only / "ssoOnly": bool = false, since ACCESS_FORMAT;
         /// The settings of a `saml` provider.
         saml: Option<SamlProvider> = None, since APPLICATIONS_FORMAT;
     }

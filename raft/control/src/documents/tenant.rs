@@ -1,5 +1,7 @@
 //! The tenant document, and when it is valid.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::Patch;
@@ -53,6 +55,8 @@ document! {
         stored {
             /// Identifier.
             slug: Slug,
+            /// The revision in which each identity source was created, from format 6 on. See [`Tenant::source_id`].
+            source_revisions: BTreeMap<String, u64> = BTreeMap::new(),
         }
         members show_members {
             /// Name for people; the slug unless set.
@@ -91,7 +95,7 @@ impl Tenant {
     /// A tenant with defaults only. The machine sets its revision.
     pub fn new(slug: Slug, at: Timestamp) -> Self {
         let name = slug.as_str().to_owned();
-        Self { name, ..Self::with_defaults(slug, 0, at, at) }
+        Self { name, ..Self::with_defaults(slug, BTreeMap::new(), 0, at, at) }
     }
 
     /// The tenant with the patch merged in, or all errors in the result. `format` is the format of the cluster: a rule that

@@ -50,6 +50,7 @@ impl Machine {
         }
         let created = existing.is_none();
         let client = self.store_client(slug, &entry, client, at);
+        self.check_budget(&entry)?;
         Ok(Outcome::Client { created, client, secret_taken })
     }
 
@@ -95,8 +96,7 @@ impl Machine {
         let client = entry.clients.get(client_id).ok_or(Reject::ClientNotFound)?;
         check(precondition, Some(client.revision))?;
         self.state.deleted_revisions.remember(client_name(slug, client_id), client.revision);
-        let clients = entry.clients.without(client_id);
-        self.store(slug, entry.with_clients(clients));
+        self.store(slug, entry.with_client(client_id, None));
         Ok(Outcome::ClientDeleted { id: client.id })
     }
 
@@ -113,9 +113,9 @@ impl Machine {
         client.version = client.revision;
         client.updated_at = at;
         let client = Arc::new(client);
-        let clients = entry.clients.update(client.client_id.clone(), Arc::clone(&client));
+
         self.state.deleted_revisions.forget(&name);
-        self.store(slug, entry.with_clients(clients));
+        self.store(slug, entry.with_client(&client.client_id, Some(Arc::clone(&client))));
         client
     }
 }

@@ -9,6 +9,7 @@ use super::{Machine, check, invalid, limit};
 use crate::command::ScopesMode;
 use crate::documents::{Alg, IssuerMode, NewKey, Scope, ScopeCatalogue, Tenant, TenantPatch};
 use crate::envelope::Precondition;
+use crate::format::ACCESS_FORMAT;
 use crate::keyring::KeyRing;
 use crate::outcome::{Outcome, Reject};
 use crate::state::{TenantEntry, client_name, scopes_name, tenant_name};
@@ -45,18 +46,24 @@ impl Machine {
         }
         tenant.revision = self.next_revision(current, &tenant_name(slug));
         tenant.updated_at = at;
+        if self.state.format() >= ACCESS_FORMAT {
+            tenant.identify_sources(&base);
+        }
         let tenant = Arc::new(tenant);
-        let (clients, scopes) = match &existing {
-            Some(entry) => (entry.clients.clone(), Arc::clone(&entry.scopes)),
-            None => {
-                let revision = self.next_revision(None, &scopes_name(slug));
-                (OrdMap::new(), Arc::new(ScopeCatalogue { revision, ..ScopeCatalogue::standard() }))
-            }
+        let entry = if let Some(entry) = &existing {
+            entry.with_tenant(&self.issuer, Arc::clone(&tenant), keys)
+        } else {
+            let revision = self.next_revision(None, &scopes_name(slug));
+            let scopes = Arc::new(ScopeCatalogue { revision, ..ScopeCatalogue::standard() });
+            TenantEntry::new(&self.issuer, Arc::clone(&tenant), OrdMap::new(), scopes, keys)
         };
-        let entry = TenantEntry::new(&self.issuer, Arc::clone(&tenant), clients, scopes, keys);
         self.state.deleted_revisions.forget(&tenant_name(slug));
         self.state.deleted_revisions.forget(&scopes_name(slug));
         self.store(slug, entry);
+        // A budget may be set below what the tenant has.
+        if let Some(before) = existing.as_ref().filter(|_| tenant.settings.budgets == base.settings.budgets) {
+            self.check_budget(before)?;
+        }
         Ok(Outcome::Tenant { created: existing.is_none(), tenant })
     }
 
@@ -114,7 +121,23 @@ impl Machine {
         new.revision = old.revision + 1;
         let scopes = Arc::new(new);
         self.store(slug, entry.with_scopes(&self.issuer, Arc::clone(&scopes)));
+        self.check_budget(&entry)?;
         Ok(Outcome::Scopes { scopes })
+    }
+
+    /// Refuses the write that has changed `before`, if the tenant has grown beyond its budget. A tenant keeps what it has, and can
+    /// still switch things off, which may add a few bytes.
+    pub(super) fn check_budget(&self, before: &TenantEntry) -> Result<(), Reject> {
+        if self.state.format() < ACCESS_FORMAT {
+            return Ok(());
+        }
+        let after = self.entry(&before.tenant.slug)?;
+        let (bytes, budget) = (after.state_bytes(), after.tenant.settings.budgets().state_bytes as usize);
+        let slack = if bytes <= budget.saturating_mul(2) { limits::GROWTH_BEYOND_BUDGET } else { 0 };
+        if bytes > budget && bytes > before.state_bytes() + slack {
+            return Err(limit("bytes of this tenant (settings.budgets.stateBytes)", budget));
+        }
+        Ok(())
     }
 }
 

@@ -1,5 +1,6 @@
 //! Behaviour of the machine, one file a kind of document.
 
+mod access;
 mod applications;
 mod clients;
 mod cluster;

@@ -5,21 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::support::{ACME, TestMachine, WEB, finding, findings, put_client, put_tenant, slug};
+use super::support::{ACME, TestMachine, WEB, finding, findings, put_client, put_tenant, raised, slug};
 use crate::documents::{ClaimSource, ClientDefaults, Scope};
 use crate::format::{APPLICATIONS_FORMAT, FIRST_FORMAT, FIRST_PUBLISHED_FORMAT};
 use crate::{Command, Image, Issuer, Machine, Reject, ScopesMode};
-
-/// A bench with the tenant `acme`, of a cluster that was raised to each of these formats.
-fn raised(formats: &[u16]) -> TestMachine {
-    let mut bench = TestMachine::with_acme();
-    let members = BTreeMap::from([("n1".to_owned(), 1)]);
-    bench.run(Command::FormCluster { cluster_id: Uuid::from_u128(7), members }).unwrap();
-    for to in formats {
-        bench.run(Command::RaiseFormat { to: *to, seen: [1].into(), issuer: None }).unwrap();
-    }
-    bench
-}
 
 fn put_scope(claims: &Value) -> Command {
     let scope = serde_json::from_value(json!({"name": "groups", "claim_sources": claims})).unwrap();

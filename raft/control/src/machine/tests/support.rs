@@ -1,5 +1,6 @@
 //! A machine whose clock the test sets.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -221,4 +222,15 @@ pub(super) fn findings(result: Result<Outcome, Reject>) -> Vec<(String, String)>
 
 pub(super) fn finding(field: &str, code: &str) -> Vec<(String, String)> {
     vec![(field.to_owned(), code.to_owned())]
+}
+
+/// A bench with the tenant `acme`, of a cluster that was raised to each of these formats.
+pub(super) fn raised(formats: &[u16]) -> TestMachine {
+    let mut bench = TestMachine::with_acme();
+    let members = BTreeMap::from([("n1".to_owned(), 1)]);
+    bench.run(Command::FormCluster { cluster_id: Uuid::from_u128(7), members }).unwrap();
+    for to in formats {
+        bench.run(Command::RaiseFormat { to: *to, seen: [1].into(), issuer: None }).unwrap();
+    }
+    bench
 }
