@@ -19,14 +19,17 @@ use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::password_policy::Blacklist;
 use hellojohn_domain::rng::Rng;
-use hellojohn_http::api::health::{HealthState, state::HealthParts};
+use hellojohn_http::api::health::HealthState;
+use hellojohn_http::api::health::state::HealthParts;
 use hellojohn_http::api::openapi::LazyOpenApi;
 use hellojohn_http::server::cookies::CookieRules;
 use hellojohn_http::server::error::leader::LeaderRedirects;
 use hellojohn_http::server::middleware::origins::Origins;
 use hellojohn_http::server::state::{AppParts, AppState};
 use hellojohn_http::{Edge, EdgeParts, EdgeSettings};
-use hellojohn_service::authenticator::{AdminPolicy, Authenticator};
+use hellojohn_service::access::{AccessPolicy, AdminPolicy};
+use hellojohn_service::api_authorizer::ApiAuthorizer;
+use hellojohn_service::authenticator::Authenticator;
 use hellojohn_service::catalogue::{CatalogueService, CatalogueSettings};
 use hellojohn_service::console::{ConsoleService, ConsoleTickets};
 use hellojohn_service::delivery::{
@@ -150,13 +153,18 @@ impl Services {
             public_url: config.server.public_url.clone(),
             event_retention: config.audit.event_retention(),
         };
-        let catalogue = CatalogueService::new(plane.clone(), sealing.clone(), defaults);
+
         let policy = AdminPolicy {
             enforce: config.admin.enforce,
             subs: config.admin.subs.iter().cloned().collect(),
             tenants: Arc::clone(&admin_tenants),
         };
-        let authenticator = Authenticator::new(plane.clone(), stores.clone(), Arc::clone(&clock), policy);
+        let social =
+            Arc::new(SocialLogins::new(&config, sealing.clone(), outbound.clone(), Arc::clone(&clock))?);
+        let access = AccessPolicy::new(policy, Arc::clone(&social));
+        let catalogue = CatalogueService::new(plane.clone(), sealing.clone(), defaults, access.clone());
+        let authenticator =
+            Authenticator::new(plane.clone(), stores.clone(), Arc::clone(&clock), access.clone());
         let tokens =
             Arc::new(TokenIssuer::new(Arc::clone(&keys), Arc::clone(&rng), lifetimes, admin_tenants));
         let settings = Arc::new(AccountSettings::new(&config, blacklist));
@@ -173,7 +181,8 @@ impl Services {
             sealing: sealing.clone(),
             mails: mails.clone(),
             authenticator: authenticator.clone(),
-            social: SocialLogins::new(&config, sealing.clone(), outbound.clone(), Arc::clone(&clock))?,
+            social,
+            access: access.clone(),
             limits: limits.clone(),
             settings: Arc::clone(&settings),
             clock: Arc::clone(&clock),
@@ -181,6 +190,7 @@ impl Services {
         });
         let own_account = OwnAccountService::new(OwnAccountParts {
             login: login_service.clone(),
+            access: access.clone(),
             plane: plane.clone(),
             stores: stores.clone(),
             hashes: Arc::clone(&hashes),
@@ -190,6 +200,7 @@ impl Services {
         });
         let people = PeopleService::new(PeopleParts {
             login: login_service.clone(),
+            access: access.clone(),
             plane: plane.clone(),
             stores: stores.clone(),
             mails: mails.clone(),
@@ -203,6 +214,7 @@ impl Services {
             plane: plane.clone(),
             stores: stores.clone(),
             login_service: login_service.clone(),
+            access: access.clone(),
             authenticator: authenticator.clone(),
             tokens: Arc::clone(&tokens),
             settings: OAuthSettings::new(&config),
@@ -246,12 +258,13 @@ impl Services {
             stores: stores.clone(),
             refusals: Arc::new(RecentRefusals::new(Arc::clone(&clock))),
         };
-        let console = ConsoleService::new(tickets, login_service.clone(), authenticator, stores.clone());
+        let console = ConsoleService::new(tickets, login_service.clone(), access, stores.clone());
+        let authorizer = Arc::new(ApiAuthorizer { authenticator, console: console.clone() });
         let edge_with = |origins, forwards| {
             Edge::new(EdgeParts {
                 settings: edge_settings.clone(),
                 gate: Arc::new(catalogue.clone()),
-                authorizer: Arc::new(console.clone()),
+                authorizer: authorizer.clone(),
                 origins,
                 forwarder: forwarding::outbound(forwards, &plane),
                 limits: limits.clone(),

@@ -132,6 +132,13 @@ pub enum FamilyGrant {
 pub struct InvalidFamilyGrant;
 
 impl FamilyGrant {
+    /// Whether the client of a session is limited to its scope. Version 0.1 with format 4 stored logins at a provider as
+    /// [`Self::Login`], so `amr` is checked too.
+    pub fn is_delegated(self, amr: &[String]) -> bool {
+        self == Self::AuthorizationCode
+            || !FirstFactor::from_amr(amr).is_some_and(|first| first.is_typed_password())
+    }
+
     /// The name in the database.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -186,11 +193,9 @@ impl TokenFamily {
         self.revoked.is_none() && now < self.expires_at
     }
 
-    /// Whether the client is limited to its scope. Older releases stored logins at a provider as [`FamilyGrant::Login`], so
-    /// `amr` is checked too.
+    /// Whether the client is limited to its scope.
     pub fn is_delegated(&self) -> bool {
-        self.grant == FamilyGrant::AuthorizationCode
-            || !FirstFactor::from_amr(&self.amr).is_some_and(|first| first.is_typed_password())
+        self.grant.is_delegated(&self.amr)
     }
 }
 

@@ -11,7 +11,6 @@ use unicode_normalization::UnicodeNormalization as _;
 use uuid::Uuid;
 
 use super::email::Email;
-use super::first_factor::FirstFactor;
 
 /// Identifier of an account; the `sub` of its tokens.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -110,7 +109,7 @@ pub struct User {
     /// The name by which applications know the person; unique in the tenant. An account gets one at its first login at
     /// the latest.
     pub username: Option<String>,
-    /// The directory that checks its password.
+    /// The id of the directory that checks its password.
     pub directory: Option<String>,
     /// The name of its owner there.
     pub login_name: Option<String>,
@@ -182,12 +181,6 @@ impl User {
             (Some(given), Some(family)) => Some(format!("{given} {family}")),
             (given, family) => given.or(family).map(str::to_owned),
         }
-    }
-
-    /// Whether this first factor opens the account. That of a directory opens there only, so that it closes when the
-    /// directory disables its owner.
-    pub fn allows(&self, first: &FirstFactor) -> bool {
-        self.directory.as_ref().is_none_or(|own| matches!(first, FirstFactor::Directory(name) if name == own))
     }
 
     /// Whether failed logins lock the account at `now`. Such a lockout always ends by itself, so nobody can lock somebody out

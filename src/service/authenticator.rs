@@ -1,23 +1,21 @@
-//! Authenticates access tokens and decides who may administer.
+//! Authenticates access tokens.
 //!
 //! First the signature must fit a published key of the token's issuer. Then the tenant, client, session and account
 //! must still be live, according to the view and the user database, so a token ends with its session and not at its
 //! `exp`. A look-up that fails refuses the request. The key is chosen by issuer, tenant and kid alone.
 
-use std::collections::BTreeSet;
 use std::mem;
 use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 use futures::future::{BoxFuture, FutureExt as _};
 use hellojohn_cluster::ControlPlane;
-use hellojohn_control::documents::TenantStatus;
 use hellojohn_control::{KeyRing, Slug, TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::{AccessClaims, ExpectedClaims, TokenError, UnverifiedToken, keys_of};
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::role::Role;
-use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
 use serde_json::{Map, Value};
 
@@ -25,19 +23,9 @@ use super::principal::{ADMIN_SCOPE, Authorizer, Principal};
 use super::tokens::SYS_CLAIM;
 use super::user_store::UserStores;
 use super::{AdminRights, Code, Error, Result};
+use crate::access::client_tokens::check_client_token;
+use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, check_tenant};
 use crate::break_glass;
-
-/// Who may administer the installation.
-#[derive(Debug, Clone)]
-pub struct AdminPolicy {
-    /// `ADMIN_ENFORCE`. If off, any live token of an admin tenant may administer. Cluster mode refuses to run with
-    /// it off.
-    pub enforce: bool,
-    /// `ADMIN_SUBS`.
-    pub subs: BTreeSet<String>,
-    /// `ADMIN_TENANTS`.
-    pub tenants: Arc<[Slug]>,
-}
 
 /// The person that a verified access token speaks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,7 +60,7 @@ pub struct Authenticator {
     plane: ControlPlane,
     stores: UserStores,
     clock: Arc<dyn Clock>,
-    admins: AdminPolicy,
+    access: AccessPolicy,
     /// `jti` of the last break-glass token that was logged, and the minute in which it was.
     logged_break_glass: Arc<ArcSwapOption<(String, i64)>>,
 }
@@ -85,18 +73,18 @@ struct VerifiedToken {
     global: bool,
 }
 
-impl Authenticator {
-    /// Whether `ADMIN_SUBS` names the account.
-    pub(super) fn is_in_admin_subs(&self, user: UserId) -> bool {
-        self.admins.subs.contains(&user.to_string())
-    }
+/// The token of a user that has passed an access point.
+struct LiveToken {
+    user: User,
+    /// As in [`Principal`].
+    delegated: bool,
+    rights: AdminRights,
+}
 
+impl Authenticator {
     /// An authenticator that trusts the keys of `plane`'s view.
-    pub fn new(plane: ControlPlane, stores: UserStores, clock: Arc<dyn Clock>, admins: AdminPolicy) -> Self {
-        if !admins.enforce {
-            tracing::warn!("ADMIN_ENFORCE is off: every valid token of an admin tenant may administer");
-        }
-        Self { plane, stores, clock, admins, logged_break_glass: Arc::default() }
+    pub fn new(plane: ControlPlane, stores: UserStores, clock: Arc<dyn Clock>, access: AccessPolicy) -> Self {
+        Self { plane, stores, clock, access, logged_break_glass: Arc::default() }
     }
 
     /// The person that a token of ours speaks for. Does not check whether the session is still live.
@@ -129,75 +117,54 @@ impl Authenticator {
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         let verified = verify_for_any_audience(&view, token, self.clock.now())?;
         if verified.claims.sid.is_some() {
-            let (verified, standing) = self.check_live(verified).await?;
-            return Ok((verified.claims, Some(standing.user)));
+            let live = self.check_live(&verified, AccessPoint::Introspection).await?;
+            return Ok((verified.claims, Some(live.user)));
         }
-        self.check_client_live(&verified).await?;
+        check_client_token(&self.stores, &verified.entry, &verified.claims).await?;
         Ok((verified.claims, None))
     }
 
-    /// Checks the token of a client itself.
-    async fn check_client_live(&self, VerifiedToken { claims, entry, .. }: &VerifiedToken) -> Result<()> {
-        match entry.tenant.status {
-            TenantStatus::Active => {}
-            TenantStatus::Suspended => return Err(invalid_token("the tenant is suspended")),
-        }
-        // A client that was deleted and created again is another client.
-        let client = entry.clients.get(claims.client_id.as_str());
-        if client.is_none_or(|client| !client.enabled || claims.iat < client.created_at.secs()) {
-            return Err(invalid_token("the client is gone"));
-        }
-        // Without a database no token was ever denied.
-        if !self.stores.has_no_database(&entry.tenant) {
-            let mut work = self.stores.read(&entry.tenant).await?;
-            let denied = work.denied_jtis().contains(&claims.jti).await?;
-            if denied {
-                return Err(invalid_token("the token is denied"));
-            }
-        }
-        Ok(())
-    }
-
-    async fn check_live(&self, verified: VerifiedToken) -> Result<(VerifiedToken, TokenStatus)> {
-        let person = person_in(&verified.claims)?;
-        match verified.entry.tenant.status {
-            TenantStatus::Active => {}
-            TenantStatus::Suspended => return Err(invalid_token("the tenant is suspended")),
-        }
-        let TokenPerson { tenant, user, session, token_id: jti, .. } = person;
-        let standing = self
-            .stores
-            .token_status(&verified.entry.tenant, ClaimedSession { tenant, jti, session, user })
-            .await?;
-        let standing = standing.ok_or_else(|| invalid_token("the account is gone"))?;
-        let client = verified.entry.clients.get(verified.claims.client_id.as_str());
-        let client = client.filter(|client| client.enabled).map(|client| client.id);
-        let why = match &standing {
-            TokenStatus { denied: true, .. } => "the token is denied",
-            TokenStatus { session_live: false, .. } => "the session is over",
-            TokenStatus { client_uuid, .. } if client_uuid.is_none() || *client_uuid != client => {
-                "the client is gone"
-            }
-            TokenStatus { user, .. } => match user.status {
-                UserStatus::Active => return Ok((verified, standing)),
-                UserStatus::Disabled | UserStatus::Locked => "the account is not active",
-            },
+    async fn check_live(
+        &self,
+        VerifiedToken { claims, entry, .. }: &VerifiedToken,
+        point: AccessPoint,
+    ) -> Result<LiveToken> {
+        let refused = |refusal: AccessRefusal| match refusal {
+            AccessRefusal::NoAdministrator => Error::new(Code::Forbidden).context(refusal.explanation()),
+            _ => invalid_token(refusal.explanation()),
         };
-        Err(invalid_token(why))
+        let TokenPerson { tenant, user, session, token_id: jti, .. } = person_in(claims)?;
+        // Before the look-up, because the database of a suspended tenant may be gone.
+        check_tenant(&entry.tenant).map_err(refused)?;
+        let status =
+            self.stores.token_status(&entry.tenant, ClaimedSession { tenant, jti, session, user }).await?;
+        let TokenStatus { denied, session_live, client_uuid, grant, amr, user } =
+            status.ok_or_else(|| invalid_token("the account is gone"))?;
+        if denied {
+            return Err(invalid_token("the token is denied"));
+        }
+        let grant = grant.filter(|_| session_live).ok_or_else(|| invalid_token("the session is over"))?;
+        let client =
+            entry.clients.get(claims.client_id.as_str()).filter(|client| Some(client.id) == client_uuid);
+        let client = client.ok_or_else(|| invalid_token("the client is gone"))?;
+        let request = AccessRequest { point, entry, client: Some(client), user: &user, amr: &amr };
+        let rights = self.access.check_alone(&self.stores, &request).await?.map_err(refused)?;
+        Ok(LiveToken { user, delegated: grant.is_delegated(&amr), rights })
     }
 
     /// The owner of a live access token.
     ///
     /// # Errors
     /// `invalid_token`; `storage_unavailable` if a look-up fails.
-    pub(super) async fn find_owner(&self, bearer: &str) -> Result<TokenOwner> {
+    pub(super) async fn find_owner(&self, bearer: &str, point: AccessPoint) -> Result<TokenOwner> {
         let view = self.plane.view();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         let verified = verify_for_us(&view, token, self.clock.now())?;
-        let (VerifiedToken { mut claims, entry, .. }, standing) = self.check_live(verified).await?;
+        let LiveToken { user, delegated, .. } = self.check_live(&verified, point).await?;
+        let VerifiedToken { mut claims, entry, .. } = verified;
         let rights = mem::take(&mut claims.rights);
-        let principal = principal_of(claims, standing.delegated);
-        Ok(TokenOwner { principal, rights, entry, user: standing.user })
+        let principal = principal_of(claims, delegated);
+        Ok(TokenOwner { principal, rights, entry, user })
     }
 
     /// Logs the use of a break-glass token once a minute. Each write made with it has its own audit record.
@@ -232,73 +199,35 @@ impl Authenticator {
         if verified.claims.sid.is_none() {
             return self.find_service_account(verified).await;
         }
-        let (verified, standing) = self.check_live(verified).await?;
-        if standing.delegated && !verified.claims.scope.split(' ').any(|scope| scope == ADMIN_SCOPE) {
+        let LiveToken { user, delegated, rights } = self.check_live(&verified, AccessPoint::AdminApi).await?;
+        if delegated && !verified.claims.scope.split(' ').any(|scope| scope == ADMIN_SCOPE) {
             return forbidden("the token is for an application, which was not given the scope sys:admin");
         }
-        let rights = if self.admins.tenants.contains(&verified.entry.tenant.slug) {
-            self.rights_in_admin_tenant(&verified, &standing)?
-        } else {
-            // Tokens do not tell tenant roles, so that logins need not read them.
-            self.rights_of_account(&verified.entry, &standing.user).await?
-        };
-        if rights == AdminRights::None {
-            return forbidden("the tenant is not in ADMIN_TENANTS, and the person has no tenant role");
+        if rights == AdminRights::Installation {
+            if !verified.global {
+                return forbidden("the token is not from the global issuer");
+            }
+            // A token from before its user became an administrator gains nothing.
+            let claimed = claimed_rights(&verified.claims);
+            if !(claimed.is_admin && user.sys_admin
+                || claimed.has_role
+                || self.access.is_admin_by_settings(user.id))
+            {
+                return forbidden("not an administrator");
+            }
         }
-        Ok(Principal { rights, ..principal_of(verified.claims, standing.delegated) })
-    }
-
-    fn rights_in_admin_tenant(
-        &self,
-        verified: &VerifiedToken,
-        standing: &TokenStatus,
-    ) -> Result<AdminRights> {
-        if !verified.global {
-            return forbidden("the token is not from the global issuer");
-        }
-        if verified.entry.tenant.settings.user_store.is_some() {
-            return forbidden("a tenant with a database of its own has no administrators");
-        }
-        let claimed = claimed_rights(&verified.claims);
-        // The token may be older than a change in the database, so both must say it.
-        let flagged = claimed.is_admin && standing.user.sys_admin;
-        let role = claimed.has_role && standing.admin_role;
-        if !self.admins.enforce || flagged || role || self.admins.subs.contains(&verified.claims.sub) {
-            return Ok(AdminRights::Installation);
-        }
-        forbidden("not an administrator")
-    }
-
-    /// The rights of an account as the database tells them, without any token.
-    ///
-    /// # Errors
-    /// `storage_unavailable`.
-    pub(super) async fn rights_of_account(&self, entry: &TenantEntry, user: &User) -> Result<AdminRights> {
-        let roles = self.stores.read(&entry.tenant).await?.roles().of_user(user.id).await?;
-        if !self.admins.tenants.contains(&entry.tenant.slug) {
-            let roles: Vec<_> = roles.iter().filter_map(Role::in_tenant).collect();
-            return Ok(if roles.is_empty() {
-                AdminRights::None
-            } else {
-                AdminRights::Tenant(entry.tenant.slug.clone(), roles)
-            });
-        }
-        let has_role = roles.iter().any(|role| role.as_str() == Role::ADMIN);
-        let administers =
-            !self.admins.enforce || user.sys_admin || has_role || self.is_in_admin_subs(user.id);
-        let counts = administers && entry.tenant.settings.user_store.is_none();
-        Ok(if counts { AdminRights::Installation } else { AdminRights::None })
+        Ok(Principal { rights, ..principal_of(verified.claims, delegated) })
     }
 
     /// The client behind its own token, with the role that it has now.
     async fn find_service_account(&self, verified: VerifiedToken) -> Result<Principal> {
         let (claims, slug) = (&verified.claims, &verified.entry.tenant.slug);
         let role = verified.entry.clients.get(claims.client_id.as_str()).and_then(|client| client.admin_role);
-        let role = role.filter(|_| claims.sub == claims.client_id && !self.admins.tenants.contains(slug));
+        let role = role.filter(|_| claims.sub == claims.client_id && !self.access.is_admin_tenant(slug));
         let role = role.ok_or_else(|| {
             invalid_token("the token speaks for no person, and its client has no admin_role")
         })?;
-        self.check_client_live(&verified).await?;
+        check_client_token(&self.stores, &verified.entry, &verified.claims).await?;
         let rights = AdminRights::Tenant(slug.clone(), vec![role]);
         Ok(Principal { rights, ..principal_of(verified.claims, false) })
     }
@@ -310,7 +239,7 @@ fn forbidden<T>(why: &'static str) -> Result<T> {
 
 impl Authorizer for Authenticator {
     fn authenticate<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal>> {
-        async move { Ok(self.find_owner(bearer).await?.principal) }.boxed()
+        async move { Ok(self.find_owner(bearer, AccessPoint::AccountApi).await?.principal) }.boxed()
     }
 
     fn authorize_admin<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal>> {

@@ -2,8 +2,10 @@
 //!
 //! A service answers with [`Error`], and the HTTP crate translates it.
 
+pub mod access;
 pub mod account_fields;
 mod admin_rights;
+pub mod api_authorizer;
 pub mod audit;
 pub mod authenticator;
 pub mod break_glass;

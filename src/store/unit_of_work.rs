@@ -44,6 +44,8 @@ use super::pg::user_search::UserSearch;
 use super::pg::usernames::Usernames;
 use super::pg::users::Users;
 use super::tenant_generation::TenantGeneration;
+use crate::pg::client_revocations::ClientRevocations;
+use crate::pg::live_logins::LiveLogins;
 
 /// One transaction on the rows of one tenant, at isolation level READ COMMITTED. Dropping it rolls it back.
 #[derive(Debug)]
@@ -106,6 +108,8 @@ repositories! {
     client_assertions: ClientAssertions,
     sessions: Sessions,
     denied_jtis: DeniedJtis,
+    client_revocations: ClientRevocations,
+    live_logins: LiveLogins,
     totp: Totp,
     recovery_codes: RecoveryCodes,
     mfa_tokens: MfaTokens,

@@ -4,6 +4,7 @@ use axum::extract::{RawQuery, State};
 use axum::response::Response;
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::access::AccessRefusal;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::{Code, Error};
 use url::form_urlencoded::Serializer;
@@ -34,10 +35,13 @@ pub(super) async fn hand_over(
         Some(token) => state.login_service.browser_user(token).await?,
         None => None,
     };
-    let is_weak = match login.as_ref().filter(|login| !login.has_both_factors()) {
-        Some(login) => state.login_service.needs_two_factors(tenant.document(), None, login.user.id).await?,
-        None => false,
+    let refusal = match &login {
+        Some(login) => state.console.check_access(login).await?.err(),
+        None => None,
     };
+    let is_weak = refusal == Some(AccessRefusal::MfaRequired);
+    // The console itself tells a user that they administer nothing.
+    let is_enough = matches!(refusal, None | Some(AccessRefusal::NoAdministrator));
     let login = match login {
         // Without a second factor, another login would not help.
         Some(login)
@@ -45,7 +49,7 @@ pub(super) async fn hand_over(
         {
             return Ok(redirect(&request.link_and_return("account/security", None, None))?);
         }
-        Some(login) if !is_weak && (!must_be_fresh || state.console.is_fresh(&login).await?) => login,
+        Some(login) if is_enough && (!must_be_fresh || state.console.is_fresh(&login).await?) => login,
         former => {
             let here = format!("{}?{}", request.path, query.unwrap_or_default()).parse::<ReturnTo>().ok();
             request.two_factors = must_be_fresh || is_weak;

@@ -7,7 +7,9 @@ use hellojohn_control::documents::{
     AuthMethod, Client, ClientPatch, ClientType, NewClientSecret, SecretHash,
 };
 use hellojohn_control::format::APPLICATIONS_FORMAT;
-use hellojohn_control::{ClientId, Command, Outcome, Reject, Sealed, Slug, is_application_origin};
+use hellojohn_control::{
+    ClientId, Command, Outcome, Reject, Sealed, Slug, TenantEntry, is_application_origin,
+};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::client_secret::check_client_secret;
 use hellojohn_store::pg::refresh_tokens::RevokedSessions;
@@ -106,6 +108,8 @@ impl CatalogueService {
         check_origins(&patch, self.plane.view().format())?;
         let secret = self.client_secret(brought);
         let patch = protect_public_client(patch);
+        let changes_methods =
+            Box::pin(self.prepare_client_opening(context, slug, client_id, &patch, stores)).await?;
         let written = match context.principal.rights {
             AdminRights::Installation => self.write_client(context, slug, client_id, patch, &secret).await?,
             _ => Box::pin(self.write_client_of_own_tenant(context, slug, client_id, patch, &secret)).await?,
@@ -118,8 +122,34 @@ impl CatalogueService {
             // The job repeats it if it fails.
             wait_for_revocation(revoke_client_tokens(stores, &entry.tenant, put.client.id, self.plane.now()))
                 .await;
+        } else if changes_methods {
+            wait_for_revocation(Box::pin(self.end_closed_sessions(stores, slug))).await;
         }
         Ok(put)
+    }
+
+    /// Returns whether the patch changes the login methods of a client that exists.
+    async fn prepare_client_opening(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        client_id: &ClientId,
+        patch: &ClientPatch,
+        stores: &UserStores,
+    ) -> Result<bool> {
+        let view = self.plane.view();
+        let Some((before, old)) = view.tenant(slug).zip(view.client(slug, client_id)) else {
+            return Ok(false);
+        };
+        if patch.enabled.is_keep() && patch.providers.is_keep() || self.was_done(context) {
+            return Ok(false);
+        }
+        // The write itself says what is wrong with a patch.
+        let Ok(new) = old.merged(patch, view.format()) else { return Ok(false) };
+        let (changes_methods, mut after) = (new.providers != old.providers, TenantEntry::clone(before));
+        after.clients.insert(client_id.clone(), Arc::new(new));
+        self.prepare_opening(stores, [before, &after], Some(client_id)).await?;
+        Ok(changes_methods)
     }
 
     /// The write of a tenant's own admin.
@@ -327,8 +357,8 @@ impl CatalogueService {
         }
     }
 
-    /// Revokes every refresh token of a client and does not change the client. With a precondition, only if the client
-    /// has that revision.
+    /// Revokes every token of a client, its own ones too, and does not change the client. With a precondition, only if the
+    /// client has that revision.
     ///
     /// # Errors
     /// `tenant_not_found`, `client_not_found`, `precondition_failed`, `storage_unavailable`.
@@ -368,6 +398,7 @@ impl CatalogueService {
         }
         let mut work = stores.begin(&entry.tenant).await?;
         let (all, now) = (RevokedSessions::OfClient(client.id), self.plane.now());
+        work.client_revocations().record(Some(client.id), now).await?;
         // The first batch is committed together with the audit event, the others after it.
         work.refresh_tokens().revoke_some(all, now).await?;
         stores.commit_with_audit(work, &[*event]).await?;

@@ -7,6 +7,7 @@ mod archive;
 mod audit_copy;
 mod changes;
 mod clients;
+mod closed_sessions;
 mod errors;
 mod format;
 mod gate;
@@ -46,6 +47,7 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use self::spare_keys::SpareKeys;
+use crate::access::AccessPolicy;
 use crate::tokens::TokenLifetimes;
 use crate::write_context::WriteCondition;
 use crate::{Code, Error, Result, WriteContext};
@@ -75,6 +77,7 @@ pub struct CatalogueService {
     plane: ControlPlane,
     sealing: Sealing,
     defaults: CatalogueSettings,
+    access: AccessPolicy,
     /// One rotation at a time. A rotation waits until all nodes have its key, and a second one would be refused.
     rotations: Arc<Semaphore>,
     /// One key is made at a time, because it takes a whole core.
@@ -97,11 +100,17 @@ pub const MAX_WAITING_READS: usize = 128;
 
 impl CatalogueService {
     /// The use cases on `plane`.
-    pub fn new(plane: ControlPlane, sealing: Sealing, defaults: CatalogueSettings) -> Self {
+    pub fn new(
+        plane: ControlPlane,
+        sealing: Sealing,
+        defaults: CatalogueSettings,
+        access: AccessPolicy,
+    ) -> Self {
         Self {
             plane,
             sealing,
             defaults,
+            access,
             rotations: Arc::new(Semaphore::new(1)),
             minting: Arc::new(Semaphore::new(1)),
             spare_keys: SpareKeys::default(),

@@ -14,6 +14,7 @@ use super::saml_settings::{generate_keys, metadata_bytes};
 use super::tenant_rules::{TenantRules, check_dsn_is_known_to_all};
 use super::token_revocation::{DeletedDocument, TokenCleanup, revoke_tenant_tokens, wait_for_revocation};
 use super::{CHECKED_ATTEMPTS, CatalogueService, errors, tenant_admin_rules, unexpected};
+use crate::catalogue::closed_sessions::touches_login_methods;
 use crate::long_work::parse_message;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result, WriteContext};
@@ -26,7 +27,7 @@ const KEY_ATTEMPTS: usize = 3;
 
 impl CatalogueService {
     /// Creates or changes a tenant. Returns the document, whether it is new, and the log index. Suspending a tenant
-    /// ends its sessions for good.
+    /// or closing a login method ends its sessions for good.
     ///
     /// # Errors
     /// `forbidden`, `validation_failed`, `precondition_failed`, and the cluster's refusals.
@@ -42,6 +43,11 @@ impl CatalogueService {
         let current = self.plane.view().tenant(slug).map(|entry| Arc::clone(&entry.tenant));
         Box::pin(check_passkey_domain(&input, current.as_deref(), stores)).await?;
         Box::pin(generate_keys(&mut input, slug, current.as_deref(), self.plane.now())).await?;
+        let changes_methods = current.is_some() && touches_login_methods(&input) && !self.was_done(context);
+        if changes_methods {
+            Box::pin(self.prepare_tenant_opening(&context.principal.rights, slug, input.clone(), stores))
+                .await?;
+        }
         let (tenant, created, index) = match context.principal.rights {
             AdminRights::Installation => self.write_tenant(context, slug, input).await?,
             _ => Box::pin(self.write_own_tenant(context, slug, input)).await?,
@@ -49,8 +55,26 @@ impl CatalogueService {
         if tenant.status == TenantStatus::Suspended && !context.was_replayed() {
             // The job repeats it if it fails.
             wait_for_revocation(revoke_tenant_tokens(stores, &tenant, false, self.plane.now())).await;
+        } else if changes_methods {
+            wait_for_revocation(Box::pin(self.end_closed_sessions(stores, slug))).await;
         }
         Ok((tenant, created, index))
+    }
+
+    async fn prepare_tenant_opening(
+        &self,
+        rights: &AdminRights,
+        slug: &Slug,
+        input: TenantInput,
+        stores: &UserStores,
+    ) -> Result<()> {
+        let view = self.plane.view();
+        let before = rights.tenant(&view, slug)?;
+        // The write itself says what is wrong with a patch.
+        let Ok(tenant) = self.merged_tenant(&view, slug, input) else { return Ok(()) };
+        let mut after = TenantEntry::clone(before);
+        after.tenant = Arc::new(tenant);
+        self.prepare_opening(stores, [before, &after], None).await
     }
 
     /// Checks the resulting document without writing it. Rules that depend on other documents, such as limits, are

@@ -12,12 +12,10 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use futures::future::{BoxFuture, FutureExt as _};
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::user::UserStatus;
 pub use history::{LeaderChange, Minute, NodeHistory};
 pub use setup::{SetupAccess, SetupPart};
 pub use tickets::{ConsoleTickets, LINK_LIFE};
@@ -25,10 +23,11 @@ use uuid::Uuid;
 
 use self::tickets::{Holder, Ticket, TicketPurpose};
 use super::audit::{AccountAction, AccountEvent, AdminAction, AdminEvent, Administrator, Requester};
-use super::authenticator::{Authenticator, invalid_token};
+use super::authenticator::invalid_token;
 use super::login::{BrowserUser, LoginService};
 use super::user_store::UserStores;
-use super::{AdminRights, Authorizer, Code, Error, Principal, Result, break_glass};
+use super::{AdminRights, Code, Principal, Result, break_glass};
+use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessVerdict};
 
 /// The console as a client in security events. No tenant can take this name.
 const CLIENT: &str = "_console";
@@ -58,7 +57,7 @@ pub struct ConsoleUser {
 pub struct ConsoleService {
     tickets: ConsoleTickets,
     login: LoginService,
-    authenticator: Authenticator,
+    access: AccessPolicy,
     stores: UserStores,
     /// Links that were used, until they end. Links from before `started_at` may have been, too.
     used_links: Arc<Mutex<HashMap<Uuid, Timestamp>>>,
@@ -70,10 +69,10 @@ impl ConsoleService {
     pub fn new(
         tickets: ConsoleTickets,
         login: LoginService,
-        authenticator: Authenticator,
+        access: AccessPolicy,
         stores: UserStores,
     ) -> Self {
-        Self { tickets, login, authenticator, started_at: stores.now(), stores, used_links: Arc::default() }
+        Self { tickets, login, access, started_at: stores.now(), stores, used_links: Arc::default() }
     }
 
     /// Whether the login is recent, and showed every factor that the account has.
@@ -184,6 +183,12 @@ impl ConsoleService {
         Ok(SecretString::from(format!("{TOKEN_PREFIX}{}", sealed.expose())))
     }
 
+    /// The administrator behind a token of [`Self::api_token`]; `None` for any other token.
+    pub(crate) async fn principal_of_token(&self, bearer: &str) -> Result<Option<Principal>> {
+        let Some(token) = bearer.strip_prefix(TOKEN_PREFIX) else { return Ok(None) };
+        Ok(Some(self.user_of(self.open(TicketPurpose::Api, token)?).await?.principal))
+    }
+
     /// Ends the session of a person's cookie, at the issuer too. Does nothing if it has ended.
     ///
     /// # Errors
@@ -243,42 +248,26 @@ impl ConsoleService {
 
     async fn live_login(&self, tenant: &Slug, id: FamilyId) -> Result<BrowserUser> {
         let ended = || invalid_token("the session is over");
-        let (entry, at) = (self.stores.view().tenant(tenant).cloned().ok_or_else(ended)?, self.stores.now());
+        let entry = self.stores.view().tenant(tenant).cloned().ok_or_else(ended)?;
         let mut work = self.stores.read(&entry.tenant).await?;
-        let session = work.browser_sessions().find_live(id, at).await?.ok_or_else(ended)?.session;
-        self.login.target_of_session(&entry, &session).map_err(|_| ended())?;
-        let user = work.users().find_by_id(session.user_id).await?;
-        let user = user.filter(|user| user.status == UserStatus::Active).ok_or_else(ended)?;
-        let login = BrowserUser { session, user, at };
-        let is_weak = !login.has_both_factors()
-            && self.login.must_show_two_factors(&mut work, (&entry.tenant, None), &login.user).await?;
-        if is_weak { Err(ended()) } else { Ok(login) }
+        let session = work.browser_sessions().find_live(id, self.stores.now()).await?.ok_or_else(ended)?;
+        self.login.admit_browser_session(&mut work, session).await?.ok_or_else(ended)
+    }
+
+    /// Whether the console accepts a login, and with which rights.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `storage_unavailable`.
+    pub async fn check_access(&self, login: &BrowserUser) -> Result<AccessVerdict> {
+        let entry = self.stores.view().tenant(&login.session.tenant).cloned().ok_or(Code::TenantNotFound)?;
+        self.access.check_alone(&self.stores, &login.access_request(AccessPoint::Console, &entry, None)).await
     }
 
     async fn rights_of(&self, login: &BrowserUser) -> Result<AdminRights> {
-        let entry = self.stores.view().tenant(&login.session.tenant).cloned().ok_or(Code::TenantNotFound)?;
-        match self.authenticator.rights_of_account(&entry, &login.user).await? {
-            AdminRights::None => {
-                Err(Error::new(Code::Forbidden).detail("this account has no administrator's role"))
-            }
-            rights => Ok(rights),
-        }
-    }
-}
-
-/// Adds the console's tokens to the access tokens. Every node takes them, because writes go to the leader.
-impl Authorizer for ConsoleService {
-    fn authenticate<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal>> {
-        self.authenticator.authenticate(bearer)
-    }
-
-    fn authorize_admin<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal>> {
-        match bearer.strip_prefix(TOKEN_PREFIX) {
-            Some(token) => {
-                async move { Ok(self.user_of(self.open(TicketPurpose::Api, token)?).await?.principal) }
-                    .boxed()
-            }
-            None => self.authenticator.authorize_admin(bearer),
-        }
+        self.check_access(login).await?.map_err(|refusal| match refusal {
+            AccessRefusal::NoAdministrator => refusal.into(),
+            // Another login may help.
+            _ => invalid_token(refusal.explanation()),
+        })
     }
 }

@@ -11,6 +11,7 @@ use subtle::ConstantTimeEq as _;
 
 use super::tickets::{Holder, TicketPurpose};
 use super::{BRIEF, ConsoleService, TOKEN_PREFIX};
+use crate::access::check_tenant;
 use crate::{AdminRights, Code, Error, Result};
 
 /// What a link sets up.
@@ -109,7 +110,7 @@ impl ConsoleService {
     ///
     /// # Errors
     /// `invalid_mail_token`, as for every link that does not work; `forbidden` if a part with its name reaches further than
-    /// its domains.
+    /// its domains; `tenant_suspended`.
     pub fn open_setup_link(&self, tenant: &Slug, token: &str) -> Result<SetupAccess> {
         let (entry, now) =
             (self.stores.view().tenant(tenant).cloned().ok_or(Code::InvalidMailToken)?, self.stores.now());
@@ -131,6 +132,7 @@ impl ConsoleService {
                     .is_some_and(|own| own.expose().as_bytes().ct_eq(token.as_bytes()).into())
         });
         let (name, link) = found.ok_or(Code::InvalidMailToken)?;
+        check_tenant(&entry.tenant)?;
         let is_within = |domains: &[String]| {
             !domains.is_empty() && domains.iter().all(|domain| link.domains.contains(domain))
         };

@@ -4,6 +4,7 @@ use futures::future::BoxFuture;
 use hellojohn_store::StoreError;
 
 use super::LoginService;
+use crate::access::AccessRefusal;
 use crate::audit::{AccountEvent, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::{Code, Error};
@@ -38,6 +39,18 @@ impl AuditedError {
 impl From<Error> for AuditedError {
     fn from(error: Error) -> Self {
         Self { why: error.code().as_str(), error, already_audited: false }
+    }
+}
+
+impl From<AccessRefusal> for AuditedError {
+    fn from(refusal: AccessRefusal) -> Self {
+        let audited = Self::from(Error::from(refusal));
+        match refusal {
+            AccessRefusal::DirectoryOnly | AccessRefusal::SsoOnly => {
+                Self { why: refusal.audit_reason(), ..audited }
+            }
+            _ => audited,
+        }
     }
 }
 

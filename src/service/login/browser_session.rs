@@ -3,9 +3,9 @@
 //! The login itself is the same as for tokens; only its result differs. Every login creates a new session, to prevent session
 //! fixation. It ends the browser's former session in that tenant; sessions in other tenants stay.
 
-use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
@@ -15,7 +15,7 @@ use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::refresh_token::{Authentication, FamilyId, RevocationReason, TokenHash};
 use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_domain::rng;
-use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
@@ -26,6 +26,7 @@ use super::password::Credentials;
 use super::second_factor::both_factors::has_both_factors;
 use super::sequence::LoginOutcome;
 use super::session::NewSession;
+use crate::access::{AccessPoint, AccessRequest};
 use crate::audit::{AccountEvent, Requester};
 use crate::{Code, Principal, Result};
 
@@ -98,6 +99,16 @@ impl BrowserUser {
         }
     }
 
+    /// The request to pass an access point with this session.
+    pub(crate) fn access_request<'a>(
+        &'a self,
+        point: AccessPoint,
+        entry: &'a TenantEntry,
+        client: Option<&'a Client>,
+    ) -> AccessRequest<'a> {
+        AccessRequest { point, entry, client, user: &self.user, amr: &self.session.amr }
+    }
+
     /// Whether the login had two factors. If so, changing the password or deleting the account needs no second factor again.
     pub fn has_both_factors(&self) -> bool {
         has_both_factors(&self.session.amr)
@@ -121,7 +132,7 @@ impl LoginService {
     pub(super) fn target_of_entry(&self, entry: &BrowserEntry, first: &FirstFactor) -> Result<LoginTarget> {
         let browser =
             self.browser_target(&entry.tenant, entry.client_id.as_ref(), entry.return_to.clone())?;
-        self.check_login_policy(&browser.entry, browser.client.as_deref(), first, None)?;
+        self.0.access.check_method(&browser.entry, browser.client.as_deref(), first)?;
         Ok(LoginTarget::Browser(browser))
     }
 
@@ -273,60 +284,48 @@ impl LoginService {
         let Some(entry) = view.tenant(token.tenant()) else { return Ok(None) };
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         let found = work.browser_sessions().find(&TokenHash(token.hash()), self.0.clock.now()).await;
-        Ok(found?.map(|found| (work, found.session)))
+        Ok(found?.map(|session| (work, session)))
     }
 
-    /// The session of a token, if it is live: it has not ended, the account is active, and its login would still be allowed for
-    /// tenant and client. Updates its last use.
+    /// The user who is logged in with this token, if the session is live. Updates its last use.
     ///
     /// # Errors
     /// `storage_unavailable`: the caller must treat it as no session.
-    pub async fn live_browser_session(&self, token: &OpaqueToken) -> Result<Option<BrowserSession>> {
-        let view = self.0.plane.view();
-        let Some(entry) = view.tenant(token.tenant()) else { return Ok(None) };
-        let now = self.0.clock.now();
-        let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let found = work.browser_sessions().find(&TokenHash(token.hash()), now).await?;
-        let live = found.filter(|found| match found.status {
-            UserStatus::Active => self.target_of_session(entry, &found.session).is_ok(),
-            UserStatus::Disabled | UserStatus::Locked => false,
-        });
-        let Some(session) = live.map(|found| found.session) else { return Ok(None) };
-        let noted_before = Timestamp::from_millis(now.millis().saturating_sub(NOTED_EVERY_MILLIS));
-        work.browser_sessions().touch(session.id, now, noted_before).await?;
+    pub async fn browser_user(&self, token: &OpaqueToken) -> Result<Option<BrowserUser>> {
+        let Some((mut work, session)) = self.find_browser_session(token).await? else { return Ok(None) };
+        let Some(login) = self.admit_browser_session(&mut work, session).await? else { return Ok(None) };
+        let noted_before = Timestamp::from_millis(login.at.millis().saturating_sub(NOTED_EVERY_MILLIS));
+        work.browser_sessions().touch(login.session.id, login.at, noted_before).await?;
         // Losing this time in a power failure does no harm.
         work.commit_without_waiting_for_disk().await?;
-        Ok(Some(session))
+        Ok(Some(login))
     }
 
-    /// The person who is logged in with this token, if the session is live.
-    ///
-    /// # Errors
-    /// `storage_unavailable`.
-    pub async fn browser_user(&self, token: &OpaqueToken) -> Result<Option<BrowserUser>> {
-        let Some(session) = self.live_browser_session(token).await? else { return Ok(None) };
-        let view = self.0.plane.view();
-        let Some(entry) = view.tenant(&session.tenant) else { return Ok(None) };
-        let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let user = work.users().find_by_id(session.user_id).await?;
-        work.commit().await?;
-        Ok(user.map(|user| BrowserUser { session, user, at: self.0.clock.now() }))
-    }
-
-    /// The tenant and client of a session, if its way to log in is still allowed there.
-    ///
-    /// # Errors
-    /// `client_not_found`, and as [`Self::check_session_policy`].
-    pub(crate) fn target_of_session(
+    /// The user of a session that has not ended, if they could still log in where it began. An application and the console must
+    /// also check the session against themselves.
+    pub(crate) async fn admit_browser_session(
         &self,
-        entry: &Arc<TenantEntry>,
-        session: &BrowserSession,
-    ) -> Result<BrowserTarget> {
+        work: &mut UnitOfWork,
+        session: BrowserSession,
+    ) -> Result<Option<BrowserUser>> {
+        let Ok(BrowserTarget { entry, client, .. }) = self.target_of_session(&session) else {
+            return Ok(None);
+        };
+        let Some(user) = work.users().find_by_id(session.user_id).await? else { return Ok(None) };
+        let login = BrowserUser { session, user, at: self.0.clock.now() };
+        let request = login.access_request(AccessPoint::AccountPages, &entry, client.as_deref());
+        Ok(self.0.access.check(work, &request).await?.is_ok().then_some(login))
+    }
+
+    /// The tenant and the client at which a session began.
+    ///
+    /// # Errors
+    /// `invalid_token`, `client_not_found`.
+    pub(crate) fn target_of_session(&self, session: &BrowserSession) -> Result<BrowserTarget> {
+        let entry = self.0.plane.view().tenant(&session.tenant).cloned().ok_or(Code::InvalidToken)?;
         let client =
-            session.client.as_ref().map(|known| referenced_client(entry, known).ok_or(Code::ClientNotFound));
-        let client = client.transpose()?;
-        self.check_session_policy(entry, client.as_deref(), &session.amr, None)?;
-        Ok(BrowserTarget { entry: Arc::clone(entry), client, return_to: None })
+            session.client.as_ref().map(|known| referenced_client(&entry, known).ok_or(Code::ClientNotFound));
+        Ok(BrowserTarget { client: client.transpose()?, entry, return_to: None })
     }
 
     /// Starts a session of `user`. Takes effect when `work` is committed.

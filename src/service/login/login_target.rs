@@ -1,20 +1,18 @@
-//! What somebody logs in to, and whether the tenant and the client allow it.
+//! What a user logs in to: a tenant, and usually a client.
 
 use std::sync::Arc;
 
-use hellojohn_control::documents::{Client, GrantType, Tenant};
+use hellojohn_control::documents::{Client, GrantType};
 use hellojohn_control::{ClientId, Slug, TenantEntry, View};
 use hellojohn_domain::audit::truncate_visible;
 use hellojohn_domain::browser_session::ClientRef;
-use hellojohn_domain::first_factor::{FirstFactor, PASSWORD};
+use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mfa::PendingTarget;
 use hellojohn_domain::return_to::ReturnTo;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::{User, UserId};
-use hellojohn_store::UnitOfWork;
+use hellojohn_domain::user::User;
 
 use super::LoginService;
-use super::request_mail_link::check_tenant;
+use crate::access::{AccessPoint, AccessRequest};
 use crate::{Code, Error, Result};
 
 /// A client and its tenant, from one view.
@@ -63,6 +61,15 @@ impl LoginTarget {
         self.client().map(|client| client.client_id.as_str())
     }
 
+    /// The access request of a login that has shown these factors.
+    pub(crate) fn access_request<'a>(&'a self, user: &'a User, amr: &'a [String]) -> AccessRequest<'a> {
+        let point = match self {
+            Self::Tokens(_) => AccessPoint::TokenLogin,
+            Self::Browser(_) => AccessPoint::BrowserLogin,
+        };
+        AccessRequest { point, entry: self.entry(), client: self.client(), user, amr }
+    }
+
     /// The form that is stored with a pending login.
     pub(crate) fn pending(&self) -> PendingTarget {
         match self {
@@ -89,18 +96,17 @@ impl LoginService {
     /// The client of a request, if it allows logins with a password.
     ///
     /// # Errors
-    /// As [`Self::client_for_people`], and what [`Self::check_login_policy`] refuses.
+    /// As [`Self::client_for_people`], and what the access policy refuses.
     pub(super) fn client_for_password_login(
         &self,
         tenant: &Slug,
         client_id: &ClientId,
     ) -> Result<TenantClient> {
         let tenant_client = self.client_for_people(tenant, client_id)?;
-        self.check_login_policy(
+        self.0.access.check_method(
             &tenant_client.entry,
             Some(&tenant_client.client),
             &FirstFactor::Password,
-            None,
         )?;
         Ok(tenant_client)
     }
@@ -118,109 +124,6 @@ impl LoginService {
             return Err(Error::new(Code::UnauthorizedClient).detail(detail));
         }
         Ok(TenantClient { view, entry, client })
-    }
-
-    /// The policy of every grant. It is checked at the login and again at each use of a session: the tenant is active, the client
-    /// is enabled and allows this first factor, and a provider is available to both. `newcomer` is who gets a new grant of the
-    /// client. It is none while nobody is known, and for a grant that goes on: an address that becomes unconfirmed ends no session.
-    ///
-    /// # Errors
-    /// `tenant_suspended`, `client_disabled`, `provider_not_allowed`, `email_unverified`.
-    pub(super) fn check_login_policy(
-        &self,
-        entry: &TenantEntry,
-        client: Option<&Client>,
-        first: &FirstFactor,
-        newcomer: Option<&User>,
-    ) -> Result<()> {
-        match client {
-            Some(client) => check_client(entry, client)?,
-            None => check_tenant(&entry.tenant)?,
-        }
-        if !self.allows_way(entry, client, first) {
-            return Err(Code::ProviderNotAllowed.into());
-        }
-        let needs_address = client.is_some_and(|client| client.require_verified_email);
-        if needs_address && newcomer.is_some_and(|user| !user.email_verified) {
-            let detail =
-                "the e-mail address must be confirmed first: `/v1/auth/verify-email/start` mails a new link";
-            return Err(Error::new(Code::EmailUnverified).detail(detail));
-        }
-        Ok(())
-    }
-
-    /// Whether tenant and client have this way to log in. The tenant's own ways come with `password`, or by name.
-    pub(crate) fn allows_way(
-        &self,
-        entry: &TenantEntry,
-        client: Option<&Client>,
-        first: &FirstFactor,
-    ) -> bool {
-        let settings = &entry.tenant.settings;
-        let lists =
-            |name: &str| client.is_none_or(|client| client.providers.iter().any(|listed| listed == name));
-        let tenant_has = match first {
-            FirstFactor::Provider(name)
-                if settings.social_providers.get(name).is_none_or(|own| own.button) =>
-            {
-                return lists(name) && self.0.social.has(entry, client, name);
-            }
-            // People get there through the form with the address.
-            FirstFactor::Provider(name) => self.0.social.has(entry, client, name),
-            FirstFactor::Password => settings.logins.as_ref().is_none_or(|logins| logins.password),
-            FirstFactor::MailCode => settings.logins.as_ref().is_some_and(|logins| logins.mail_code),
-            FirstFactor::Passkey => settings.passkey_domain().is_some(),
-            FirstFactor::Directory(name) => {
-                settings.directories.get(name).is_some_and(|directory| directory.enabled)
-            }
-        };
-        tenant_has && (lists(PASSWORD) || lists(first.name()))
-    }
-
-    /// Whether the account has a role for which the tenant or the client demands two factors.
-    pub(crate) async fn must_show_two_factors(
-        &self,
-        work: &mut UnitOfWork,
-        (tenant, client): (&Tenant, Option<&Client>),
-        user: &User,
-    ) -> Result<bool> {
-        let named = two_factor_roles(tenant, client);
-        if named.is_empty() {
-            return Ok(false);
-        }
-        let roles = work.roles().of_user(user.id).await?;
-        let mut held = roles.iter().map(Role::as_str).chain(user.sys_admin.then_some(Role::ADMIN));
-        Ok(held.any(|role| named.iter().any(|name| *name == role)))
-    }
-
-    /// As [`Self::must_show_two_factors`], for a session that exists.
-    ///
-    /// # Errors
-    /// `storage_unavailable`.
-    pub async fn needs_two_factors(
-        &self,
-        tenant: &Tenant,
-        client: Option<&Client>,
-        user: UserId,
-    ) -> Result<bool> {
-        if two_factor_roles(tenant, client).is_empty() {
-            return Ok(false);
-        }
-        let mut work = self.0.stores.read(tenant).await?;
-        let Some(user) = work.users().find_by_id(user).await? else { return Ok(true) };
-        self.must_show_two_factors(&mut work, (tenant, client), &user).await
-    }
-
-    /// Checks the policy again for a session with this `amr`.
-    pub(crate) fn check_session_policy(
-        &self,
-        entry: &TenantEntry,
-        client: Option<&Client>,
-        amr: &[String],
-        newcomer: Option<&User>,
-    ) -> Result<()> {
-        let first = FirstFactor::from_amr(amr).ok_or(Code::ProviderNotAllowed)?;
-        self.check_login_policy(entry, client, &first, newcomer)
     }
 
     /// The target of a browser login. The caller must check whether it allows the login.
@@ -242,11 +145,6 @@ impl LoginService {
     }
 }
 
-fn two_factor_roles<'a>(tenant: &'a Tenant, client: Option<&'a Client>) -> Vec<&'a String> {
-    let of_tenant = tenant.settings.logins.iter().flat_map(|logins| &logins.two_factor_roles);
-    of_tenant.chain(client.into_iter().flat_map(|client| &client.two_factor_roles)).collect()
-}
-
 /// Whether the client has registered this redirect URI.
 ///
 /// # Errors
@@ -261,16 +159,4 @@ pub(crate) fn check_redirect_uri(client: &Client, sent: &str) -> Result<()> {
     let address = sent.split(['?', '#']).next().unwrap_or_default();
     Err(Error::bad_input(Code::InvalidParameter, detail)
         .context(format!("it sent {}", truncate_visible(address, 256))))
-}
-
-/// Checks the documents: the tenant is active, and the client is enabled.
-///
-/// # Errors
-/// `tenant_suspended`, `client_disabled`.
-pub(crate) fn check_client(entry: &TenantEntry, client: &Client) -> Result<()> {
-    check_tenant(&entry.tenant)?;
-    if !client.enabled {
-        return Err(Code::ClientDisabled.into());
-    }
-    Ok(())
 }

@@ -9,16 +9,16 @@ use hellojohn_domain::email::Email;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::sent_code::CodePurpose;
-use hellojohn_domain::user::{User, UserStatus};
+use hellojohn_domain::user::User;
 
 use super::LoginService;
 use super::audited::{AuditedError, AuditedResult};
 use super::browser_session::BrowserEntry;
 use super::constant_time::with_constant_time;
 use super::login_target::LoginTarget;
-use super::password_check::check_status;
 use super::sent_codes::CodeUse;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::access::{AccessRefusal, check_status};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
 use crate::limits::{LimitedAccount, LimitedAction};
@@ -45,9 +45,14 @@ impl LoginService {
         with_constant_time(async {
             let mut work = self.0.stores.begin(tenant).await?;
             let user = work.users().find_by_email(&email).await?;
-            let open = user
-                .as_ref()
-                .filter(|user| user.status == UserStatus::Active && user.allows(&FirstFactor::MailCode));
+            let open = match user.as_ref() {
+                Some(user) => {
+                    let amr = FirstFactor::MailCode.amr(&[]);
+                    let verdict = self.0.access.check(&mut work, &target.access_request(user, &amr)).await?;
+                    matches!(verdict, Ok(_) | Err(AccessRefusal::MfaRequired)).then_some(user)
+                }
+                None => None,
+            };
             let sent = match open {
                 Some(user) => {
                     let to = Recipient::of(Some(user), &email, requester.language);

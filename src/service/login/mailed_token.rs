@@ -8,7 +8,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::user::UserId;
 
 use super::LoginService;
-use super::request_mail_link::check_tenant;
+use crate::access::check_tenant;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::{Code, Result};
 

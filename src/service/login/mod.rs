@@ -53,7 +53,7 @@ use hellojohn_domain::clock::Clock;
 use hellojohn_domain::consent::ConsentPolicy;
 use hellojohn_domain::password_policy::{Blacklist, PasswordPolicy};
 use hellojohn_domain::rng::Rng;
-pub(crate) use login_target::{TenantClient, check_client, check_redirect_uri, client_ref};
+pub(crate) use login_target::{TenantClient, check_redirect_uri, client_ref};
 pub use logout::LogoutTokens;
 pub use passkey::PasskeyProof;
 pub use password::Credentials;
@@ -69,6 +69,7 @@ pub use sequence::LoginOutcome;
 pub use session::NewSession;
 pub(crate) use session::{NewTokenFamily, may_refresh};
 
+use crate::access::AccessPolicy;
 use crate::account_fields::password_policy_of;
 use crate::authenticator::Authenticator;
 use crate::delivery::{MailWriter, SmsSender};
@@ -169,7 +170,9 @@ pub struct LoginParts {
     /// Reads access tokens.
     pub authenticator: Authenticator,
     /// Identity providers.
-    pub social: SocialLogins,
+    pub social: Arc<SocialLogins>,
+    /// Decides who gets in.
+    pub access: AccessPolicy,
     /// LDAP directories.
     pub directories: DirectoryClient,
     /// Opens the secrets of tenants.

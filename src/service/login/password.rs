@@ -13,10 +13,10 @@ use hellojohn_domain::user::{PasswordHash, User};
 
 use super::audited::AuditedResult;
 use super::login_target::LoginTarget;
-use super::password_check::check_status;
 use super::second_factor::SecondFactorProof;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
+use crate::access::check_status;
 use crate::audit::{AccountEvent, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::{Code, Result};
@@ -64,7 +64,7 @@ impl LoginService {
         if let Some(route) = self.directory_route(&target.entry().tenant, &credentials.email).await? {
             return Box::pin(self.log_in_at_directory(requester, target, &route, credentials)).await;
         }
-        self.check_login_policy(target.entry(), target.client(), &FirstFactor::Password, None)?;
+        self.0.access.check_method(target.entry(), target.client(), &FirstFactor::Password)?;
         let typed = parse_password(&credentials.password)?;
         // An invalid address belongs to no account, so it counts for the caller's IP address only.
         let email = Email::parse(&credentials.email).ok();

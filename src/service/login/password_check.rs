@@ -5,12 +5,13 @@ use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::hash_pool::HashPoolError;
 use hellojohn_crypto::password::{Password, PasswordCheck};
 use hellojohn_domain::email::Email;
-use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use uuid::Uuid;
 
 use super::audited::{AuditedError, AuditedResult};
 use super::{LoginService, hash_pool_error};
+use crate::access::check_status;
 use crate::audit::{AccountEvent, AuditOutcome};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::{Code, Error, Result};
@@ -160,15 +161,5 @@ pub(super) fn check_status_and_lockout(user: &User, now: Timestamp) -> Result<()
     match user.locked_until.filter(|_| user.is_locked_out_at(now)) {
         Some(until) => Err(Error::locked_for(until.since(now))),
         None => Ok(()),
-    }
-}
-
-/// Whether an administrator disabled or locked the account. The lockout after wrong passwords does not count here: otherwise
-/// strangers could also keep out a person who logs in at a provider.
-pub(super) fn check_status(user: &User) -> Result<()> {
-    match user.status {
-        UserStatus::Active => Ok(()),
-        UserStatus::Disabled => Err(Code::AccountDisabled.into()),
-        UserStatus::Locked => Err(Code::AccountLocked.into()),
     }
 }

@@ -14,7 +14,7 @@ use hellojohn_domain::consent::OFFLINE_SCOPE;
 use hellojohn_domain::refresh_token::{
     FamilyGrant, RevocationReason, SealedSuccessor, TokenFamily, TokenHash,
 };
-use hellojohn_domain::user::{User, UserStatus};
+use hellojohn_domain::user::User;
 use hellojohn_store::Database;
 use hellojohn_store::pg::refresh_rotation::TokenRotation;
 use hellojohn_store::pg::refresh_tokens::PresentedToken;
@@ -22,6 +22,7 @@ use uuid::Uuid;
 
 use super::session::may_refresh;
 use super::{LoginService, REFRESH_OVERLAP};
+use crate::access::{AccessPoint, AccessRequest};
 use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, TokenSet, allowed_scopes, resources};
@@ -140,12 +141,19 @@ impl LoginService {
             RefreshDecision::Refuse(why) => return Err(log_refusal(&event, why)),
         };
         let (client, resources) =
-            self.check_refresh_policy(exchange, case).map_err(|why| log_refusal(&event, why))?;
-        if !super::has_both_factors(&presented.family.amr)
-            && Box::pin(self.needs_two_factors(&entry.tenant, Some(client), user.id)).await?
-        {
-            return Err(log_refusal(&event, "needs_two_factors"));
-        }
+            check_refresh_request(exchange, case).map_err(|why| log_refusal(&event, why))?;
+        let request = AccessRequest {
+            point: AccessPoint::Refresh,
+            entry,
+            client: Some(client),
+            user,
+            amr: &presented.family.amr,
+        };
+        self.0
+            .access
+            .check_alone(&self.0.stores, &request)
+            .await?
+            .map_err(|refusal| log_refusal(&event, refusal.audit_reason()))?;
         let (successor, scope, rotation) = match repeated {
             Some((successor, scope)) => (successor, allowed_scopes(entry, client, &scope), None),
             None => {
@@ -167,7 +175,7 @@ impl LoginService {
         let resources = resources::select_requested(resources, wanted)?;
         let family = &TokenFamily { resources, ..family.clone() };
         let rights = RightsClaims::of(entry, client, &access_scope);
-        let authority = self.read_role_claims_alone(entry, user.id, &rights).await?;
+        let authority = self.read_role_claims_alone(entry, family, &rights).await?;
         let named = match user.username {
             Some(_) => None,
             None => Some(Box::pin(self.with_username_alone(entry, user)).await?),
@@ -254,37 +262,6 @@ impl LoginService {
             RefreshDecision::ReturnSuccessor(token, scope)
         }))
     }
-
-    /// Repeats the checks of the login: tenant, client, way to log in, account. Returns the client and the audience that it still
-    /// has.
-    fn check_refresh_policy<'a>(
-        &self,
-        exchange: &RefreshRequest,
-        case: &PresentedRefresh<'a>,
-    ) -> std::result::Result<(&'a Client, Vec<String>), InvalidityReason> {
-        let (entry, PresentedToken { token: row, family }) = (case.entry, case.presented);
-        if exchange.client_id.as_ref().is_some_and(|client_id| *client_id != family.client_id) {
-            return Err("another_client_named");
-        }
-        // A client that was deleted and created again has another id.
-        let client = entry.clients.get(&family.client_id).filter(|client| client.id == family.client_uuid);
-        let client = client.ok_or("client_gone")?;
-        check_client_authentication(family, client, exchange.at_token_endpoint.as_ref())?;
-        self.check_session_policy(entry, Some(client), &family.amr, None)
-            .map_err(|error| error.code().as_str())?;
-        let lost_offline = |had: &ScopeName| {
-            had.as_str() == OFFLINE_SCOPE && allowed_scopes(entry, client, [had]).is_empty()
-        };
-        if !may_refresh(client) || row.scope.iter().any(lost_offline) {
-            return Err("grant_removed");
-        }
-        let resources = resources::still_allowed(client, &family.resources).ok_or("resources_removed")?;
-        // A lockout after failed logins does not count, or anybody could log other people out.
-        match case.user.status {
-            UserStatus::Active => Ok((client, resources)),
-            UserStatus::Disabled | UserStatus::Locked => Err("account_not_active"),
-        }
-    }
 }
 
 /// Whether the client is authenticated as this family requires. A confidential client that got the token by authenticating
@@ -323,4 +300,27 @@ fn log_refusal(event: &AccountEvent<'_>, why: InvalidityReason) -> Error {
 fn invalid_token(why: InvalidityReason) -> Error {
     let detail = "the refresh token is not valid any more: let the person log in again";
     Error::new(Code::InvalidRefreshToken).detail(detail).context(why)
+}
+
+/// Checks the request against the client. Returns the client and the audience that it still has.
+fn check_refresh_request<'a>(
+    exchange: &RefreshRequest,
+    case: &PresentedRefresh<'a>,
+) -> std::result::Result<(&'a Client, Vec<String>), InvalidityReason> {
+    let (entry, PresentedToken { token: row, family }) = (case.entry, case.presented);
+    if exchange.client_id.as_ref().is_some_and(|client_id| *client_id != family.client_id) {
+        return Err("another_client_named");
+    }
+    // A client that was deleted and created again has another id.
+    let client = entry.clients.get(&family.client_id).filter(|client| client.id == family.client_uuid);
+    let client = client.ok_or("client_gone")?;
+    check_client_authentication(family, client, exchange.at_token_endpoint.as_ref())?;
+
+    let lost_offline =
+        |had: &ScopeName| had.as_str() == OFFLINE_SCOPE && allowed_scopes(entry, client, [had]).is_empty();
+    if !may_refresh(client) || row.scope.iter().any(lost_offline) {
+        return Err("grant_removed");
+    }
+    let resources = resources::still_allowed(client, &family.resources).ok_or("resources_removed")?;
+    Ok((client, resources))
 }

@@ -13,6 +13,7 @@ use super::login_target::{BrowserTarget, LoginTarget, TenantClient};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::session::{NewSession, needs_no_consent_page};
 use super::{LoginService, parse_password};
+use crate::access::is_in_sso_only_domain;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
@@ -99,6 +100,10 @@ impl LoginService {
                 .detail("people with such an address log in with their company's password"));
         }
 
+        if is_in_sso_only_domain(tenant, &email) {
+            return Err(Error::new(Code::RegistrationClosed)
+                .detail("users with such an email address log in at their company's identity provider"));
+        }
         // Each registration costs a hash and reveals whether an address is taken.
         self.0.limits.count_action(LimitedAction::Register, requester.ip, None).await?;
         if settings.enumeration_safe {

@@ -3,15 +3,17 @@
 //! The answer and its time do not show whether the address has an account. An account gets at most one mail a minute for each
 //! purpose, at its own address.
 
-use hellojohn_control::documents::{Tenant, TenantStatus};
+use hellojohn_control::documents::Tenant;
 use hellojohn_control::{ClientId, Slug, Timestamp};
 use hellojohn_domain::email::Email;
+use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
 use super::constant_time::with_constant_time;
+use crate::access::check_tenant;
 use crate::account_fields::FieldErrors;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::authenticator::person_of;
@@ -148,7 +150,16 @@ impl LoginService {
         let (now, to) = (self.0.clock.now(), Recipient::of(user, email, requester.language));
         let kind = self.kind_for(&mut work, to.user, kind).await?;
         let link = self.0.mails.link(tenant, kind, &to, client_id, now)?;
-        let issued = work.mail_tokens().issue(&link.token, now).await?;
+        let is_of_use = match user.filter(|_| kind == MailKind::Reset) {
+            Some(user) => self
+                .0
+                .access
+                .check_account_method(&mut work, tenant, user, &FirstFactor::Password)
+                .await?
+                .is_ok(),
+            None => true,
+        };
+        let issued = is_of_use && work.mail_tokens().issue(&link.token, now).await?;
         let outcome = match (issued, user) {
             (true, _) => AuditOutcome::Ok,
             (false, Some(_)) => AuditOutcome::Refused("not_now"),
@@ -174,13 +185,4 @@ impl LoginService {
 /// The rate limit for a mail with a link.
 fn limited_action_of(kind: MailKind) -> LimitedAction {
     if kind == MailKind::Reset { LimitedAction::Forgot } else { LimitedAction::Verify }
-}
-
-/// # Errors
-/// `tenant_suspended`.
-pub(crate) fn check_tenant(tenant: &Tenant) -> Result<()> {
-    match tenant.status {
-        TenantStatus::Active => Ok(()),
-        TenantStatus::Suspended => Err(Code::TenantSuspended.into()),
-    }
 }

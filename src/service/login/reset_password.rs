@@ -14,10 +14,11 @@ use super::mailed_token::{MailedToken, event};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::session::needs_no_consent_page;
 use super::{LoginService, parse_password};
+use crate::access::AccessRefusal;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::limits::LimitedAction;
-use crate::{Code, Result};
+use crate::{Code, Error, Result};
 
 /// The request field with the new password.
 const NEW: &str = "new_password";
@@ -126,24 +127,36 @@ impl LoginService {
         hash: &PasswordHash,
     ) -> Result<Option<LoginOutcome>> {
         let mut work = self.0.stores.begin(&presented.entry.tenant).await?;
-        let account = work.users().find_for_update(user).await?;
-        let was_verified = account.ok_or(Code::InvalidMailToken)?.email_verified;
+        let account = work.users().find_for_update(user).await?.ok_or(Code::InvalidMailToken)?;
+        let (tenant, was_verified) = (&presented.entry.tenant, account.email_verified);
+        let opens =
+            self.0.access.check_account_method(&mut work, tenant, &account, &FirstFactor::Password).await?;
+        opens.map_err(|refusal| Error::new(Code::InvalidMailToken).context(refusal.explanation()))?;
         let now = self.0.clock.now();
         let reset = work.mail_tokens().reset(&presented.hash, hash, now).await?;
         reset.filter(|reset| *reset == user).ok_or(Code::InvalidMailToken)?;
         self.shut_out_strangers(&mut work, user, was_verified).await?;
         let user = work.users().find_by_id(user).await?.ok_or(Code::InvalidMailToken)?;
-        let (tenant, by) = (&presented.entry.tenant, Some(event.requester));
+        let by = Some(event.requester);
         let told = self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
         // The reset must not fail for want of a second factor.
-        let place = (tenant.as_ref(), tenant_client.map(|place| place.client.as_ref()));
-        let is_enough = !self.must_show_two_factors(&mut work, place, &user).await?;
-        let Some(tenant_client) = tenant_client.filter(|_| is_enough) else {
+        let mut target = tenant_client.cloned().map(LoginTarget::Tokens);
+        if let Some(wanted) = &target
+            && self
+                .0
+                .access
+                .check(&mut work, &wanted.access_request(&user, &FirstFactor::Password.amr(&[])))
+                .await?
+                == Err(AccessRefusal::MfaRequired)
+        {
+            target = None;
+        }
+        let Some(target) = target else {
             self.0.stores.commit_with_audit(work, &[*event]).await?;
             self.wake_mail_delivery(tenant, told);
             return Ok(None);
         };
-        let target = LoginTarget::Tokens(tenant_client.clone());
+
         let login = VerifiedLogin {
             target: &target,
             user: &user,

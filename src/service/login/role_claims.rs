@@ -2,12 +2,13 @@
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::ClaimSource;
+use hellojohn_domain::refresh_token::TokenFamily;
 use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
 use crate::Result;
+use crate::access::role_sources;
 use crate::tokens::RoleClaims;
 use crate::tokens::rights_claims::RightsClaims;
 
@@ -27,7 +28,7 @@ impl LoginService {
     pub(super) async fn read_role_claims_alone(
         &self,
         entry: &TenantEntry,
-        user: UserId,
+        family: &TokenFamily,
         rights: &RightsClaims<'_>,
     ) -> Result<RoleClaims> {
         let NeededClaims { system, roles, permissions } = self.needed_claims(entry, rights);
@@ -36,7 +37,7 @@ impl LoginService {
         }
         let look = async {
             let mut work = self.0.stores.read(&entry.tenant).await?;
-            self.read_role_claims(&mut work, entry, user, rights).await
+            self.read_role_claims(&mut work, entry, family, rights).await
         };
         Box::pin(look).await
     }
@@ -47,19 +48,20 @@ impl LoginService {
         &self,
         work: &mut UnitOfWork,
         entry: &TenantEntry,
-        user: UserId,
+        family: &TokenFamily,
         rights: &RightsClaims<'_>,
     ) -> Result<RoleClaims> {
         let wanted = self.needed_claims(entry, rights);
+        let (user, sources) = (family.user_id, role_sources(&entry.tenant, &family.amr));
         let mut authority = RoleClaims::default();
         if wanted.system || wanted.roles {
-            let roles = work.roles().of_user(user).await?;
+            let roles = work.roles().of_session(user, &sources).await?;
             let (system, roles) = roles.into_iter().partition(Role::is_system);
             authority.system = if wanted.system { system } else { Vec::new() };
             authority.roles = if wanted.roles { roles } else { Vec::new() };
         }
         if wanted.permissions {
-            let found = work.roles().permissions_of_user(user, MAX_PERMISSIONS + 1).await?;
+            let found = work.roles().permissions_of_session(user, &sources, MAX_PERMISSIONS + 1).await?;
             // An application would take a shortened list for the whole one.
             if found.len() > MAX_PERMISSIONS {
                 tracing::warn!(%user, "too many permissions for a token; it carries none");

@@ -17,10 +17,10 @@ use hellojohn_store::UnitOfWork;
 use super::LoginService;
 use super::audited::{AuditedError, AuditedResult};
 use super::login_target::LoginTarget;
-use super::password_check::check_status;
 use super::second_factor::pending_login::MfaRequired;
 use super::second_factor::{FactorAccount, SecondFactorProof, trusted_device};
 use super::session::NewSession;
+use crate::access::AccessRefusal;
 use crate::audit::{AccountAction, AccountEvent};
 use crate::{Code, Error};
 
@@ -79,25 +79,19 @@ impl LoginService {
         let event_of = |action| AccountEvent { action, ..event };
 
         // Account state.
-        check_status(user)?;
-        if !user.allows(first) {
-            return Err(AuditedError::new(Code::ProviderNotAllowed, "not_by_its_directory"));
-        }
-        // For a browser the authorization endpoint checks this, so that it can show a page.
-        if let LoginTarget::Tokens(place) = target {
-            self.check_login_policy(&place.entry, Some(&place.client), first, Some(user))?;
-        }
+        let is_demanded =
+            match self.0.access.check(&mut work, &target.access_request(user, &first.amr(&[]))).await? {
+                Ok(_) => false,
+                Err(AccessRefusal::MfaRequired) => true,
+                Err(refusal) => return Err(refusal.into()),
+            };
 
         // Second factor.
-        let is_demanded = !first.is_two_factors()
-            && self.must_show_two_factors(&mut work, (tenant, target.client()), user).await?;
         let mut account = FactorAccount::load(&self.0, &mut work, tenant, user).await?;
         let methods = if first.is_two_factors() { Vec::new() } else { account.methods().await? };
         // A browser gets its session, in which the person can set one up. No application accepts it before.
         if is_demanded && methods.is_empty() && matches!(target, LoginTarget::Tokens(_)) {
-            let detail =
-                "a role of this account needs a second factor: the person must set one up at /account";
-            return Err(Error::new(Code::UnmetAuthenticationRequirements).detail(detail).into());
+            return Err(AccessRefusal::MfaRequired.into());
         }
         if let SecondFactorInput::Pending { token, .. } = second {
             account.pending = Some(token);

@@ -15,7 +15,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::authorization_code::{AuthorizationCode, CODE_TTL};
 use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_domain::return_to::ReturnTo;
-use hellojohn_domain::user::{User, UserStatus};
+use hellojohn_domain::user::User;
 use url::form_urlencoded;
 
 use super::authorization_request::{
@@ -24,8 +24,9 @@ use super::authorization_request::{
 use super::authorize_outcome::ConsentPrompt;
 use super::current_login::CurrentLogin;
 use super::{AuthorizationResponse, AuthorizeOutcome, LoginPrompt, OAuthService, Params, TenantHint};
+use crate::access::{AccessPoint, AccessRefusal, AccessRequest, check_client};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::login::{TenantClient, check_client, check_redirect_uri, client_ref};
+use crate::login::{TenantClient, check_redirect_uri, client_ref};
 use crate::{AdminRights, Code, Error, Result};
 
 /// The parameter with the time at which the request began, signed.
@@ -120,12 +121,12 @@ impl OAuthService {
         let named = params.get("tenant_id").map(str::to_owned);
         let whereabouts = TenantHint { path, named, token: None };
         let tenant_client = self.find_client(&whereabouts, &client_id)?;
-        check_client(&tenant_client.entry, &tenant_client.client).map_err(|error| {
-            let detail = match error.code() {
-                Code::ClientDisabled => "the client is disabled: set enabled: true for it here",
+        check_client(&tenant_client.entry, &tenant_client.client).map_err(|refusal| {
+            let detail = match refusal {
+                AccessRefusal::ClientDisabled => "the client is disabled: set enabled: true for it here",
                 _ => "the tenant is suspended: set status: active for it here",
             };
-            error.detail(detail)
+            Error::from(refusal).detail(detail)
         })?;
         let sent = params.get("redirect_uri");
         let [address, challenge, state] =
@@ -162,13 +163,7 @@ impl OAuthService {
             return Err(another_person_expected());
         }
         let login = login.filter(|login| !another(login));
-        if let Some(login) = login.as_ref().filter(|login| !login.has_two_factors())
-            && self
-                .0
-                .login_service
-                .needs_two_factors(&tenant_client.entry.tenant, Some(&tenant_client.client), login.user)
-                .await?
-        {
+        if login.as_ref().is_some_and(|login| login.lacks_mfa) {
             request.two_factors = TwoFactors::Required;
         }
         // The person has just shown every factor they have. Another login would not help.
@@ -266,9 +261,7 @@ impl OAuthService {
         let TenantClient { entry, client, .. } = &proven.tenant_client;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         let user = work.users().find_for_update(login.user).await?;
-        let Some(user) = user.filter(|user| user.status == UserStatus::Active) else {
-            return Err(Code::LoginRequired.into());
-        };
+        let user = user.ok_or(Code::LoginRequired)?;
         let event = AccountEvent {
             requester: asked.requester,
             action: AccountAction::Authorize,
@@ -283,12 +276,21 @@ impl OAuthService {
             self.0.stores.commit_with_audit(work, &[event]).await?;
             return Err(Code::AccessDenied.into());
         }
-        let admitted =
-            self.0.login_service.check_session_policy(entry, Some(client), &login.amr, Some(&user));
-        if let Err(error) = admitted {
+        let access = AccessRequest {
+            point: AccessPoint::Authorize,
+            entry,
+            client: Some(client),
+            user: &user,
+            amr: &login.amr,
+        };
+        if let Err(refusal) = self.0.access.check(&mut work, &access).await? {
             work.rollback();
-            if error.code() != Code::EmailUnverified || request.prompt.none {
-                return Err(error);
+            match refusal {
+                AccessRefusal::EmailUnverified if !request.prompt.none => {}
+                AccessRefusal::UserDisabled | AccessRefusal::UserLocked => {
+                    return Err(Code::LoginRequired.into());
+                }
+                _ => return Err(refusal.into()),
             }
             let login_service = &self.0.login_service;
             login_service

@@ -1,12 +1,13 @@
 //! Client authentication (RFC 6749 §2.3, OpenID Connect Core §9).
 
 use hellojohn_control::ClientId;
-use hellojohn_control::documents::{AuthMethod, Client, TenantStatus};
+use hellojohn_control::documents::{AuthMethod, Client};
 use hellojohn_crypto::secret::SecretString;
 use sha2::{Digest as _, Sha256};
 use subtle::{Choice, ConstantTimeEq as _};
 
 use super::{OAuthService, TenantHint};
+use crate::access::{AccessRefusal, check_client};
 use crate::login::TenantClient;
 use crate::{Code, Error, Result};
 
@@ -38,12 +39,14 @@ const REGISTERED_FOR_KEYS: &str = "this client is registered for private_key_jwt
 
 /// # Errors
 /// `invalid_client` for a disabled client, and in a suspended tenant.
-pub(super) fn check_enabled(tenant_client: &TenantClient) -> Result<()> {
-    match tenant_client.entry.tenant.status {
-        TenantStatus::Active if tenant_client.client.enabled => Ok(()),
-        TenantStatus::Active => Err(invalid_client("it is disabled")),
-        TenantStatus::Suspended => Err(invalid_client("its tenant is suspended")),
-    }
+pub(super) fn check_enabled(TenantClient { entry, client, .. }: &TenantClient) -> Result<()> {
+    check_client(entry, client).map_err(|refusal| {
+        invalid_client(if refusal == AccessRefusal::ClientDisabled {
+            "it is disabled"
+        } else {
+            "its tenant is suspended"
+        })
+    })
 }
 
 impl OAuthService {

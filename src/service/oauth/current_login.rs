@@ -4,15 +4,19 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
+use hellojohn_control::documents::Tenant;
+use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_domain::authorization_code::AuthorizingSession;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_domain::refresh_token::TokenFamily;
+use hellojohn_domain::user::{User, UserId};
 
 use super::OAuthService;
 use super::authorization_request::{AuthorizationRequest, TwoFactors};
 use super::authorize::AuthorizeInput;
-use crate::authenticator::person_of;
-use crate::login::{TenantClient, has_both_factors};
-use crate::principal::Authorizer as _;
+use crate::access::{AccessPoint, AccessRefusal, AccessRequest};
+use crate::authenticator::{TokenOwner, person_of};
+use crate::login::{BrowserUser, TenantClient, has_both_factors};
 use crate::{Code, Result};
 
 /// How far a provider's clock may be behind. The provider tells when the person was authenticated.
@@ -27,57 +31,66 @@ pub(super) struct CurrentLogin {
     /// When the person was authenticated. A provider may have done so before the session began.
     auth_time: Timestamp,
     pub(super) amr: Vec<String>,
+    /// Whether a role of the user needs a second factor that the login lacks.
+    pub(super) lacks_mfa: bool,
 }
 
 impl OAuthService {
-    /// The login in this tenant, if the client allows its way of logging in.
+    /// The login in this tenant, unless the client refuses it for good. The user can still add a second factor or confirm their
+    /// email address.
     pub(super) async fn current_login(
         &self,
         asked: &AuthorizeInput<'_>,
-        tenant_client: &TenantClient,
+        TenantClient { entry, client, .. }: &TenantClient,
     ) -> Result<Option<CurrentLogin>> {
-        let tenant = &tenant_client.entry.tenant.slug;
-        if let Some(bearer) = asked.bearer.as_ref().filter(|_| self.0.settings.allow_bearer_session) {
-            let principal = match self.0.authenticator.authenticate(bearer.expose()).await {
-                Ok(principal) => principal,
+        let found = match asked.bearer.as_ref().filter(|_| self.0.settings.allow_bearer_session) {
+            Some(bearer) => self.login_of_token(&entry.tenant, bearer.expose()).await?,
+            None => self.login_of_cookie(&entry.tenant, asked.sessions).await?,
+        };
+        let Some((login, user)) = found else { return Ok(None) };
+        let request = AccessRequest {
+            point: AccessPoint::Authorize,
+            entry,
+            client: Some(client),
+            user: &user,
+            amr: &login.amr,
+        };
+        Ok(match self.0.access.check_alone(&self.0.stores, &request).await? {
+            Ok(_) | Err(AccessRefusal::EmailUnverified) => Some(login),
+            Err(AccessRefusal::MfaRequired) => Some(CurrentLogin { lacks_mfa: true, ..login }),
+            Err(_) => None,
+        })
+    }
+
+    async fn login_of_token(&self, tenant: &Tenant, bearer: &str) -> Result<Option<(CurrentLogin, User)>> {
+        let TokenOwner { principal, user, .. } =
+            match self.0.authenticator.find_owner(bearer, AccessPoint::AccountApi).await {
                 Err(error) if error.code() == Code::InvalidToken => return Ok(None),
-                Err(error) => return Err(error),
+                owner => owner?,
             };
-            let person = person_of(&principal)?;
-            // A token that an application got by a code must not get further codes.
-            if person.tenant != *tenant || principal.delegated {
-                return Ok(None);
-            }
-            let mut work = self.0.stores.begin(&tenant_client.entry.tenant).await?;
-            let family = work.refresh_tokens().find_family(person.session).await?;
-            work.commit().await?;
-            let family = family.filter(|family| self.allows(tenant_client, &family.amr));
-            return Ok(family.map(|family| CurrentLogin {
-                user: person.user,
-                authorizer: AuthorizingSession::Family(family.id),
-                began: family.created_at,
-                auth_time: family.auth_time,
-                amr: family.amr,
-            }));
+        let person = person_of(&principal)?;
+        // A token that an application got by a code must not get further codes.
+        if person.tenant != tenant.slug || principal.delegated {
+            return Ok(None);
         }
-        let Some(token) = asked.sessions.of(tenant) else { return Ok(None) };
-        let session = self.0.login_service.live_browser_session(token).await?;
-        let session = session.filter(|session| self.allows(tenant_client, &session.amr));
-        Ok(session.map(|session| CurrentLogin {
-            user: session.user_id,
-            authorizer: AuthorizingSession::Browser(session.id),
-            began: session.created_at,
-            auth_time: session.auth_time,
-            amr: session.amr,
+        let family = self.0.stores.read(tenant).await?.refresh_tokens().find_family(person.session).await?;
+        Ok(family.map(|TokenFamily { id, created_at: began, auth_time, amr, .. }| {
+            let authorizer = AuthorizingSession::Family(id);
+            (CurrentLogin { user: user.id, authorizer, began, auth_time, amr, lacks_mfa: false }, user)
         }))
     }
 
-    /// Whether the client allows a login by these methods.
-    fn allows(&self, tenant_client: &TenantClient, amr: &[String]) -> bool {
-        self.0
-            .login_service
-            .check_session_policy(&tenant_client.entry, Some(&tenant_client.client), amr, None)
-            .is_ok()
+    async fn login_of_cookie(
+        &self,
+        tenant: &Tenant,
+        cookie: &CookieTokens,
+    ) -> Result<Option<(CurrentLogin, User)>> {
+        let Some(token) = cookie.of(&tenant.slug) else { return Ok(None) };
+        Ok(self.0.login_service.browser_user(token).await?.map(|BrowserUser { session, user, .. }| {
+            let BrowserSession { id, created_at: began, auth_time, amr, .. } = session;
+            let authorizer = AuthorizingSession::Browser(id);
+            (CurrentLogin { user: user.id, authorizer, began, auth_time, amr, lacks_mfa: false }, user)
+        }))
     }
 }
 

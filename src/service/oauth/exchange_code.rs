@@ -13,11 +13,12 @@ use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::refresh_token::{
     Authentication, FamilyGrant, FamilyId, RevocationReason, TokenFamily, TokenHash,
 };
-use hellojohn_domain::user::{User, UserStatus};
+use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
 use super::authorization_request::{may_not_use, missing_parameter};
 use super::{OAuthService, Params};
+use crate::access::{AccessPoint, AccessRequest, check_status};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::login::{NewTokenFamily, TenantClient};
 use crate::tokens::{TokenSet, allowed_scopes, resources};
@@ -167,9 +168,8 @@ impl OAuthService {
         if let Err(why) = check_parameters(&tenant_client.client, code, params) {
             return Ok(Err(why));
         }
-        match user.status {
-            UserStatus::Active => {}
-            UserStatus::Disabled | UserStatus::Locked => return Ok(Err("account_not_active")),
+        if let Err(refusal) = check_status(user) {
+            return Ok(Err(refusal.audit_reason()));
         }
         let consent = work.consents().find(user.id, tenant_client.client.id).await?;
         if consent.and_then(|consent| consent.revoked_at).is_some_and(|revoked| revoked >= code.created_at) {
@@ -180,7 +180,7 @@ impl OAuthService {
         };
         let authenticated = match code.authorizer {
             AuthorizingSession::Browser(session) => {
-                let live = work.browser_sessions().find_live(session, now).await?.map(|found| found.session);
+                let live = work.browser_sessions().find_live(session, now).await?;
                 let live = live.filter(|session| session.user_id == user.id);
                 live.map(|BrowserSession { amr, auth_time, sid, .. }| {
                     (Authentication { amr, auth_time }, Some(sid))
@@ -193,14 +193,16 @@ impl OAuthService {
             }
         };
         let Some((authentication, browser_session)) = authenticated else { return Ok(Err("session_over")) };
-        let admitted = self.0.login_service.check_session_policy(
-            &tenant_client.entry,
-            Some(&tenant_client.client),
-            &authentication.amr,
-            Some(user),
-        );
-        if let Err(error) = admitted {
-            return Ok(Err(error.code().as_str()));
+        let TenantClient { entry, client, .. } = tenant_client;
+        let request = AccessRequest {
+            point: AccessPoint::CodeExchange,
+            entry,
+            client: Some(client),
+            user,
+            amr: &authentication.amr,
+        };
+        if let Err(refusal) = self.0.access.check(work, &request).await? {
+            return Ok(Err(refusal.audit_reason()));
         }
         Ok(Ok(CodeGrant { authentication, browser_session, resources }))
     }

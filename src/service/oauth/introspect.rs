@@ -1,16 +1,15 @@
 //! Token introspection (RFC 7662). A token that the caller may not see is answered like one that does not exist.
 
-use hellojohn_control::documents::TenantStatus;
-use hellojohn_control::{Slug, TenantEntry, Timestamp};
+use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::jwt::AccessClaims;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::user::UserStatus;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use subtle::ConstantTimeEq as _;
 
 use super::{ClientProof, OAuthService, PresentedClient, TenantHint};
+use crate::access::{AccessPoint, AccessRequest};
 use crate::login::{TenantClient, may_refresh};
 use crate::tokens::{join_scopes, person_claims};
 use crate::{Code, Error, Result};
@@ -181,16 +180,27 @@ impl OAuthService {
         let user = work.users().find_by_id(presented.family.user_id).await?;
         let now = self.0.clock.now();
         let (row, family) = (presented.token, presented.family);
+        let client = entry
+            .clients
+            .get(&family.client_id)
+            .filter(|client| client.id == family.client_uuid && may_refresh(client));
+        let (Some(client), Some(user)) = (client, user) else { return Ok(None) };
+        let request = AccessRequest {
+            point: AccessPoint::Introspection,
+            entry,
+            client: Some(client),
+            user: &user,
+            amr: &family.amr,
+        };
         let usable = family.is_live_at(now)
             && row.is_unused_at(now)
-            && user.as_ref().is_some_and(|user| user.status == UserStatus::Active)
-            && may_still_refresh(entry, &family.client_id, family.client_uuid);
+            && self.0.access.check(&mut work, &request).await?.is_ok();
         let known = asker.is_none_or(|tenant_client| tenant_client.client.id == family.client_uuid);
         Ok((usable && known).then(|| Introspection {
             active: true,
             scope: Some(join_scopes(&row.scope)),
             client_id: Some(family.client_id.as_str().to_owned()),
-            username: user.as_ref().and_then(|user| person_claims::preferred_username(entry, user)),
+            username: person_claims::preferred_username(entry, &user),
             exp: Some(row.expires_at.secs()),
             iat: Some(row.created_at.secs()),
             sub: Some(family.user_id.to_string()),
@@ -214,10 +224,4 @@ fn may_see(tenant_client: &TenantClient, claims: &AccessClaims) -> bool {
 
 fn made_at(created_at: Timestamp) -> i64 {
     created_at.secs()
-}
-
-/// Whether the tenant is active and the client may refresh.
-fn may_still_refresh(entry: &TenantEntry, client_id: &hellojohn_control::ClientId, uuid: uuid::Uuid) -> bool {
-    let client = entry.clients.get(client_id).filter(|client| client.id == uuid && client.enabled);
-    entry.tenant.status == TenantStatus::Active && client.is_some_and(|client| may_refresh(client))
 }

@@ -16,6 +16,7 @@ use super::authorization_request::invalid_parameter;
 use super::id_token_hint::{LogoutHint, read_logout_hint};
 use super::{AuthorizationResponse, OAuthService, PageTenant, Params, TenantHint};
 use crate::audit::Requester;
+use crate::login::BrowserUser;
 use crate::{Code, Error, Result};
 
 /// A logout request with what the browser sent along.
@@ -142,7 +143,7 @@ impl OAuthService {
             (None, None) => true,
         };
         for token in sessions.iter().filter(|token| may_be(token.tenant())) {
-            if let Some(session) = self.0.login_service.live_browser_session(token).await? {
+            if let Some(BrowserUser { session, .. }) = self.0.login_service.browser_user(token).await? {
                 return Ok(Some(session));
             }
         }

@@ -49,6 +49,7 @@ use super::authenticator::Authenticator;
 use super::login::LoginService;
 use super::tokens::TokenIssuer;
 use super::user_store::UserStores;
+use crate::access::AccessPolicy;
 
 /// Settings of the OAuth endpoints.
 #[derive(Debug, Clone)]
@@ -80,6 +81,8 @@ pub struct OAuthParts {
     pub stores: UserStores,
     /// People and their sessions.
     pub login_service: LoginService,
+    /// Decides who gets in.
+    pub access: AccessPolicy,
     /// Reads access tokens.
     pub authenticator: Authenticator,
     /// Makes tokens.

@@ -76,7 +76,7 @@ impl OAuthService {
 
     /// Whether this is one of them.
     pub fn allows_way(&self, hosted: &PageTenant, first: &FirstFactor) -> bool {
-        self.0.login_service.allows_way(&hosted.entry, hosted.client(), first)
+        self.0.access.allows_method(&hosted.entry, hosted.client(), first)
     }
 
     /// Finds the tenant of a page, and its client if one is named. If the request names no tenant, it is the only

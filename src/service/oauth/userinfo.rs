@@ -4,6 +4,7 @@ use hellojohn_control::{ScopeName, Slug};
 use serde_json::{Map, Value};
 
 use super::OAuthService;
+use crate::access::AccessPoint;
 use crate::authenticator::TokenOwner;
 use crate::tokens::person_claims;
 use crate::tokens::rights_claims::RightsClaims;
@@ -18,7 +19,8 @@ impl OAuthService {
     /// # Errors
     /// `invalid_token`; `insufficient_scope` without `openid`; `storage_unavailable`.
     pub async fn userinfo(&self, path: Option<&Slug>, bearer: &str) -> Result<Map<String, Value>> {
-        let TokenOwner { principal, rights, entry, user } = self.0.authenticator.find_owner(bearer).await?;
+        let TokenOwner { principal, rights, entry, user } =
+            self.0.authenticator.find_owner(bearer, AccessPoint::Userinfo).await?;
         if path.is_some_and(|path| path.as_str() != principal.tenant) {
             return Err(Error::new(Code::InvalidToken).context("the token is of another tenant"));
         }

@@ -8,17 +8,19 @@ use hellojohn_domain::refresh_token::{FamilyGrant, RevocationReason};
 use hellojohn_domain::user::{PasswordHash, User};
 
 use super::OwnAccountService;
+use crate::access::{AccessPoint, AccessRequest};
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::authenticator::{TokenPerson, person_of};
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login::NewTokenFamily;
-use crate::login::SecondFactorProof;
 use crate::login::audited::AuditedResult;
 use crate::login::login_target::LoginTarget;
 use crate::login::second_factor::both_factors::ShownBothFactors;
 use crate::login::second_factor::events_with_factor;
-use crate::login::{BrowserUser, NewBrowserSession, NewSession, hash_pool_error, parse_password};
+use crate::login::{
+    BrowserUser, NewBrowserSession, NewSession, NewTokenFamily, SecondFactorProof, hash_pool_error,
+    parse_password,
+};
 use crate::tokens::{TokenSet, allowed_scopes};
 use crate::{Code, Error, Principal, Result};
 
@@ -81,10 +83,7 @@ impl OwnAccountService {
         browser_user: &BrowserUser,
         change: &PasswordChange,
     ) -> Result<NewBrowserSession> {
-        let view = self.0.plane.view();
-        let entry = view.tenant(&browser_user.session.tenant).ok_or(Code::InvalidToken)?;
-        // The client may allow provider logins only. This checks how the session began, not whether passwords are allowed.
-        let goal = LoginTarget::Browser(self.0.login.target_of_session(entry, &browser_user.session)?);
+        let goal = LoginTarget::Browser(self.0.login.target_of_session(&browser_user.session)?);
         let owner =
             PasswordOwner { person: &person_of(&browser_user.principal())?, goal: &goal, scope: Vec::new() };
         match self.change_password_with_audit(requester, &owner, change).await? {
@@ -163,7 +162,14 @@ impl OwnAccountService {
             self.0.login.check_both_factors(work, &goal.entry().tenant, person, &user, proof, event).await?;
         let ShownBothFactors { mut work, authentication: was, used } = shown;
         // Checks the way in which the session began. The client need not allow password logins.
-        self.0.login.check_session_policy(goal.entry(), goal.client(), &was.amr, None)?;
+        let point = match goal {
+            LoginTarget::Tokens(_) => AccessPoint::AccountApi,
+            LoginTarget::Browser(_) => AccessPoint::AccountPages,
+        };
+        self.0
+            .access
+            .check(&mut work, &AccessRequest { point, ..goal.access_request(&user, &was.amr) })
+            .await??;
         let (now, old) = (self.0.clock.now(), user.password_hash.as_ref());
         work.mail_tokens().drop_all_of_user(user.id).await?;
         let kept = work.users().record_login(user.id, old, &FirstFactor::Password, now).await?

@@ -173,12 +173,18 @@ impl OwnAccountService {
         user: &User,
     ) -> Result<()> {
         use hellojohn_domain::first_factor::FirstFactor::{MailCode, Passkey, Password};
-        let allows = |first| self.0.login.allows_way(entry, None, &first);
-        let is_left = user.directory.is_some()
-            || user.password_hash.is_some() && allows(Password)
-            || user.email_verified && allows(MailCode)
-            || allows(Passkey) && work.passkeys().opens_alone(user.id).await?
+        let has_passkey = work.passkeys().opens_alone(user.id).await?;
+        let mut is_left = user.directory.is_some()
             || work.identities().links(user.id).await?.iter().any(|link| !link.is_ended);
+        for (first, has_it) in [
+            (Password, user.password_hash.is_some()),
+            (MailCode, user.email_verified),
+            (Passkey, has_passkey),
+        ] {
+            is_left |= has_it
+                && self.0.access.allows_method(entry, None, &first)
+                && self.0.access.check_account_method(work, &entry.tenant, user, &first).await?.is_ok();
+        }
         if is_left {
             Ok(())
         } else {

@@ -27,6 +27,7 @@ pub(crate) use profile::update_account;
 pub use provider_links::ProviderLink;
 pub use second_factor::{MfaStatus, Reauthentication};
 
+use crate::access::AccessPolicy;
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::authenticator::{TokenPerson, person_of};
 use crate::limits::RateLimiter;
@@ -40,6 +41,8 @@ use crate::{Code, Principal, Result};
 pub struct OwnAccountParts {
     /// Checks passwords and second factors, and starts the session that follows a new password.
     pub login: LoginService,
+    /// Decides who gets in.
+    pub access: AccessPolicy,
     /// Tenants and clients.
     pub plane: ControlPlane,
     /// The user databases.

@@ -36,7 +36,7 @@ impl OwnAccountService {
         let account = LimitedAccount::User(&person.tenant, person.user);
         self.0.limits.count_action(LimitedAction::MfaEnroll, requester.ip, Some(account)).await?;
         let FreshAccount { mut work, entry, user, .. } = self.begin_fresh(principal).await?;
-        if parts.is_administrator(&mut work, &user).await? {
+        if self.0.access.is_administrator(&mut work, &user).await? {
             return Err(Error::new(Code::Forbidden).detail("administrators get no codes by SMS"));
         }
         let within = person.session.0.as_bytes();

@@ -1,6 +1,7 @@
 //! Mail a person the link with which they choose a password.
 
 use hellojohn_control::Slug;
+use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::user::{UserId, UserStatus};
 
@@ -31,6 +32,14 @@ impl PeopleService {
         }
         if user.status != UserStatus::Active {
             return Err(Error::invalid_field("user_id", "not_active", "enable or unlock the account first"));
+        }
+        if let Err(refusal) = self
+            .0
+            .access
+            .check_account_method(&mut work, &entry.tenant, &user, &FirstFactor::Password)
+            .await?
+        {
+            return Err(Error::invalid_field("user_id", "no_password_login", refusal.explanation()));
         }
         let kind = if user.password_hash.is_some() { MailKind::Reset } else { MailKind::Invite };
         let (now, to) =

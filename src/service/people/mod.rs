@@ -35,6 +35,7 @@ pub use import::{ImportLine, ImportedLine, MAX_IMPORT, SubmittedLine, UserImport
 pub use roles::NameChanges;
 pub use scim::{ScimCaller, ScimChange, ScimResource};
 
+use crate::access::AccessPolicy;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::MailWriter;
 use crate::implied_tenant::{client_with_uuid, implied_tenant};
@@ -48,6 +49,8 @@ use crate::{AdminRights, Code, Error, Principal, Result};
 pub struct PeopleParts {
     /// Ends pending logins and removes second factors.
     pub login: LoginService,
+    /// Decides who gets in.
+    pub access: AccessPolicy,
     /// Tenants.
     pub plane: ControlPlane,
     /// The user databases.

@@ -15,16 +15,17 @@ use hellojohn_control::documents::{Client, SamlApplication, SamlValue};
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::rng;
+use hellojohn_domain::role::Role;
 use hellojohn_domain::saml_subject::{NameId, SamlParty, SamlSubject};
 use hellojohn_domain::user::User;
-use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::saml::NewSamlSession;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::SamlService;
+use crate::access::{AccessPoint, AccessRefusal, check_client, role_sources};
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::login::{BrowserUser, check_client};
+use crate::login::BrowserUser;
 use crate::long_work::parse_message;
 use crate::{Code, Error, Result};
 
@@ -198,9 +199,12 @@ impl SamlService<'_> {
         login: &BrowserUser,
     ) -> Result<Option<Error>> {
         let (session, CheckedRequest { request, begun, .. }) = (&login.session, checked);
-        if let Err(error) = self.login.check_session_policy(entry, Some(client), &session.amr, None) {
-            return Ok(Some(error));
-        }
+        let access = login.access_request(AccessPoint::Saml, entry, Some(client));
+        let lacks_mfa = match self.parts.access.check_alone(&self.parts.stores, &access).await? {
+            Ok(_) => false,
+            Err(AccessRefusal::MfaRequired) => true,
+            Err(refusal) => return Ok(Some(refusal.into())),
+        };
         let is_old = |most: u32| begun.since(session.auth_time).as_secs() > u64::from(most);
         let must_be_new = request.force || client.default_max_age.is_some_and(is_old);
         if must_be_new && (session.created_at < *begun || session.auth_time.plus(SKEW) < *begun) {
@@ -209,9 +213,7 @@ impl SamlService<'_> {
                     .detail("the person's provider did not ask them to log in again"),
             ));
         }
-        let is_weak = !login.has_both_factors()
-            && (request.two_factors
-                || self.login.needs_two_factors(&entry.tenant, Some(client), login.user.id).await?);
+        let is_weak = lacks_mfa || request.two_factors && !login.has_both_factors();
         let detail = "the application insists on a second factor: the person must set one up at /account";
         Ok(is_weak.then(|| Error::new(Code::UnmetAuthenticationRequirements).detail(detail)))
     }
@@ -233,6 +235,7 @@ impl SamlService<'_> {
         } else {
             self.login.with_username(&mut work, entry, user).await?
         };
+        let roles = work.roles().of_session(user.id, &role_sources(tenant, &session.amr)).await?;
         let no_name = || {
             Error::new(Code::EmailUnverified)
                 .detail("the application knows people by their address, and the account has none")
@@ -240,7 +243,7 @@ impl SamlService<'_> {
         let value = match settings.name_id {
             // mod_auth_mellon finds the session to end by this name alone, so each must have its own.
             SamlValue::Transient => self.new_id(),
-            value => values_of(&mut work, user, value).await?.pop().ok_or_else(no_name)?,
+            value => values_of(user, &roles, value).pop().ok_or_else(no_name)?,
         };
         let format = match settings.name_id {
             SamlValue::Id => "2.0:nameid-format:persistent",
@@ -253,10 +256,10 @@ impl SamlService<'_> {
             attributes: vec![("Format".to_owned(), format!("urn:oasis:names:tc:SAML:{format}"))],
         };
         let subject = &SamlSubject { name_id, session_index: Some(self.new_id()) };
-        let mut attributes = Vec::new();
-        for (name, value) in attributes_of(settings) {
-            attributes.push((name, values_of(&mut work, user, value).await?));
-        }
+        let attributes: Vec<_> = attributes_of(settings)
+            .into_iter()
+            .map(|(name, value)| (name, values_of(user, &roles, value)))
+            .collect();
         let new = NewAssertion {
             id: &self.new_id(),
             audience: &settings.entity_id,
@@ -320,7 +323,7 @@ fn is_unconfirmed(client: &Client, settings: &SamlApplication, user: &User) -> b
     !user.email_verified && (client.require_verified_email || is_told && !user.email.is_placeholder())
 }
 
-async fn values_of(work: &mut UnitOfWork, user: &User, value: SamlValue) -> Result<Vec<String>> {
+fn values_of(user: &User, roles: &[Role], value: SamlValue) -> Vec<String> {
     let one = match value {
         SamlValue::Id => Some(user.id.to_string()),
         SamlValue::Email => {
@@ -332,17 +335,10 @@ async fn values_of(work: &mut UnitOfWork, user: &User, value: SamlValue) -> Resu
         SamlValue::Name => user.name(),
         SamlValue::Transient => None,
         SamlValue::Roles => {
-            return Ok(work
-                .roles()
-                .of_user(user.id)
-                .await?
-                .into_iter()
-                .filter(|role| !role.is_system())
-                .map(String::from)
-                .collect());
+            return roles.iter().filter(|role| !role.is_system()).cloned().map(String::from).collect();
         }
     };
-    Ok(one.into_iter().collect())
+    one.into_iter().collect()
 }
 
 fn answer(checked: &CheckedRequest, response: &str) -> SsoOutcome {

@@ -27,6 +27,7 @@ use serde_json::{Map, Value, json};
 use self::rights_claims::RightsClaims;
 use super::principal::ADMIN_SCOPE;
 use super::{Code, Error, Result};
+use crate::access::client_tokens::new_token_id;
 
 /// The claim with an administrator's rights, inside `custom`.
 pub const SYS_CLAIM: &str = "urn:hellojohn:sys";
@@ -245,7 +246,7 @@ impl TokenIssuer {
             exp: now.plus(lifetime).secs(),
             iat: now.secs(),
             nbf: now.secs(),
-            jti: rng::uuid(self.rng.as_ref()).to_string(),
+            jti: new_token_id(self.rng.as_ref(), client, now).to_string(),
             amr: Vec::new(),
             acr: None,
             custom: None,

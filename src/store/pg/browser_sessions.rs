@@ -9,27 +9,20 @@ use std::net::IpAddr;
 use hellojohn_control::Timestamp;
 use hellojohn_domain::browser_session::{BrowserSession, ClientRef};
 use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
-use hellojohn_domain::user::{UserId, UserStatus};
+use hellojohn_domain::user::UserId;
+use sqlx::Row as _;
 use sqlx::postgres::PgRow;
-use sqlx::{FromRow, Row as _};
 use uuid::Uuid;
 
 use super::outbox::{and_notify, and_notify_clients_of_browser};
 use super::rows::{moment, optional_parsed, parsed, to_db};
 use crate::error::StoreError;
+use crate::pg::rows::{DomainRow, read_row};
 use crate::unit_of_work::UnitOfWork;
 
 /// The browser sessions of the unit of work's tenant.
 #[derive(Debug)]
 pub struct BrowserSessions<'a>(pub(crate) &'a mut UnitOfWork);
-
-/// A session that was not ended, and the status of its account. The caller judges both.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FoundBrowserSession {
-    pub session: BrowserSession,
-    /// The account's status.
-    pub status: UserStatus,
-}
 
 const INSERT: &str = "INSERT INTO browser_sessions (tenant, id, token_hash, user_id, client_uuid, client_id, amr, \
     auth_time, created_at, expires_at, last_used_at, user_agent, ip) \
@@ -39,12 +32,12 @@ const EXTEND: &str = "UPDATE browser_sessions SET expires_at = GREATEST(expires_
     WHERE tenant = $1 AND token_hash = $2 AND revoked_at IS NULL";
 
 const FIND: &str = "SELECT b.tenant, b.id, COALESCE(b.sid, b.id) AS sid, b.user_id, b.client_uuid, b.client_id, b.amr, b.auth_time, b.created_at, \
-    b.expires_at, u.status FROM browser_sessions b JOIN users u ON u.tenant = b.tenant AND u.id = b.user_id \
+    b.expires_at FROM browser_sessions b \
     WHERE b.tenant = $1 AND b.token_hash = $2 AND b.revoked_at IS NULL AND b.expires_at > $3";
 
 // Locked until the end of the unit of work, so that a concurrent logout waits and sees what was granted meanwhile.
 const FIND_LIVE: &str = "SELECT b.tenant, b.id, COALESCE(b.sid, b.id) AS sid, b.user_id, b.client_uuid, b.client_id, b.amr, b.auth_time, b.created_at, \
-    b.expires_at, u.status FROM browser_sessions b JOIN users u ON u.tenant = b.tenant AND u.id = b.user_id \
+    b.expires_at FROM browser_sessions b \
     WHERE b.tenant = $1 AND b.id = $2 AND b.revoked_at IS NULL AND b.expires_at > $3 FOR SHARE OF b";
 
 const TOUCH: &str = "UPDATE browser_sessions SET last_used_at = $3 \
@@ -99,10 +92,12 @@ pub(super) const END_BY_CLIENT: &str =
 
 pub(super) const END_BY_TENANT: &str = end_several!("$2", "$3", " ORDER BY id LIMIT 5000");
 
-impl FromRow<'_, PgRow> for FoundBrowserSession {
-    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+pub(super) const END_LISTED: &str = end_several!("$3", "$4", " AND id = ANY($2) ORDER BY id");
+
+impl DomainRow for BrowserSession {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
         let (uuid, client_id) = (row.try_get("client_uuid")?, optional_parsed(row, "client_id")?);
-        let session = BrowserSession {
+        Ok(Self {
             id: FamilyId(row.try_get("id")?),
             sid: FamilyId(row.try_get("sid")?),
             tenant: parsed(row, "tenant")?,
@@ -112,8 +107,7 @@ impl FromRow<'_, PgRow> for FoundBrowserSession {
             auth_time: moment(row, "auth_time")?,
             created_at: moment(row, "created_at")?,
             expires_at: moment(row, "expires_at")?,
-        };
-        Ok(Self { session, status: parsed(row, "status")? })
+        })
     }
 }
 
@@ -163,10 +157,10 @@ impl BrowserSessions<'_> {
         &mut self,
         hash: &TokenHash,
         now: Timestamp,
-    ) -> Result<Option<FoundBrowserSession>, StoreError> {
+    ) -> Result<Option<BrowserSession>, StoreError> {
         let (connection, tenant, call) = self.0.call("browser_sessions.find")?;
-        let query = sqlx::query_as(FIND).bind(tenant.as_str()).bind(hash.0.as_slice()).bind(to_db(now));
-        call.run(query.fetch_optional(connection)).await
+        let query = sqlx::query(FIND).bind(tenant.as_str()).bind(hash.0.as_slice()).bind(to_db(now));
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// The session, if it was not ended and has not expired at `now`. It is locked until the unit of work ends.
@@ -174,10 +168,10 @@ impl BrowserSessions<'_> {
         &mut self,
         id: FamilyId,
         now: Timestamp,
-    ) -> Result<Option<FoundBrowserSession>, StoreError> {
+    ) -> Result<Option<BrowserSession>, StoreError> {
         let (connection, tenant, call) = self.0.call("browser_sessions.find_live")?;
-        let query = sqlx::query_as(FIND_LIVE).bind(tenant.as_str()).bind(id.0).bind(to_db(now));
-        call.run(query.fetch_optional(connection)).await
+        let query = sqlx::query(FIND_LIVE).bind(tenant.as_str()).bind(id.0).bind(to_db(now));
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
     /// Stores a use at `now`, if the last stored one was at `before` or earlier.

@@ -13,8 +13,6 @@ pub struct DeniedJtis<'a>(pub(crate) &'a mut UnitOfWork);
 const INSERT: &str = "INSERT INTO denied_jti (tenant, jti, expires_at) VALUES ($1, $2, $3) \
     ON CONFLICT (tenant, jti) DO NOTHING";
 
-const CONTAINS: &str = "SELECT EXISTS (SELECT 1 FROM denied_jti WHERE tenant = $1 AND jti = $2)";
-
 impl DeniedJtis<'_> {
     /// Revokes the access token `jti` until `expires_at`, its own end. Repeating it changes nothing.
     pub async fn insert(&mut self, jti: &str, expires_at: Timestamp) -> Result<(), StoreError> {
@@ -22,11 +20,5 @@ impl DeniedJtis<'_> {
         let query = sqlx::query(INSERT).bind(tenant.as_str()).bind(jti).bind(to_db(expires_at));
         call.run(query.execute(connection)).await?;
         Ok(())
-    }
-
-    /// Whether the access token `jti` is revoked. After an error the caller must refuse the token.
-    pub async fn contains(&mut self, jti: &str) -> Result<bool, StoreError> {
-        let (connection, tenant, call) = self.0.call("denied_jtis.contains")?;
-        call.run(sqlx::query_scalar(CONTAINS).bind(tenant.as_str()).bind(jti).fetch_one(connection)).await
     }
 }

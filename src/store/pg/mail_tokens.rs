@@ -75,7 +75,7 @@ pub struct Confirmed {
 // its link no longer works.
 const ISSUE: &str = "WITH account AS ( \
         SELECT id, email_key FROM users WHERE tenant = $1 AND id = $2 AND email_key = $13 AND status = 'active' \
-            AND NOT (email_verified AND $3 = 'verify') AND NOT (directory IS NOT NULL AND $3 = 'reset') FOR KEY SHARE), \
+            AND NOT (email_verified AND $3 = 'verify') FOR KEY SHARE), \
     token AS ( \
         INSERT INTO mail_tokens AS t \
             (tenant, user_id, purpose, token_hash, email_key, client_id, created_at, expires_at) \

@@ -35,6 +35,8 @@ const FIND: &str = "SELECT user_id, client_uuid, client_id, password, expires_at
     bound_to, auth_time, amr FROM mfa_tokens \
     WHERE tenant = $1 AND token_hash = $2 AND expires_at > $3 AND wrong_codes < $4";
 
+const ALL: &str = "SELECT * FROM mfa_tokens WHERE tenant = $1";
+
 // One statement, so that concurrent attempts all count.
 const COUNT_WRONG: &str = "UPDATE mfa_tokens SET wrong_codes = wrong_codes + 1 \
     WHERE tenant = $1 AND token_hash = $2";
@@ -115,6 +117,13 @@ impl MfaTokens<'_> {
             .bind(to_db(now))
             .bind(i32::try_from(MAX_WRONG_CODES).unwrap_or(i32::MAX));
         call.run(query.try_map(read_row).fetch_optional(connection)).await
+    }
+
+    /// All unfinished logins of the tenant. They live for minutes, so they are few.
+    pub async fn all(&mut self) -> Result<Vec<(TokenHash, PendingLogin)>, StoreError> {
+        let (connection, tenant, call) = self.0.call("mfa_tokens.all")?;
+        let read = |row: PgRow| Ok((TokenHash(hash(&row, "token_hash")?), PendingLogin::read(&row)?));
+        call.run(sqlx::query(ALL).bind(tenant.as_str()).try_map(read).fetch_all(connection)).await
     }
 
     /// Counts a wrong code against the token.

@@ -144,6 +144,8 @@ const REVOKE_OF_BROWSER_SESSION: &str = revoke_several!(
 
 const REVOKE_BY_TENANT: &str = revoke_several!("$2", "$3", " ORDER BY id LIMIT 5000");
 
+pub(super) const REVOKE_LISTED: &str = revoke_several!("$3", "$4", " AND id = ANY($2) ORDER BY id");
+
 impl RefreshTokens<'_> {
     /// Starts a family. It must belong to the unit of work's tenant and not be revoked. `hears_logout`: whether its
     /// client is told when the session ends. The account's owner sees `user_agent`.

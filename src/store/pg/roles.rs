@@ -23,7 +23,10 @@ const OF_USER: &str =
     "SELECT role FROM user_roles WHERE tenant = $1 AND user_id = $2 ORDER BY role COLLATE \"C\"";
 const GRANT: &str = "INSERT INTO user_roles (tenant, user_id, role, granted_at) \
     SELECT $1, $2, role, $4 FROM unnest($3::text[]) AS role ON CONFLICT DO NOTHING";
-const WITHDRAW: &str = "DELETE FROM user_roles WHERE tenant = $1 AND user_id = $2 AND role = ANY($3)";
+// From now on the administrator decides about these roles, also about those that a source has mapped.
+const WITHDRAW: &str = "WITH unmapped AS ( \
+     DELETE FROM mapped_roles WHERE tenant = $1 AND user_id = $2 AND (role = ANY($3) OR role = ANY($4))) \
+     DELETE FROM user_roles WHERE tenant = $1 AND user_id = $2 AND role = ANY($3)";
 
 const OF_ROLE: &str = "SELECT permission FROM role_permissions WHERE tenant = $1 AND role = $2 ORDER BY permission COLLATE \"C\"";
 const ALLOW: &str = "INSERT INTO role_permissions (tenant, role, permission, granted_at) \
@@ -31,9 +34,24 @@ const ALLOW: &str = "INSERT INTO role_permissions (tenant, role, permission, gra
 const DISALLOW: &str =
     "DELETE FROM role_permissions WHERE tenant = $1 AND role = $2 AND permission = ANY($3)";
 
-const PERMISSIONS_OF_USER: &str = "SELECT DISTINCT p.permission COLLATE \"C\" AS permission FROM user_roles r \
-    JOIN role_permissions p ON p.tenant = r.tenant AND p.role = r.role \
-    WHERE r.tenant = $1 AND r.user_id = $2 ORDER BY permission LIMIT $3";
+// A role `r` counts if an administrator has given it, or one of the sources in `$3` maps it.
+macro_rules! counts {
+    () => {
+        "COALESCE((SELECT bool_or(m.source = ANY($3)) FROM mapped_roles m \
+         WHERE m.tenant = $1 AND m.user_id = $2 AND m.role = r.role), true)"
+    };
+}
+const OF_SESSION: &str = concat!(
+    "SELECT role FROM user_roles r WHERE tenant = $1 AND user_id = $2 AND ",
+    counts!(),
+    " ORDER BY role COLLATE \"C\""
+);
+const PERMISSIONS_OF_SESSION: &str = concat!(
+    "SELECT DISTINCT p.permission COLLATE \"C\" AS permission FROM user_roles r \
+     JOIN role_permissions p ON p.tenant = r.tenant AND p.role = r.role WHERE r.tenant = $1 AND r.user_id = $2 AND ",
+    counts!(),
+    " ORDER BY permission LIMIT $4"
+);
 
 // A role that an administrator has given is not recorded as mapped, so it stays when the group goes. One that another
 // source maps stays, too.
@@ -82,17 +100,35 @@ impl Roles<'_> {
             .collect()
     }
 
-    /// The permissions of the account from all its roles, by name; at most `limit`.
-    pub async fn permissions_of_user(
+    /// The account's roles by name, without those that only other sources than these map.
+    pub async fn of_session(&mut self, user: UserId, sources: &[String]) -> Result<Vec<Role>, StoreError> {
+        let rows: Vec<String> = statement!(
+            self.0,
+            "roles.of_session",
+            sqlx::query_scalar(OF_SESSION),
+            [user.0, sources],
+            fetch_all
+        )?;
+        rows.iter()
+            .map(|row| {
+                Role::parse(row).map_err(|why| StoreError::internal("roles.of_session", why.to_string()))
+            })
+            .collect()
+    }
+
+    /// The permissions of these roles, by name; at most `limit`.
+    pub async fn permissions_of_session(
         &mut self,
         user: UserId,
+        sources: &[String],
         limit: usize,
     ) -> Result<Vec<Permission>, StoreError> {
-        const NAME: &str = "roles.permissions_of_user";
+        const NAME: &str = "roles.permissions_of_session";
         let (connection, tenant, call) = self.0.call(NAME)?;
-        let query = sqlx::query_scalar(PERMISSIONS_OF_USER)
+        let query = sqlx::query_scalar(PERMISSIONS_OF_SESSION)
             .bind(tenant.as_str())
             .bind(user.0)
+            .bind(sources)
             .bind(i64::try_from(limit).unwrap_or(i64::MAX));
         let rows: Vec<String> = call.run(query.fetch_all(connection)).await?;
         rows.iter()
@@ -116,7 +152,8 @@ impl Roles<'_> {
         }
         let names = |roles: &[Role]| roles.iter().map(|role| role.as_str().to_owned()).collect::<Vec<_>>();
         let (connection, tenant, call) = self.0.call("roles.withdraw")?;
-        let query = sqlx::query(WITHDRAW).bind(tenant.as_str()).bind(user.0).bind(names(remove));
+        let query =
+            sqlx::query(WITHDRAW).bind(tenant.as_str()).bind(user.0).bind(names(remove)).bind(names(add));
         call.run(query.execute(connection)).await?;
         let (connection, tenant, call) = self.0.call("roles.grant")?;
         let query = sqlx::query(GRANT).bind(tenant.as_str()).bind(user.0).bind(names(add)).bind(to_db(now));

@@ -49,12 +49,13 @@ macro_rules! delete {
 /// it. Families come before accounts, so that few rows are left when an account goes. Rows are locked first, so that
 /// a portion does not look like the last one because another transaction removes the same rows. `audit_events` stay
 /// as evidence.
-const REMOVE: [(&str, i64); 13] = [
+const REMOVE: [(&str, i64); 14] = [
     (delete!("token_families", "id"), 100),
     (delete!("users", "id"), 500),
     (delete!("given_usernames", "digest"), 1000),
     (delete!("role_permissions", "role, permission"), 1000),
     (delete!("denied_jti", "jti"), 1000),
+    (delete!("client_revocations", "client_uuid"), 1000),
     (delete!("client_assertions", "client_uuid, jti_hash"), 1000),
     (delete!("finished_attempts", "hash"), 1000),
     (delete!("provider_logins", "hash"), 1000),

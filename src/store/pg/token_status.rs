@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use hellojohn_control::Slug;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::role::Role;
+use hellojohn_domain::refresh_token::{FamilyGrant, FamilyId};
 use hellojohn_domain::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
@@ -15,6 +14,7 @@ use super::rows::DomainRow;
 use super::users::user_columns;
 use crate::database::Database;
 use crate::error::StoreError;
+use crate::pg::rows::optional_parsed;
 
 /// The claims of an access token that are checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,12 +36,12 @@ pub struct TokenStatus {
     pub session_live: bool,
     /// The client document that the session was started for.
     pub client_uuid: Option<Uuid>,
-    /// The client got the session by an authorization code, not by a login at our own API.
-    pub delegated: bool,
+    /// The grant that started the session.
+    pub grant: Option<FamilyGrant>,
+    /// How its user was authenticated (RFC 8176).
+    pub amr: Vec<String>,
     /// The account.
     pub user: User,
-    /// Whether the account has the administrator role.
-    pub admin_role: bool,
 }
 
 impl FromRow<'_, PgRow> for TokenStatus {
@@ -50,24 +50,21 @@ impl FromRow<'_, PgRow> for TokenStatus {
             denied: row.try_get("denied")?,
             session_live: row.try_get("session_live")?,
             client_uuid: row.try_get("client_uuid")?,
-            delegated: row.try_get("delegated")?,
+            grant: optional_parsed(row, "grant_type")?,
+            amr: row.try_get::<Option<_>, _>("amr")?.unwrap_or_default(),
             user: User::read(row)?,
-            admin_role: row.try_get("admin_role")?,
         })
     }
 }
 
-// The same rule as `TokenFamily::is_delegated`.
 const STANDINGS: &str = concat!(
     "SELECT n, u.*, EXISTS (SELECT 1 FROM denied_jti WHERE tenant = q_tenant AND jti = q_jti) AS denied, \
-    COALESCE(session_live, false) AS session_live, client_uuid, COALESCE(delegated, true) AS delegated, \
-    EXISTS (SELECT 1 FROM user_roles WHERE tenant = q_tenant AND user_id = q_user AND role = $5) AS admin_role \
+    COALESCE(session_live, false) AS session_live, client_uuid, grant_type, amr \
     FROM unnest($1::text[], $2::text[], $3::uuid[], $4::uuid[]) WITH ORDINALITY AS q (q_tenant, q_jti, q_session, q_user, n) \
     JOIN LATERAL (SELECT ",
     user_columns!(),
     " FROM users WHERE tenant = q_tenant AND id = q_user) AS u ON true \
-    LEFT JOIN LATERAL (SELECT revoked_at IS NULL AS session_live, client_uuid, \
-            (grant_type = 'authorization_code' OR amr[1] <> 'pwd') AS delegated FROM token_families \
+    LEFT JOIN LATERAL (SELECT revoked_at IS NULL AS session_live, client_uuid, grant_type, amr FROM token_families \
         WHERE tenant = q_tenant AND id = q_session AND user_id = q_user) AS f ON true"
 );
 
@@ -87,8 +84,7 @@ impl BatchedQuery for ClaimedSession {
         let jtis: Vec<&str> = asked.iter().map(|claimed| claimed.jti.as_str()).collect();
         let sessions: Vec<Uuid> = asked.iter().map(|claimed| claimed.session.0).collect();
         let users: Vec<Uuid> = asked.iter().map(|claimed| claimed.user.0).collect();
-        let query =
-            sqlx::query(STANDINGS).bind(tenants).bind(jtis).bind(sessions).bind(users).bind(Role::ADMIN);
+        let query = sqlx::query(STANDINGS).bind(tenants).bind(jtis).bind(sessions).bind(users);
         let rows =
             database.run_without_ping(NAME, async |connection| query.fetch_all(connection).await).await?;
         Ok(in_places(NAME, asked.len(), &rows))

@@ -65,7 +65,7 @@ impl World {
     pub(super) async fn browser_session(&self, cookie: &str) -> Option<BrowserSession> {
         let held = CookieTokens::parse(TokenKind::Browser, cookie);
         let newest = held.iter().next()?;
-        self.state.login_service.live_browser_session(newest).await.unwrap()
+        self.state.login_service.browser_user(newest).await.unwrap().map(|login| login.session)
     }
 }
 

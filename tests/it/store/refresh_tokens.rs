@@ -393,12 +393,19 @@ async fn a_denied_jti_is_known_in_its_tenant_until_its_end() {
     let mut work = database.begin_in(&tenant("acme"), &life()).await.unwrap();
     work.denied_jtis().insert("j-1", after(Duration::from_secs(900))).await.unwrap();
     work.denied_jtis().insert("j-1", after(Duration::from_secs(900))).await.unwrap();
-    assert!(work.denied_jtis().contains("j-1").await.unwrap());
-    assert!(!work.denied_jtis().contains("j-2").await.unwrap());
+    assert!(work.client_revocations().covers(Uuid::nil(), "j-1", now()).await.unwrap());
+    assert!(!work.client_revocations().covers(Uuid::nil(), "j-2", now()).await.unwrap());
     work.commit().await.unwrap();
 
     let contains = async |slug: &str| {
-        database.begin_in(&tenant(slug), &life()).await.unwrap().denied_jtis().contains("j-1").await.unwrap()
+        database
+            .begin_in(&tenant(slug), &life())
+            .await
+            .unwrap()
+            .client_revocations()
+            .covers(Uuid::nil(), "j-1", now())
+            .await
+            .unwrap()
     };
     assert!(!contains("other").await);
     assert_eq!(swept(&db, after(Duration::from_secs(899))).await["denials"], 0);

@@ -37,7 +37,10 @@ async fn whoever_asks_beside_others_gets_the_own_answer() {
             let standing = database.token_status(claimed).await.unwrap().unwrap();
             assert_eq!(standing.user, user);
             assert_eq!(standing.client_uuid, Some(family.client_uuid));
-            assert_eq!((standing.session_live, standing.admin_role), (true, false));
+            assert_eq!(
+                (standing.session_live, standing.grant, standing.amr),
+                (true, Some(family.grant), family.amr)
+            );
             assert_eq!(standing.denied, jti == "denied" && slug == "acme", "of the own tenant");
         })
     });

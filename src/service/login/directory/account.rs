@@ -11,9 +11,9 @@ use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
 use super::route::has_domain;
+use crate::access::check_status;
 use crate::account_fields::valid_name;
 use crate::audit::AccountAction;
-use crate::login::password_check::check_status;
 use crate::login::{BUSY_RETRY, LoginService};
 use crate::usernames::{AddressSource, give_usernames};
 use crate::{Code, Error, Result};
@@ -92,7 +92,7 @@ impl LoginService {
             "it belongs to another entry; give it another address"
         } else if !is_vouched {
             "linkByEmail and domains do not vouch for the address"
-        } else if self.0.is_administrator(work, &holder).await? {
+        } else if self.0.access.is_administrator(work, &holder).await? {
             "an address never links an administrator"
         } else if holder.email_verified {
             check_status(&holder)?;

@@ -35,7 +35,7 @@ impl LoginService {
         credentials: &Credentials,
     ) -> Result<LoginOutcome> {
         let first = FirstFactor::Directory(route.directory.clone());
-        self.check_login_policy(target.entry(), target.client(), &first, None)?;
+        self.0.access.check_method(target.entry(), target.client(), &first)?;
         parse_password(&credentials.password)?;
         let mut event = AccountEvent::of_login(requester, &credentials.tenant, None, target.client_id());
         let (counter, checked) =

@@ -19,11 +19,11 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::{NewIdentity, ProviderProfile};
 
 use super::profile::{describe, follow_names, profile_of};
+use crate::access::check_status;
 use crate::audit::{AccountAction, AccountEvent};
 use crate::delivery::mail::Recipient;
 use crate::limits::LimitedAction;
 use crate::login::LoginService;
-use crate::login::password_check::check_status;
 use crate::{Code, Error, Result};
 
 /// Attempts when others change the account at the same time.
@@ -191,7 +191,7 @@ impl LoginService {
         if links.iter().any(|link| link.subject == *subject && !link.is_ended) {
             return Ok(None);
         }
-        if self.0.is_administrator(&mut work, &user).await? {
+        if self.0.access.is_administrator(&mut work, &user).await? {
             return taken("an address never links an administrator");
         }
         if user.directory.is_some() {

@@ -231,7 +231,7 @@ impl LoginService {
             }
         };
         let first = FirstFactor::provider(&back.provider).ok_or(Code::ProviderNotAllowed)?;
-        self.check_login_policy(&entry, client.as_deref(), &first, None)?;
+        self.0.access.check_method(&entry, client.as_deref(), &first)?;
         Ok(ReturnedLogin { requester, back, carried, entry, client, first })
     }
 

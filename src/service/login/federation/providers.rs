@@ -17,8 +17,8 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::first_factor::{FirstFactor, PASSWORD};
 
+use crate::access::check_client;
 use crate::login::LoginService;
-use crate::login::login_target::check_client;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 
 /// The name of the installation's provider.
@@ -235,7 +235,7 @@ impl LoginService {
         if !names.contains(&PASSWORD) {
             names.push(PASSWORD);
         }
-        let allows = |first| self.allows_way(entry, client, &first);
+        let allows = |first| self.0.access.allows_method(entry, client, &first);
         let by_password = allows(FirstFactor::Password)
             || settings.directories.keys().any(|name| allows(FirstFactor::Directory(name.clone())));
         let offer = |name: &str| {

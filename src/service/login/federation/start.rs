@@ -101,7 +101,7 @@ impl LoginService {
         let client = start.client_id.as_ref().map(|id| entry.clients.get(id).ok_or(Code::ClientNotFound));
         let client = client.transpose()?.map(AsRef::as_ref);
         let first = FirstFactor::provider(&start.provider).ok_or(Code::ProviderNotAllowed)?;
-        self.check_login_policy(entry, client, &first, None)?;
+        self.0.access.check_method(entry, client, &first)?;
         if let SocialTarget::Application { redirect_uri, state, .. } = &start.aim {
             let bad = |text| Error::bad_input(Code::InvalidParameter, text);
             let client = client.ok_or_else(|| bad("the parameter client_id is missing"))?;

@@ -15,12 +15,13 @@ use hellojohn_store::UnitOfWork;
 use subtle::ConstantTimeEq as _;
 
 use super::SecondFactorProof;
+use crate::access::check_status;
 use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::LoginService;
 use crate::login::audited::{AuditedError, AuditedResult};
 use crate::login::login_target::{BrowserTarget, LoginTarget, TenantClient, referenced_client};
-use crate::login::password_check::{check_status, check_status_and_lockout};
+use crate::login::password_check::check_status_and_lockout;
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use crate::login::session::NewSession;
 use crate::{Code, Error, Result};
@@ -192,7 +193,7 @@ impl LoginService {
         let client =
             client.map(|stored| referenced_client(&entry, stored).ok_or_else(|| invalid("client_gone")));
         let client = client.transpose()?;
-        self.check_login_policy(&entry, client.as_deref(), &login.first, None)?;
+        self.0.access.check_method(&entry, client.as_deref(), &login.first)?;
         match login.first {
             FirstFactor::Password => check_status_and_lockout(&user, now)?,
             _ => check_status(&user)?,

@@ -5,16 +5,15 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::first_factor::AMR_SMS;
 use hellojohn_domain::mfa::AMR_MFA;
 use hellojohn_domain::phone_number::PhoneNumber;
-use hellojohn_domain::role::Role;
 use hellojohn_domain::sent_code::CodePurpose;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 use hellojohn_texts::Language;
 
 use super::{FactorAccount, FactorVerdict, SecondFactor, SecondFactorProof};
 use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::login::LoginService;
 use crate::login::sent_codes::CodeUse;
-use crate::login::{LoginParts, LoginService};
 use crate::{Code, Error, Result};
 
 pub(super) struct SmsCodeKind;
@@ -58,15 +57,7 @@ impl FactorAccount<'_> {
     /// The same, unless the account administers anything.
     pub(super) async fn number_for_codes(&mut self) -> Result<Option<PhoneNumber>> {
         let Some(number) = self.phone_number().await? else { return Ok(None) };
-        Ok((!self.parts.is_administrator(self.work, self.user).await?).then_some(number))
-    }
-}
-
-impl LoginParts {
-    /// Whether the account administers the installation or its tenant.
-    pub(crate) async fn is_administrator(&self, work: &mut UnitOfWork, user: &User) -> Result<bool> {
-        let is_named = user.sys_admin || self.authenticator.is_in_admin_subs(user.id);
-        Ok(is_named || work.roles().of_user(user.id).await?.iter().any(Role::is_system))
+        Ok((!self.parts.access.is_administrator(self.work, self.user).await?).then_some(number))
     }
 }
 

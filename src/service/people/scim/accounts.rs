@@ -43,7 +43,7 @@ impl PeopleService {
         (user.given_name, user.family_name) = (name("givenName"), name("familyName"));
         if let Some(address) = address.filter(|address| address.key() != user.email.key()) {
             // Whoever sets the address can reset the password.
-            if self.0.login.0.is_administrator(work, &user).await? {
+            if self.0.access.is_administrator(work, &user).await? {
                 tracing::warn!(source = caller.name, user = %user.id, "SCIM does not change the address of an administrator");
             } else if !user.email.is_placeholder() && !is_listed(caller, &user.email) {
                 // The source's name may have been another company's.
@@ -112,7 +112,7 @@ impl PeopleService {
                 None if !caller.settings.link_by_email || caller.settings.domains.is_empty() => {
                     return taken("linkByEmail and domains of the source do not allow to take it over");
                 }
-                None if self.0.login.0.is_administrator(work, &holder).await? => {
+                None if self.0.access.is_administrator(work, &holder).await? => {
                     return taken("it is an administrator's");
                 }
                 None if holder.status == UserStatus::Disabled => {

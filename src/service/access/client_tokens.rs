@@ -1,0 +1,58 @@
+//! Whether a token that a client got for itself is still valid. Such a token has no row, so its time of issue decides.
+
+use hellojohn_control::documents::{Client, ClientType};
+use hellojohn_control::{TenantEntry, Timestamp};
+use hellojohn_crypto::jwt::AccessClaims;
+use hellojohn_domain::rng::{self, Rng};
+use uuid::{Builder, Uuid, Version};
+
+use super::check_client;
+use crate::Result;
+use crate::authenticator::invalid_token;
+use crate::user_store::UserStores;
+
+/// A `jti` with the time of issue in milliseconds (RFC 9562 §5.7). The seconds of `iat` cannot order a token and a revocation.
+pub(crate) fn new_token_id(rng: &dyn Rng, client: &Client, now: Timestamp) -> Uuid {
+    // The leader has dated the secrets, and its clock may be ahead.
+    let millis = now.max(oldest_secret(client)).millis().unsigned_abs();
+    Builder::from_unix_timestamp_millis(millis, &rng::bytes(rng)).into_uuid()
+}
+
+/// Version 0.1 made random ids. Its tokens count as issued at the end of their second.
+fn issued_at(claims: &AccessClaims) -> Timestamp {
+    let id = Uuid::try_parse(&claims.jti).ok().filter(|id| id.get_version() == Some(Version::SortRand));
+    let millis = id.and_then(|id| i64::try_from(id.as_u128() >> 80).ok());
+    Timestamp::from_millis(millis.unwrap_or(claims.iat.saturating_mul(1000).saturating_add(999)))
+}
+
+/// An older token was fetched with a secret that is gone, or by a deleted client of the same name.
+fn oldest_secret(client: &Client) -> Timestamp {
+    client.secrets.first().map_or(client.created_at, |secret| secret.created_at)
+}
+
+/// # Errors
+/// `invalid_token`; `storage_unavailable`.
+pub(crate) async fn check_client_token(
+    stores: &UserStores,
+    entry: &TenantEntry,
+    claims: &AccessClaims,
+) -> Result<()> {
+    let issued = issued_at(claims);
+    let client = entry.clients.get(claims.client_id.as_str());
+    let client =
+        client.filter(|client| client.client_type == ClientType::Confidential && issued >= client.created_at);
+    let client = client.ok_or_else(|| invalid_token("the client is gone"))?;
+    check_client(entry, client).map_err(|refusal| invalid_token(refusal.explanation()))?;
+    if issued < oldest_secret(client) {
+        return Err(invalid_token("the client has got a new secret"));
+    }
+    // Without a database no token was ever revoked.
+    if stores.has_no_database(&entry.tenant) {
+        return Ok(());
+    }
+    let mut work = stores.read(&entry.tenant).await?;
+    if work.client_revocations().covers(client.id, &claims.jti, issued).await? {
+        return Err(invalid_token("the token is denied"));
+    }
+    Ok(())
+}

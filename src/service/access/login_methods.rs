@@ -1,0 +1,124 @@
+//! The parts of the decision that are about login methods: which ones a tenant and a client have, and which ones open an account.
+
+use hellojohn_control::TenantEntry;
+use hellojohn_control::documents::{Client, SocialProvider, SourceKind, Tenant};
+use hellojohn_domain::email::Email;
+use hellojohn_domain::first_factor::{FirstFactor, PASSWORD};
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
+
+use super::{AccessPolicy, AccessRefusal, AccountFacts, check_client, check_tenant, read_facts};
+
+type MethodVerdict = Result<(), AccessRefusal>;
+
+impl AccessPolicy {
+    /// The part of the decision that needs no user. A login asks it before it looks at any credential.
+    pub(crate) fn check_method(
+        &self,
+        entry: &TenantEntry,
+        client: Option<&Client>,
+        first: &FirstFactor,
+    ) -> MethodVerdict {
+        match client {
+            Some(client) => check_client(entry, client)?,
+            None => check_tenant(&entry.tenant)?,
+        }
+        if self.allows_method(entry, client, first) { Ok(()) } else { Err(AccessRefusal::MethodClosed) }
+    }
+
+    /// Whether tenant and client have this login method. The tenant's own methods come with `password`, or by name.
+    pub(crate) fn allows_method(
+        &self,
+        entry: &TenantEntry,
+        client: Option<&Client>,
+        first: &FirstFactor,
+    ) -> bool {
+        let settings = &entry.tenant.settings;
+        let lists =
+            |name: &str| client.is_none_or(|client| client.providers.iter().any(|listed| listed == name));
+        let tenant_has = match first {
+            FirstFactor::Provider(name)
+                if settings.social_providers.get(name).is_none_or(|own| own.button) =>
+            {
+                return lists(name) && self.social.has(entry, client, name);
+            }
+            // Users get there through the form with the email address.
+            FirstFactor::Provider(name) => self.social.has(entry, client, name),
+            FirstFactor::Password => settings.logins.as_ref().is_none_or(|logins| logins.password),
+            FirstFactor::MailCode => settings.logins.as_ref().is_some_and(|logins| logins.mail_code),
+            FirstFactor::Passkey => settings.passkey_domain().is_some(),
+            FirstFactor::Directory(name) => {
+                settings.directories.get(name).is_some_and(|directory| directory.enabled)
+            }
+        };
+        tenant_has && (lists(PASSWORD) || lists(first.name()))
+    }
+
+    /// The part of the decision that says whether this method opens this account. A mailed link or code asks it before it is sent.
+    ///
+    /// # Errors
+    /// `storage_unavailable`.
+    pub(crate) async fn check_account_method(
+        &self,
+        work: &mut UnitOfWork,
+        tenant: &Tenant,
+        user: &User,
+        first: &FirstFactor,
+    ) -> crate::Result<MethodVerdict> {
+        let facts = if has_sso_only_provider(tenant) {
+            read_facts(work, tenant, user.id).await?
+        } else {
+            AccountFacts::default()
+        };
+        Ok(self.decide_account_method(tenant, user, first, &facts))
+    }
+
+    /// A company decides about its users at each login. Another method would still work after the company has dismissed the user.
+    pub(crate) fn decide_account_method(
+        &self,
+        tenant: &Tenant,
+        user: &User,
+        first: &FirstFactor,
+        facts: &AccountFacts,
+    ) -> MethodVerdict {
+        let directory = match first {
+            FirstFactor::Directory(name) => Some(tenant.source_id(SourceKind::Directory, name)),
+            _ => None,
+        };
+        if directory.is_some() || user.directory.is_some() {
+            return if directory == user.directory { Ok(()) } else { Err(AccessRefusal::DirectoryOnly) };
+        }
+        // No email address links an administrator, so a domain alone would lock them out.
+        let owns_user = |(name, provider): &(&String, &SocialProvider)| {
+            facts.providers.contains(&tenant.source_id(SourceKind::Provider, name))
+                || serves_domain_of(provider, &user.email) && !self.has_reserved_role(user, &facts.roles)
+        };
+        let mut owners = sso_only_providers(tenant).filter(owns_user).peekable();
+        if owners.peek().is_none()
+            || owners.any(|(name, _)| matches!(first, FirstFactor::Provider(used) if used == name))
+        {
+            return Ok(());
+        }
+        Err(AccessRefusal::SsoOnly)
+    }
+}
+
+fn sso_only_providers(tenant: &Tenant) -> impl Iterator<Item = (&String, &SocialProvider)> {
+    tenant.settings.social_providers.iter().filter(|(_, provider)| provider.sso_only)
+}
+
+pub(crate) fn has_sso_only_provider(tenant: &Tenant) -> bool {
+    sso_only_providers(tenant).next().is_some()
+}
+
+/// Whether a new account with this email address could log in at a provider only.
+pub(crate) fn is_in_sso_only_domain(tenant: &Tenant, email: &Email) -> bool {
+    sso_only_providers(tenant).any(|(_, provider)| serves_domain_of(provider, email))
+}
+
+/// A provider is set up and tested while it is disabled. Its domains count from when it is enabled.
+fn serves_domain_of(provider: &SocialProvider, email: &Email) -> bool {
+    let own = email.key().rsplit('@').next().unwrap_or_default();
+    let mut domains = provider.hosted_domains.iter().chain(&provider.trusted_email_domains);
+    provider.enabled && domains.any(|domain| domain.eq_ignore_ascii_case(own))
+}

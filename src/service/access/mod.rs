@@ -1,0 +1,230 @@
+//! Who gets in, and what a session may do.
+//!
+//! [`AccessPolicy::decide`] is the only function that answers this. Every login calls it, and so does every later use of a session or
+//! token, because the answer can change in between. The caller checks only that the session itself is neither revoked nor expired.
+
+pub(crate) mod client_tokens;
+mod login_methods;
+mod point;
+mod refusal;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use hellojohn_control::documents::{Client, SourceKind, Tenant, TenantStatus};
+use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_store::UnitOfWork;
+
+pub(crate) use self::login_methods::{has_sso_only_provider, is_in_sso_only_domain};
+pub use self::point::AccessPoint;
+pub use self::refusal::AccessRefusal;
+use crate::login::{SocialLogins, has_both_factors};
+use crate::user_store::UserStores;
+use crate::{AdminRights, Result};
+
+/// Who may administer the installation.
+#[derive(Debug, Clone)]
+pub struct AdminPolicy {
+    /// `ADMIN_ENFORCE`. If off, any live token of an admin tenant may administer. Cluster mode refuses to run with
+    /// it off.
+    pub enforce: bool,
+    /// `ADMIN_SUBS`.
+    pub subs: BTreeSet<String>,
+    /// `ADMIN_TENANTS`.
+    pub tenants: Arc<[Slug]>,
+}
+
+/// A user who wants to pass an access point.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct AccessRequest<'a> {
+    pub(crate) point: AccessPoint,
+    pub(crate) entry: &'a TenantEntry,
+    /// The client that the user wants to use. The console and logins to the tenant itself have none.
+    pub(crate) client: Option<&'a Client>,
+    pub(crate) user: &'a User,
+    /// The login method and the factors that were shown (RFC 8176).
+    pub(crate) amr: &'a [String],
+}
+
+/// What the user database says of an account beyond its row. It is read only where the decision depends on it.
+#[derive(Debug, Default)]
+pub(crate) struct AccountFacts {
+    pub(crate) roles: Vec<Role>,
+    /// The ids of the providers that the account is linked to.
+    pub(crate) providers: Vec<String>,
+}
+
+/// The rights at an access point, or the refusal. Only the administrators' API and the console have rights to give.
+pub type AccessVerdict = std::result::Result<AdminRights, AccessRefusal>;
+
+/// Decides about access. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct AccessPolicy {
+    admins: Arc<AdminPolicy>,
+    social: Arc<SocialLogins>,
+}
+
+impl AccessPolicy {
+    /// `social` knows the provider of the installation.
+    pub fn new(admins: AdminPolicy, social: Arc<SocialLogins>) -> Self {
+        if !admins.enforce {
+            tracing::warn!("ADMIN_ENFORCE is off: every valid token of an admin tenant may administer");
+        }
+        Self { admins: Arc::new(admins), social }
+    }
+
+    fn decide(&self, request: &AccessRequest<'_>, facts: &AccountFacts) -> AccessVerdict {
+        let AccessRequest { point, entry, client, user, amr } = *request;
+        let first = FirstFactor::from_amr(amr).ok_or(AccessRefusal::MethodClosed)?;
+        self.check_method(entry, client, &first)?;
+        check_status(user)?;
+        self.decide_account_method(&entry.tenant, user, &first, facts)?;
+        if point.starts_grant()
+            && client.is_some_and(|client| client.require_verified_email)
+            && !user.email_verified
+        {
+            return Err(AccessRefusal::EmailUnverified);
+        }
+        let is_admin = self.holds_admin_role(&entry.tenant, user, &facts.roles);
+        let holds = |name: &String| {
+            is_admin && name == Role::ADMIN || facts.roles.iter().any(|role| role.as_str() == name)
+        };
+        if roles_that_lack_mfa(request).any(holds) {
+            return Err(AccessRefusal::MfaRequired);
+        }
+        if !point.administers() {
+            return Ok(AdminRights::None);
+        }
+        let tenant_roles: Vec<_> = facts.roles.iter().filter_map(Role::in_tenant).collect();
+        match self.is_admin_tenant(&entry.tenant.slug) {
+            // Whoever runs a tenant's own database could make anybody an administrator.
+            true if is_admin && entry.tenant.settings.user_store.is_none() => Ok(AdminRights::Installation),
+            false if !tenant_roles.is_empty() => {
+                Ok(AdminRights::Tenant(entry.tenant.slug.clone(), tenant_roles))
+            }
+            true | false => Err(AccessRefusal::NoAdministrator),
+        }
+    }
+
+    /// Reads what the decision needs, and decides.
+    ///
+    /// # Errors
+    /// `storage_unavailable`.
+    pub(crate) async fn check(
+        &self,
+        work: &mut UnitOfWork,
+        request: &AccessRequest<'_>,
+    ) -> Result<AccessVerdict> {
+        let facts = if needs_facts(request) {
+            Box::pin(read_facts(work, &request.entry.tenant, request.user.id)).await?
+        } else {
+            AccountFacts::default()
+        };
+        Ok(self.decide(request, &facts))
+    }
+
+    /// As [`Self::check`], for a caller that holds no database connection. Most requests need none.
+    pub(crate) async fn check_alone(
+        &self,
+        stores: &UserStores,
+        request: &AccessRequest<'_>,
+    ) -> Result<AccessVerdict> {
+        if !needs_facts(request) {
+            return Ok(self.decide(request, &AccountFacts::default()));
+        }
+        Box::pin(async { self.check(&mut stores.read(&request.entry.tenant).await?, request).await }).await
+    }
+
+    /// Whether the account administers the installation or its tenant.
+    pub(crate) async fn is_administrator(&self, work: &mut UnitOfWork, user: &User) -> Result<bool> {
+        Ok(self.has_reserved_role(user, &work.roles().of_user(user.id).await?))
+    }
+
+    fn has_reserved_role(&self, user: &User, roles: &[Role]) -> bool {
+        user.sys_admin || self.is_in_admin_subs(user.id) || roles.iter().any(Role::is_system)
+    }
+
+    /// Whether the user has `sys:admin`: as a role, as the account's flag, or by the node's settings.
+    fn holds_admin_role(&self, tenant: &Tenant, user: &User, roles: &[Role]) -> bool {
+        user.sys_admin
+            || roles.iter().any(|role| role.as_str() == Role::ADMIN)
+            || self.is_admin_tenant(&tenant.slug) && self.is_admin_by_settings(user.id)
+    }
+
+    /// Whether `ADMIN_SUBS` or `ADMIN_ENFORCE` makes this user of an admin tenant an administrator.
+    pub(crate) fn is_admin_by_settings(&self, user: UserId) -> bool {
+        !self.admins.enforce || self.is_in_admin_subs(user)
+    }
+
+    fn is_in_admin_subs(&self, user: UserId) -> bool {
+        self.admins.subs.contains(&user.to_string())
+    }
+
+    /// Whether `ADMIN_TENANTS` names the tenant.
+    pub(crate) fn is_admin_tenant(&self, tenant: &Slug) -> bool {
+        self.admins.tenants.contains(tenant)
+    }
+}
+
+/// The roles whose holders need a second factor that this session lacks.
+fn roles_that_lack_mfa<'a>(request: &AccessRequest<'a>) -> impl Iterator<Item = &'a String> {
+    let is_lacking = !request.point.is_open_without_mfa() && !has_both_factors(request.amr);
+    let of_tenant = request.entry.tenant.settings.logins.iter().flat_map(|logins| &logins.two_factor_roles);
+    let of_client = request.client.into_iter().flat_map(|client| &client.two_factor_roles);
+    of_tenant.chain(of_client).filter(move |_| is_lacking)
+}
+
+fn needs_facts(request: &AccessRequest<'_>) -> bool {
+    request.point.administers()
+        || roles_that_lack_mfa(request).next().is_some()
+        || has_sso_only_provider(&request.entry.tenant)
+}
+
+async fn read_facts(work: &mut UnitOfWork, tenant: &Tenant, user: UserId) -> Result<AccountFacts> {
+    let roles = work.roles().of_user(user).await?;
+    let links = if has_sso_only_provider(tenant) { work.identities().links(user).await? } else { Vec::new() };
+    let providers =
+        links.into_iter().filter(|link| !link.is_ended).filter_map(|link| link.provider).collect();
+    Ok(AccountFacts { roles, providers })
+}
+
+/// The sources whose mapped roles count in a session. A provider tells groups only at a login, so its roles count only in the
+/// sessions that began there.
+pub(crate) fn role_sources(tenant: &Tenant, amr: &[String]) -> Vec<String> {
+    let provider = match FirstFactor::from_amr(amr) {
+        Some(FirstFactor::Provider(name)) => {
+            Some((SourceKind::Provider, tenant.source_id(SourceKind::Provider, &name)))
+        }
+        _ => None,
+    };
+    let others = [SourceKind::Directory, SourceKind::Scim].into_iter();
+    let others = others.flat_map(|kind| tenant.source_ids(kind).map(move |id| (kind, id)));
+    others.chain(provider).map(|(kind, id)| kind.qualify(&id)).collect()
+}
+
+/// Every caller of a tenant passes this: users, clients, SCIM sources and setup links.
+pub(crate) fn check_tenant(tenant: &Tenant) -> std::result::Result<(), AccessRefusal> {
+    match tenant.status {
+        TenantStatus::Active => Ok(()),
+        TenantStatus::Suspended => Err(AccessRefusal::TenantSuspended),
+    }
+}
+
+/// The tenant is active, and the client is enabled.
+pub(crate) fn check_client(entry: &TenantEntry, client: &Client) -> std::result::Result<(), AccessRefusal> {
+    check_tenant(&entry.tenant)?;
+    if client.enabled { Ok(()) } else { Err(AccessRefusal::ClientDisabled) }
+}
+
+/// A lockout after wrong passwords does not count here. Otherwise strangers could log a user out, or keep one out who logs in at a
+/// provider.
+pub(crate) fn check_status(user: &User) -> std::result::Result<(), AccessRefusal> {
+    match user.status {
+        UserStatus::Active => Ok(()),
+        UserStatus::Disabled => Err(AccessRefusal::UserDisabled),
+        UserStatus::Locked => Err(AccessRefusal::UserLocked),
+    }
+}

@@ -1,0 +1,58 @@
+//! The places that accept a login, a session or a token of a user.
+
+/// A place that asks for an access decision. The test of the access matrix has a row for each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AccessPoint {
+    /// A login that starts a browser session.
+    BrowserLogin,
+    /// A login at our own API that starts a token family.
+    TokenLogin,
+    /// `/account`, and every other page that reads the session cookie.
+    AccountPages,
+    /// The authorization endpoint.
+    Authorize,
+    /// The grant `authorization_code`.
+    CodeExchange,
+    /// The grant `refresh_token`.
+    Refresh,
+    Userinfo,
+    Introspection,
+    /// An assertion for a SAML application.
+    Saml,
+    /// The API for a user's own account.
+    AccountApi,
+    /// The administrators' API.
+    AdminApi,
+    Console,
+}
+
+impl AccessPoint {
+    pub const ALL: [Self; 12] = [
+        Self::BrowserLogin,
+        Self::TokenLogin,
+        Self::AccountPages,
+        Self::Authorize,
+        Self::CodeExchange,
+        Self::Refresh,
+        Self::Userinfo,
+        Self::Introspection,
+        Self::Saml,
+        Self::AccountApi,
+        Self::AdminApi,
+        Self::Console,
+    ];
+
+    /// Whether a client gets a new grant here. An email address that becomes unconfirmed ends no grant that exists.
+    pub(super) fn starts_grant(self) -> bool {
+        matches!(self, Self::TokenLogin | Self::Authorize | Self::CodeExchange)
+    }
+
+    /// A user who must have MFA sets it up on the account pages.
+    pub(super) fn is_open_without_mfa(self) -> bool {
+        self == Self::AccountPages
+    }
+
+    pub(super) fn administers(self) -> bool {
+        matches!(self, Self::AdminApi | Self::Console)
+    }
+}

@@ -1,0 +1,96 @@
+//! The reasons to refuse access.
+
+use crate::{Code, Error};
+
+/// Why a user is refused. The test of the access matrix has a case for each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AccessRefusal {
+    TenantSuspended,
+    ClientDisabled,
+    /// The tenant or the client does not have the login method.
+    MethodClosed,
+    UserDisabled,
+    UserLocked,
+    /// The account belongs to a directory, and the login was not there.
+    DirectoryOnly,
+    /// The account belongs to a provider with `ssoOnly`, and the login was not there.
+    SsoOnly,
+    /// The client needs a confirmed email address.
+    EmailUnverified,
+    /// A role of the user needs a second factor, and the session has none.
+    MfaRequired,
+    /// The user administers nothing.
+    NoAdministrator,
+}
+
+impl AccessRefusal {
+    pub const ALL: [Self; 10] = [
+        Self::TenantSuspended,
+        Self::ClientDisabled,
+        Self::MethodClosed,
+        Self::UserDisabled,
+        Self::UserLocked,
+        Self::DirectoryOnly,
+        Self::SsoOnly,
+        Self::EmailUnverified,
+        Self::MfaRequired,
+        Self::NoAdministrator,
+    ];
+
+    /// The reason in the audit event of a refused code or refresh token.
+    pub(crate) fn audit_reason(self) -> &'static str {
+        match self {
+            Self::UserDisabled | Self::UserLocked => "account_not_active",
+            Self::DirectoryOnly => "not_by_its_directory",
+            Self::SsoOnly => "not_by_its_provider",
+            Self::MfaRequired => "needs_two_factors",
+            _ => self.code().as_str(),
+        }
+    }
+
+    /// The reason in the log, and in the explanation of a token.
+    pub(crate) fn explanation(self) -> &'static str {
+        match self {
+            Self::TenantSuspended => "the tenant is suspended",
+            Self::ClientDisabled => "the client is gone",
+            Self::MethodClosed => "its login method is closed",
+            Self::UserDisabled | Self::UserLocked => "the account is not active",
+            Self::DirectoryOnly => "the user logs in at their directory only",
+            Self::SsoOnly => "the user logs in at their identity provider only",
+            Self::EmailUnverified => "the email address is not confirmed",
+            Self::MfaRequired => "a role of the user needs a second factor",
+            Self::NoAdministrator => "not an administrator",
+        }
+    }
+
+    fn code(self) -> Code {
+        match self {
+            Self::TenantSuspended => Code::TenantSuspended,
+            Self::ClientDisabled => Code::ClientDisabled,
+            Self::MethodClosed | Self::DirectoryOnly | Self::SsoOnly => Code::ProviderNotAllowed,
+            Self::UserDisabled => Code::AccountDisabled,
+            Self::UserLocked => Code::AccountLocked,
+            Self::EmailUnverified => Code::EmailUnverified,
+            Self::MfaRequired => Code::UnmetAuthenticationRequirements,
+            Self::NoAdministrator => Code::Forbidden,
+        }
+    }
+}
+
+/// The answer to a login.
+impl From<AccessRefusal> for Error {
+    fn from(refusal: AccessRefusal) -> Self {
+        let error = Self::new(refusal.code());
+        match refusal {
+            AccessRefusal::DirectoryOnly | AccessRefusal::SsoOnly => error.detail(refusal.explanation()),
+            AccessRefusal::EmailUnverified => error.detail(
+                "the e-mail address must be confirmed first: `/v1/auth/verify-email/start` mails a new link",
+            ),
+            AccessRefusal::MfaRequired => error.detail(
+                "a role of this account needs a second factor: the person must set one up at /account",
+            ),
+            AccessRefusal::NoAdministrator => error.detail("this account has no administrator's role"),
+            _ => error,
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Pages through all sessions of a tenant, so that the caller can end those whose login method is closed.
+
+use hellojohn_control::Timestamp;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::User;
+use sqlx::postgres::PgRow;
+use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
+use uuid::Uuid;
+
+use super::live_clients::LiveSessions;
+use super::rows::{DomainRow as _, to_db, undecodable};
+use super::statement::statement;
+use super::users::user_columns;
+use super::{browser_sessions, refresh_tokens};
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
+
+/// The sessions of the unit of work's tenant.
+#[derive(Debug)]
+pub struct LiveLogins<'a>(pub(crate) &'a mut UnitOfWork);
+
+/// How a session began.
+#[derive(Debug, FromRow)]
+pub struct SessionOrigin {
+    pub id: Uuid,
+    pub user_id: Uuid,
+    pub client_id: Option<String>,
+    pub amr: Vec<String>,
+    pub is_revoked: bool,
+}
+
+/// An account with its roles, and the ids of the providers that it is linked to.
+#[derive(Debug)]
+pub struct AccountWithLinks {
+    pub user: User,
+    pub roles: Vec<Role>,
+    pub providers: Vec<String>,
+}
+
+// A page includes revoked sessions, so that no statement reads more rows than these.
+macro_rules! page {
+    ($table:literal) => {
+        concat!(
+            "SELECT id, user_id, client_id, amr, revoked_at IS NOT NULL AS is_revoked FROM ",
+            $table,
+            " WHERE tenant = $1 AND id > $2 ORDER BY id LIMIT 5000"
+        )
+    };
+}
+const ACCOUNTS: &str = concat!(
+    "SELECT ",
+    user_columns!(),
+    ", ARRAY(SELECT role FROM user_roles WHERE tenant = $1 AND user_id = users.id) AS roles, \
+     ARRAY(SELECT provider FROM identities WHERE tenant = $1 AND user_id = users.id AND provider IS NOT NULL) AS providers \
+     FROM users WHERE tenant = $1 AND id = ANY($2)"
+);
+
+impl LiveLogins<'_> {
+    /// The next sessions by id.
+    pub async fn page(&mut self, kind: LiveSessions, after: Uuid) -> Result<Vec<SessionOrigin>, StoreError> {
+        let page = match kind {
+            LiveSessions::Families => page!("token_families"),
+            LiveSessions::Browsers => page!("browser_sessions"),
+        };
+        statement!(self.0, "live_logins.page", query_as(page), [after], fetch_all)
+    }
+
+    /// These accounts, as far as they exist.
+    pub async fn accounts(&mut self, users: &[Uuid]) -> Result<Vec<AccountWithLinks>, StoreError> {
+        let read = |row: &PgRow| {
+            let names: Vec<String> = row.try_get("roles")?;
+            let roles = names.iter().map(|name| Role::parse(name).map_err(|why| undecodable("roles", why)));
+            Ok(AccountWithLinks {
+                user: User::read(row)?,
+                roles: roles.collect::<sqlx::Result<_>>()?,
+                providers: row.try_get("providers")?,
+            })
+        };
+        let rows = statement!(self.0, "live_logins.accounts", query(ACCOUNTS), [users], fetch_all)?;
+        rows.iter()
+            .map(read)
+            .collect::<sqlx::Result<_>>()
+            .map_err(|error| StoreError::from_sqlx("live_logins.accounts", &error))
+    }
+
+    /// Ends these sessions, and returns their number.
+    pub async fn end(&mut self, kind: LiveSessions, ids: &[Uuid], now: Timestamp) -> Result<u64, StoreError> {
+        let end = match kind {
+            LiveSessions::Families => refresh_tokens::REVOKE_LISTED,
+            LiveSessions::Browsers => browser_sessions::END_LISTED,
+        };
+        let reason = RevocationReason::Revoked.as_str();
+        let ended: Vec<bool> =
+            statement!(self.0, "live_logins.end", query_scalar(end), [ids, to_db(now), reason], fetch_all)?;
+        Ok(self.0.count_ended_sessions(&ended))
+    }
+}
