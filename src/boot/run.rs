@@ -265,7 +265,7 @@ fn start_jobs(process: &ProcessHandles, life: &Lifecycle, assembled: &Assembled)
         sms: assembled.services.sms.clone(),
         logouts: assembled.services.logouts.clone(),
         follow_view: Box::new(move |view| {
-            login_service.forget_old_keys();
+            login_service.sessions().forget_old_keys();
             origins.refresh(view);
         }),
         metrics: process.metrics.clone(),

@@ -32,6 +32,7 @@ use hellojohn_service::api_authorizer::ApiAuthorizer;
 use hellojohn_service::authenticator::Authenticator;
 use hellojohn_service::catalogue::{CatalogueService, CatalogueSettings};
 use hellojohn_service::console::{ConsoleService, ConsoleTickets};
+use hellojohn_service::delivery::sent_codes::SentCodes;
 use hellojohn_service::delivery::{
     LogoutOutbox, LogoutSender, MailOutbox, MailSamples, MailSender, MailSettings, MailWriter, Outbox,
     SmsOutbox, SmsSender,
@@ -42,7 +43,10 @@ use hellojohn_service::limits::RateLimiter;
 use hellojohn_service::login::{AccountSettings, LoginParts, LoginService, SocialLogins};
 use hellojohn_service::oauth::{OAuthParts, OAuthService, OAuthSettings};
 use hellojohn_service::own_account::{OwnAccountParts, OwnAccountService};
+use hellojohn_service::passkey_ceremonies::PasskeyCeremonies;
 use hellojohn_service::people::{PeopleParts, PeopleService};
+use hellojohn_service::second_factors::{FactorParts, SecondFactors};
+use hellojohn_service::sessions::{SessionParts, Sessions};
 use hellojohn_service::tokens::{TokenIssuer, TokenLifetimes};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_store::Pools;
@@ -168,20 +172,55 @@ impl Services {
         let tokens =
             Arc::new(TokenIssuer::new(Arc::clone(&keys), Arc::clone(&rng), lifetimes, admin_tenants));
         let settings = Arc::new(AccountSettings::new(&config, blacklist));
+        let codes = SentCodes {
+            keyed: keyed.clone(),
+            mails: mails.clone(),
+            sms: sms.clone(),
+            clock: Arc::clone(&clock),
+            rng: Arc::clone(&rng),
+        };
+        let passkeys = PasskeyCeremonies {
+            keyed: keyed.clone(),
+            settings: Arc::clone(&settings),
+            clock: Arc::clone(&clock),
+            rng: Arc::clone(&rng),
+        };
+        let sessions = Sessions::new(SessionParts {
+            plane: plane.clone(),
+            stores: stores.clone(),
+            access: access.clone(),
+            tokens: Arc::clone(&tokens),
+            authenticator: authenticator.clone(),
+            settings: Arc::clone(&settings),
+            clock: Arc::clone(&clock),
+            rng: Arc::clone(&rng),
+        });
+        let factors = SecondFactors::new(FactorParts {
+            plane: plane.clone(),
+            stores: stores.clone(),
+            access: access.clone(),
+            sealer: secretbox,
+            keyed: keyed.clone(),
+            codes: codes.clone(),
+            passkeys: passkeys.clone(),
+            settings: Arc::clone(&settings),
+            clock: Arc::clone(&clock),
+            rng: Arc::clone(&rng),
+        });
         let login_service = LoginService::new(LoginParts {
             plane: plane.clone(),
             stores: stores.clone(),
             hashes: Arc::clone(&hashes),
-            tokens: Arc::clone(&tokens),
-            sealer: secretbox,
-            keyed,
-            sms: sms.clone(),
+            sessions: sessions.clone(),
+            factors: factors.clone(),
+            codes: codes.clone(),
+            passkeys: passkeys.clone(),
             outbound: outbound.clone(),
             directories: DirectoryClient::new(config.server.directory_networks.clone()),
             sealing: sealing.clone(),
             mails: mails.clone(),
             authenticator: authenticator.clone(),
-            social,
+            social: Arc::clone(&social),
             access: access.clone(),
             limits: limits.clone(),
             settings: Arc::clone(&settings),
@@ -190,6 +229,11 @@ impl Services {
         });
         let own_account = OwnAccountService::new(OwnAccountParts {
             login: login_service.clone(),
+            sessions: sessions.clone(),
+            factors: factors.clone(),
+            codes,
+            passkeys,
+            social,
             access: access.clone(),
             plane: plane.clone(),
             stores: stores.clone(),
@@ -200,6 +244,9 @@ impl Services {
         });
         let people = PeopleService::new(PeopleParts {
             login: login_service.clone(),
+            factors,
+            sealing: sealing.clone(),
+            keyed,
             access: access.clone(),
             plane: plane.clone(),
             stores: stores.clone(),
@@ -214,6 +261,7 @@ impl Services {
             plane: plane.clone(),
             stores: stores.clone(),
             login_service: login_service.clone(),
+            sessions,
             access: access.clone(),
             authenticator: authenticator.clone(),
             tokens: Arc::clone(&tokens),

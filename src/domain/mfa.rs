@@ -83,19 +83,10 @@ pub struct TotpFactor {
     pub secret: SealedTotpSecret,
     /// The newest time step whose code was accepted. Codes of this step and of older ones are refused.
     pub last_step: i64,
-    /// End of the lockout after too many wrong codes.
-    pub locked_until: Option<Timestamp>,
     /// When it was activated.
     pub created_at: Timestamp,
     /// Number of unused recovery codes.
     pub recovery_codes: u32,
-}
-
-impl TotpFactor {
-    /// Whether too many wrong codes lock it at `now`.
-    pub fn is_locked_at(&self, now: Timestamp) -> bool {
-        self.locked_until.is_some_and(|until| now < until)
-    }
 }
 
 /// A TOTP secret that was shown and waits for its first code.

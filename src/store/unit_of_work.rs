@@ -35,8 +35,8 @@ use super::pg::refresh_tokens::RefreshTokens;
 use super::pg::roles::Roles;
 use super::pg::saml::SamlRows;
 use super::pg::scim::ScimRows;
-use super::pg::sent_codes::SentCodes;
-use super::pg::sessions::Sessions;
+use super::pg::sent_codes::SentCodeRows;
+use super::pg::sessions::UserSessions;
 use super::pg::sms_outbox::TextMessages;
 use super::pg::totp::Totp;
 use super::pg::trusted_devices::TrustedDevices;
@@ -46,6 +46,7 @@ use super::pg::users::Users;
 use super::tenant_generation::TenantGeneration;
 use crate::pg::client_revocations::ClientRevocations;
 use crate::pg::live_logins::LiveLogins;
+use crate::pg::wrong_proofs::WrongProofs;
 
 /// One transaction on the rows of one tenant, at isolation level READ COMMITTED. Dropping it rolls it back.
 #[derive(Debug)]
@@ -106,11 +107,12 @@ repositories! {
     browser_sessions: BrowserSessions,
     authorization_codes: AuthorizationCodes,
     client_assertions: ClientAssertions,
-    sessions: Sessions,
+    sessions: UserSessions,
     denied_jtis: DeniedJtis,
     client_revocations: ClientRevocations,
     live_logins: LiveLogins,
     totp: Totp,
+    wrong_proofs: WrongProofs,
     recovery_codes: RecoveryCodes,
     mfa_tokens: MfaTokens,
     trusted_devices: TrustedDevices,
@@ -118,7 +120,7 @@ repositories! {
     known_devices: KnownDevices,
     passkeys: Passkeys,
     phone_numbers: PhoneNumbers,
-    sent_codes: SentCodes,
+    sent_codes: SentCodeRows,
     text_messages: TextMessages,
     directory_entries: DirectoryEntries,
     saml: SamlRows,

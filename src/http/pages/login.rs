@@ -6,8 +6,9 @@ use axum::response::Response;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LoginOutcome, LoginService, MfaRequired, NewBrowserSession, NewSession};
+use hellojohn_service::login::{LoginOutcome, LoginService, MfaRequired};
 use hellojohn_service::oauth::Params;
+use hellojohn_service::sessions::{NewBrowserSession, NewSession};
 use hellojohn_service::{Code, Error, Result};
 use hellojohn_texts::text;
 use minijinja::{Value, context};
@@ -160,7 +161,7 @@ fn values(login_service: &LoginService, form_page: &FormPage, email: Option<&str
         by_name => tenant.document().settings.directories.values().any(|directory| directory.enabled && directory.bare_names),
         wrong,
         email => email.unwrap_or_default(),
-        can_stay => login_service.stay_ttl().is_some(),
+        can_stay => login_service.sessions().stay_ttl().is_some(),
         stays => form_page.request.stays && wrong || form_page.request.rules.has_stayed(&form_page.request.headers, form_page.tenant.slug()),
         forgot => form_page.request.link_to("forgot"),
         register => form_page.tenant.may_register().then(|| form_page.request.link_to("register")),
@@ -187,7 +188,7 @@ pub(super) async fn stay(
     session: &OpaqueToken,
     response: &mut Response,
 ) -> Result<()> {
-    if let Some(life) = login_service.stay_logged_in(session).await {
+    if let Some(life) = login_service.sessions().stay_logged_in(session).await {
         response
             .headers_mut()
             .append(header::SET_COOKIE, visit.rules.add_staying(&visit.headers, session, life)?);

@@ -6,11 +6,10 @@ use axum::response::Response;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::mfa::DEVICE_TTL;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{
-    BrowserUser, CompletedLogin, LoginService, NewSession, OfferedFactors, PendingLoginAnswer,
-    SecondFactorProof,
-};
+use hellojohn_service::login::{CompletedLogin, LoginService, PendingLoginAnswer};
 use hellojohn_service::oauth::Params;
+use hellojohn_service::second_factors::{OfferedFactors, SecondFactorProof};
+use hellojohn_service::sessions::{BrowserUser, NewSession};
 use hellojohn_service::{Code, Error, Result};
 use hellojohn_texts::{duration, text};
 use minijinja::{Value, context};
@@ -93,7 +92,7 @@ async fn send_code(
     form_page: &FormPage,
     token: &SecretString,
 ) -> Result<Response> {
-    let Err(error) = login_service.send_sms_code(requester, token).await else {
+    let Err(error) = login_service.second_factors().send_sms_code(requester, token).await else {
         return form_page.show("mfa", values(login_service, form_page, None, true).await?);
     };
     let told = match error.code() {
@@ -121,7 +120,12 @@ async fn values(
     let offered = match pending_login_cookie::read(form_page)
         .filter(|_| settings.passkeys.is_some() || settings.sms.is_some())
     {
-        Some(token) => login_service.offered_factors(&token, form_page.request.form_cookie.cookie()).await?,
+        Some(token) => {
+            login_service
+                .second_factors()
+                .offered_factors(&token, form_page.request.form_cookie.cookie())
+                .await?
+        }
         None => None,
     };
     let OfferedFactors { totp, passkey, phone } =
@@ -159,7 +163,7 @@ async fn no_pending_login(login_service: &LoginService, form_page: &FormPage) ->
 /// The person who is logged in at this browser.
 async fn find_person(login_service: &LoginService, form_page: &FormPage) -> Result<Option<BrowserUser>> {
     match form_page.request.sessions().of(form_page.tenant.slug()) {
-        Some(token) => login_service.browser_user(token).await,
+        Some(token) => login_service.sessions().browser_user(token).await,
         None => Ok(None),
     }
 }

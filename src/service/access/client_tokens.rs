@@ -3,7 +3,9 @@
 use hellojohn_control::documents::{Client, ClientType};
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_crypto::jwt::AccessClaims;
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::rng::{
+    Rng, {self},
+};
 use uuid::{Builder, Uuid, Version};
 
 use super::check_client;

@@ -21,7 +21,8 @@ use hellojohn_store::UnitOfWork;
 pub(crate) use self::login_methods::{has_sso_only_provider, is_in_sso_only_domain};
 pub use self::point::AccessPoint;
 pub use self::refusal::AccessRefusal;
-use crate::login::{SocialLogins, has_both_factors};
+use crate::login::SocialLogins;
+use crate::second_factors::both_factors::has_both_factors;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Result};
 

@@ -24,10 +24,11 @@ use uuid::Uuid;
 use self::tickets::{Holder, Ticket, TicketPurpose};
 use super::audit::{AccountAction, AccountEvent, AdminAction, AdminEvent, Administrator, Requester};
 use super::authenticator::invalid_token;
-use super::login::{BrowserUser, LoginService};
+use super::login::LoginService;
 use super::user_store::UserStores;
 use super::{AdminRights, Code, Principal, Result, break_glass};
 use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessVerdict};
+use crate::sessions::BrowserUser;
 
 /// The console as a client in security events. No tenant can take this name.
 const CLIENT: &str = "_console";
@@ -86,7 +87,12 @@ impl ConsoleService {
         let entry = self.stores.view().tenant(&login.session.tenant).cloned().ok_or(Code::TenantNotFound)?;
         let mut work = self.stores.read(&entry.tenant).await?;
         Ok(login.has_both_factors()
-            || self.login.second_factors(&mut work, &entry.tenant, &login.user).await?.is_empty())
+            || self
+                .login
+                .second_factors()
+                .methods_of(&mut work, &entry.tenant, &login.user)
+                .await?
+                .is_empty())
     }
 
     /// The code that carries a login to the console, for the browser that has made the challenge.
@@ -201,6 +207,7 @@ impl ConsoleService {
         match self.live_login(&tenant, FamilyId(session)).await {
             Ok(login) => self
                 .login
+                .sessions()
                 .end_session_by_sid(requester, &tenant, login.user.id, login.session.sid)
                 .await
                 .map(drop),
@@ -251,7 +258,7 @@ impl ConsoleService {
         let entry = self.stores.view().tenant(tenant).cloned().ok_or_else(ended)?;
         let mut work = self.stores.read(&entry.tenant).await?;
         let session = work.browser_sessions().find_live(id, self.stores.now()).await?.ok_or_else(ended)?;
-        self.login.admit_browser_session(&mut work, session).await?.ok_or_else(ended)
+        self.login.sessions().admit_browser_session(&mut work, session).await?.ok_or_else(ended)
     }
 
     /// Whether the console accepts a login, and with which rights.

@@ -7,7 +7,9 @@ use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::CipherFailure;
 use hellojohn_crypto::sealed_state::StateSealer;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::rng::{
+    Rng, {self},
+};
 use hellojohn_domain::user::UserId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

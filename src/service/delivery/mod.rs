@@ -3,6 +3,7 @@
 mod logout;
 pub mod mail;
 pub mod outbox;
+pub mod sent_codes;
 mod sms;
 
 pub use logout::{LogoutOutbox, LogoutSender};

@@ -10,7 +10,7 @@ use crate::limits::{LimitedAccount, LimitedAction};
 use crate::{Code, Error};
 
 /// Why something was refused. For the audit, never for the answer.
-pub(super) type AuditReason = &'static str;
+pub(crate) type AuditReason = &'static str;
 
 /// An error with its reason for the audit.
 #[derive(Debug)]

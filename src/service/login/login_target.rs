@@ -88,7 +88,7 @@ pub(crate) fn client_ref(client: &Client) -> ClientRef {
 }
 
 /// The client of a stored reference. A client that was deleted and created again has another id.
-pub(super) fn referenced_client(entry: &TenantEntry, stored: &ClientRef) -> Option<Arc<Client>> {
+pub(crate) fn referenced_client(entry: &TenantEntry, stored: &ClientRef) -> Option<Arc<Client>> {
     entry.clients.get(&stored.client_id).filter(|client| client.id == stored.uuid).cloned()
 }
 

@@ -13,15 +13,15 @@ use hellojohn_domain::user::User;
 
 use super::LoginService;
 use super::audited::{AuditedError, AuditedResult};
-use super::browser_session::BrowserEntry;
 use super::constant_time::with_constant_time;
 use super::login_target::LoginTarget;
-use super::sent_codes::CodeUse;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use crate::access::{AccessRefusal, check_status};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
+use crate::delivery::sent_codes::CodeUse;
 use crate::limits::{LimitedAccount, LimitedAction};
+use crate::login::BrowserEntry;
 use crate::{Code, Error, Result};
 
 impl LoginService {
@@ -56,7 +56,7 @@ impl LoginService {
             let sent = match open {
                 Some(user) => {
                     let to = Recipient::of(Some(user), &email, requester.language);
-                    self.0.mail_code(&mut work, code_of(tenant, user), MailKind::LoginCode, &to).await?
+                    self.0.codes.mail_code(&mut work, code_of(tenant, user), MailKind::LoginCode, &to).await?
                 }
                 None => false,
             };
@@ -109,7 +109,7 @@ impl LoginService {
         let found = work.users().find_by_email(email).await?.ok_or_else(|| wrong("unknown_user"))?;
         let mut user = work.users().find_for_update(found.id).await?.ok_or_else(|| wrong("unknown_user"))?;
         event.actor = Some(user.id);
-        let sent_to = self.0.use_code(&mut work, code_of(tenant, &user), code.expose()).await?;
+        let sent_to = self.0.codes.use_code(&mut work, code_of(tenant, &user), code.expose()).await?;
         if sent_to.as_deref() != Some(user.email.as_str()) {
             return Err(wrong("wrong_mail_code"));
         }

@@ -1,39 +1,33 @@
-//! Logins: how people get a session, keep it, and end it. `sequence` has the steps that every login goes through.
+//! Logins: how users get a session. `sequence` has the steps that every login goes through.
 //!
-//! Owns the rules: who may log in where, what a login yields, and when a refresh token is revoked. Must never
-//! depend on Raft, hold a database connection while a password is hashed, or answer wrong credentials with more than
+//! Must never depend on Raft, hold a database connection while a password is hashed, or answer wrong credentials with more than
 //! `invalid_credentials`.
 
 pub(crate) mod audited;
-mod browser_session;
+mod browser_login;
 mod change_notice;
 mod constant_time;
 mod directory;
 mod federation;
 mod form_answers;
 pub(crate) mod login_target;
-mod logout;
 mod mail_code;
 mod mailed_token;
 mod new_device_mail;
-pub(crate) mod passkey;
+mod passkey;
 mod password;
 pub(crate) mod password_check;
-mod refresh;
+pub(crate) mod pending_login;
 mod register;
 mod request_mail_link;
 mod reset_password;
-mod role_claims;
-pub(crate) mod second_factor;
-pub(crate) mod sent_codes;
 pub(crate) mod sequence;
-pub(crate) mod session;
 mod verify_email;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use browser_session::{BrowserEntry, BrowserLogin, BrowserUser, NewBrowserSession};
+pub use browser_login::{BrowserEntry, BrowserLogin};
 pub use federation::finish::{SocialLogin, SocialOutcome, SocialReturn};
 pub use federation::login_code::LoginCodeRequest;
 pub use federation::providers::{LoginMethod, SocialLogins};
@@ -46,41 +40,32 @@ use hellojohn_connectors::providers::directory::DirectoryClient;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::hash_pool::{HashPool, HashPoolError};
 use hellojohn_crypto::password::Password;
-use hellojohn_crypto::sealed::Sealer;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::consent::ConsentPolicy;
 use hellojohn_domain::password_policy::{Blacklist, PasswordPolicy};
 use hellojohn_domain::rng::Rng;
 pub(crate) use login_target::{TenantClient, check_redirect_uri, client_ref};
-pub use logout::LogoutTokens;
-pub use passkey::PasskeyProof;
 pub use password::Credentials;
-pub use refresh::{AuthenticatedRefresh, RefreshRequest};
+pub use pending_login::{CompletedLogin, MfaRequired, PendingLoginAnswer};
 pub use register::{FirstSession, NewAccount, Registration, RegistrationOutcome};
 pub use request_mail_link::LinkRequest;
 pub use reset_password::{CompletedReset, PasswordReset};
-pub use second_factor::SecondFactorProof;
-pub(crate) use second_factor::both_factors::has_both_factors;
-pub use second_factor::offered::OfferedFactors;
-pub use second_factor::pending_login::{CompletedLogin, MfaRequired, PendingLoginAnswer};
 pub use sequence::LoginOutcome;
-pub use session::NewSession;
-pub(crate) use session::{NewTokenFamily, may_refresh};
 
 use crate::access::AccessPolicy;
 use crate::account_fields::password_policy_of;
 use crate::authenticator::Authenticator;
-use crate::delivery::{MailWriter, SmsSender};
+use crate::delivery::MailWriter;
+use crate::delivery::sent_codes::SentCodes;
 use crate::implied_tenant::implied_tenant;
 use crate::limits::RateLimiter;
-use crate::tokens::TokenIssuer;
+use crate::passkey_ceremonies::PasskeyCeremonies;
+use crate::second_factors::SecondFactors;
+use crate::sessions::Sessions;
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 
-/// How long a used refresh token still yields its successor.
-pub const REFRESH_OVERLAP: Duration = Duration::from_secs(10);
 /// `Retry-After` for a busy node.
 pub(crate) const BUSY_RETRY: Duration = Duration::from_secs(1);
 
@@ -157,16 +142,17 @@ pub struct LoginParts {
     pub stores: UserStores,
     /// Hashes passwords.
     pub hashes: Arc<HashPool>,
-    /// Issues tokens.
-    pub tokens: Arc<TokenIssuer>,
-    /// Seals the secrets of second factors.
-    pub sealer: Arc<Sealer>,
-    /// Hashes short codes and challenges with the master key.
-    pub keyed: SubjectHasher,
+    /// Starts the session of a login.
+    pub sessions: Sessions,
+    /// Checks the second factor of a login.
+    pub factors: SecondFactors,
+    /// Sends and checks codes by mail.
+    pub codes: SentCodes,
+    /// Checks passkeys.
+    pub passkeys: PasskeyCeremonies,
     /// Writes mails.
     pub mails: MailWriter,
-    /// Writes text messages.
-    pub sms: SmsSender,
+
     /// Reads access tokens.
     pub authenticator: Authenticator,
     /// Identity providers.
@@ -223,6 +209,16 @@ impl LoginService {
         named.or_else(implied).ok_or_else(missing)
     }
 
+    /// The sessions that logins start.
+    pub fn sessions(&self) -> &Sessions {
+        &self.0.sessions
+    }
+
+    /// The second factors that logins ask for.
+    pub fn second_factors(&self) -> &SecondFactors {
+        &self.0.factors
+    }
+
     /// The rules for new passwords in a tenant.
     pub fn password_policy(&self, tenant: &Slug) -> PasswordPolicy {
         let view = self.0.plane.view();
@@ -238,11 +234,6 @@ impl LoginService {
     /// Which scopes are granted without asking.
     pub(crate) fn consent_policy(&self) -> &ConsentPolicy {
         &self.0.settings.consent
-    }
-
-    /// Drops opened signing keys that were deleted. Call it when the view has changed.
-    pub fn forget_old_keys(&self) {
-        self.0.tokens.forget_old_keys(&self.0.plane.view());
     }
 }
 

@@ -13,12 +13,12 @@ use hellojohn_domain::user::{PasswordHash, User};
 
 use super::audited::AuditedResult;
 use super::login_target::LoginTarget;
-use super::second_factor::SecondFactorProof;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
 use crate::access::check_status;
 use crate::audit::{AccountEvent, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
+use crate::second_factors::SecondFactorProof;
 use crate::{Code, Result};
 
 /// The request to log in with a password.

@@ -11,13 +11,14 @@ use hellojohn_domain::user::{PasswordHash, User, UserId};
 
 use super::login_target::{BrowserTarget, LoginTarget, TenantClient};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use super::session::{NewSession, needs_no_consent_page};
 use super::{LoginService, parse_password};
 use crate::access::is_in_sso_only_domain;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
 use crate::limits::{LimitedAccount, LimitedAction};
+use crate::sessions::NewSession;
+use crate::sessions::start::needs_no_consent_page;
 use crate::{Code, Error, Result};
 
 /// The request to register. It has no fields that only an administrator may set.
@@ -170,7 +171,7 @@ impl LoginService {
         if let (FirstSession::Browser { sessions, .. }, Some(NewSession::Browser(start))) =
             (&input.first_session, &started)
         {
-            self.end_former_session(requester, sessions, start).await;
+            self.0.sessions.end_former_session(requester, sessions, start).await;
         }
         Ok(RegistrationOutcome::Made(Box::new(NewAccount { user, started })))
     }

@@ -12,12 +12,14 @@ use hellojohn_store::pg::mail_tokens::ResetToken;
 use super::login_target::{LoginTarget, TenantClient};
 use super::mailed_token::{MailedToken, event};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use super::session::needs_no_consent_page;
 use super::{LoginService, parse_password};
 use crate::access::AccessRefusal;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::limits::LimitedAction;
+use crate::second_factors::remove_second_factors;
+use crate::sessions::drop_pending_logins_and_trust;
+use crate::sessions::start::needs_no_consent_page;
 use crate::{Code, Error, Result};
 
 /// The request field with the new password.
@@ -190,10 +192,10 @@ impl LoginService {
         work.refresh_tokens()
             .revoke_all_of_user(user, self.0.clock.now(), RevocationReason::PasswordChanged)
             .await?;
-        self.drop_pending_logins_and_trust(work, user).await?;
+        drop_pending_logins_and_trust(work, user).await?;
         let foreign = work.totp().is_of_nobody_known(user).await?;
         if foreign {
-            self.remove_second_factor(work, user).await?;
+            remove_second_factors(work, user).await?;
         }
         let added = self.remove_unproven_keys(work, user).await?;
         let unlinked = work.identities().unlink_of_nobody_known(user).await?;

@@ -3,7 +3,7 @@
 //! The ways to log in differ in the first factor, and each is a module: `password`, `passkey`, `mail_code`, `directory`,
 //! `federation`, `reset_password` and `register`. Each verifies its factor, locks the account, and calls
 //! [`LoginService::complete_login`]. If the second factor is missing, the login is stored as a pending login, and
-//! `second_factor::pending_login` calls the same function when the second factor arrives.
+//! `pending_login` calls the same function when the second factor arrives.
 
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::opaque_token::OpaqueToken;
@@ -17,11 +17,11 @@ use hellojohn_store::UnitOfWork;
 use super::LoginService;
 use super::audited::{AuditedError, AuditedResult};
 use super::login_target::LoginTarget;
-use super::second_factor::pending_login::MfaRequired;
-use super::second_factor::{FactorAccount, SecondFactorProof, trusted_device};
-use super::session::NewSession;
 use crate::access::AccessRefusal;
 use crate::audit::{AccountAction, AccountEvent};
+use crate::login::pending_login::MfaRequired;
+use crate::second_factors::{SecondFactorProof, trusted_device};
+use crate::sessions::NewSession;
 use crate::{Code, Error};
 
 /// The result of a login whose first factor was right.
@@ -87,7 +87,7 @@ impl LoginService {
             };
 
         // Second factor.
-        let mut account = FactorAccount::load(&self.0, &mut work, tenant, user).await?;
+        let mut account = self.0.factors.of_account(&mut work, tenant, user).await?;
         let methods = if first.is_two_factors() { Vec::new() } else { account.methods().await? };
         // A browser gets its session, in which the person can set one up. No application accepts it before.
         if is_demanded && methods.is_empty() && matches!(target, LoginTarget::Tokens(_)) {
@@ -120,7 +120,7 @@ impl LoginService {
                         work.mfa_tokens().count_wrong(token).await?;
                         refused = event_of(AccountAction::MfaChallenge);
                     }
-                    return Err(self.count_wrong_factor(work, user.id, &refused, why).await);
+                    return Err(self.0.factors.count_wrong_factor(work, user.id, &refused, why).await);
                 }
             },
         };
@@ -147,8 +147,11 @@ impl LoginService {
             amr: first.amr(verified_factor.map(|verified_factor| verified_factor.amr).unwrap_or_default()),
             auth_time: first_factor_at.map_or(now, |first_factor_at| first_factor_at.min(now)),
         };
-        let session =
-            self.start_session(&mut work, target, user, event.requester, authentication, now).await?;
+        let session = self
+            .0
+            .sessions
+            .start_session(&mut work, target, user, event.requester, authentication, now)
+            .await?;
         let factor_event = verified_factor.and_then(|verified_factor| verified_factor.action).map(event_of);
         let events: Vec<_> = match second {
             SecondFactorInput::SameRequest { .. } => {

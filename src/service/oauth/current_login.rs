@@ -16,7 +16,9 @@ use super::authorization_request::{AuthorizationRequest, TwoFactors};
 use super::authorize::AuthorizeInput;
 use crate::access::{AccessPoint, AccessRefusal, AccessRequest};
 use crate::authenticator::{TokenOwner, person_of};
-use crate::login::{BrowserUser, TenantClient, has_both_factors};
+use crate::login::TenantClient;
+use crate::second_factors::both_factors::has_both_factors;
+use crate::sessions::BrowserUser;
 use crate::{Code, Result};
 
 /// How far a provider's clock may be behind. The provider tells when the person was authenticated.
@@ -86,7 +88,7 @@ impl OAuthService {
         cookie: &CookieTokens,
     ) -> Result<Option<(CurrentLogin, User)>> {
         let Some(token) = cookie.of(&tenant.slug) else { return Ok(None) };
-        Ok(self.0.login_service.browser_user(token).await?.map(|BrowserUser { session, user, .. }| {
+        Ok(self.0.sessions.browser_user(token).await?.map(|BrowserUser { session, user, .. }| {
             let BrowserSession { id, created_at: began, auth_time, amr, .. } = session;
             let authorizer = AuthorizingSession::Browser(id);
             (CurrentLogin { user: user.id, authorizer, began, auth_time, amr, lacks_mfa: false }, user)

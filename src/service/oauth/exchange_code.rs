@@ -20,7 +20,8 @@ use super::authorization_request::{may_not_use, missing_parameter};
 use super::{OAuthService, Params};
 use crate::access::{AccessPoint, AccessRequest, check_status};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::login::{NewTokenFamily, TenantClient};
+use crate::login::TenantClient;
+use crate::sessions::start::NewTokenFamily;
 use crate::tokens::{TokenSet, allowed_scopes, resources};
 use crate::{Code, Error, Result};
 
@@ -118,7 +119,7 @@ impl OAuthService {
             nonce: code.nonce,
         };
         let (family, set) =
-            self.0.login_service.start_token_family(&mut work, tenant_client, &user, opening, now).await?;
+            self.0.sessions.start_token_family(&mut work, tenant_client, &user, opening, now).await?;
         if redemption == CodeRedemption::Trial {
             work.rollback();
             return Ok(set);

@@ -10,7 +10,8 @@ use subtle::ConstantTimeEq as _;
 
 use super::{ClientProof, OAuthService, PresentedClient, TenantHint};
 use crate::access::{AccessPoint, AccessRequest};
-use crate::login::{TenantClient, may_refresh};
+use crate::login::TenantClient;
+use crate::sessions::start::may_refresh;
 use crate::tokens::{join_scopes, person_claims};
 use crate::{Code, Error, Result};
 

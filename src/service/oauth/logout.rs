@@ -16,7 +16,7 @@ use super::authorization_request::invalid_parameter;
 use super::id_token_hint::{LogoutHint, read_logout_hint};
 use super::{AuthorizationResponse, OAuthService, PageTenant, Params, TenantHint};
 use crate::audit::Requester;
-use crate::login::BrowserUser;
+use crate::sessions::BrowserUser;
 use crate::{Code, Error, Result};
 
 /// A logout request with what the browser sent along.
@@ -63,7 +63,6 @@ impl OAuthService {
     /// ended.
     pub async fn log_out(&self, asked: &LogoutInput<'_>) -> Result<LogoutOutcome> {
         let LogoutInput { requester, params, sessions, confirmed, .. } = *asked;
-        let login_service = &self.0.login_service;
         let hint = params.get("id_token_hint").map(|token| read_logout_hint(&self.0.plane.view(), token));
         let hint = hint.transpose()?;
         let (mut whereabouts, client_id) = named_tenant_and_client(asked, hint.as_ref())?;
@@ -88,11 +87,11 @@ impl OAuthService {
                 (Some(_), None) => false,
             };
         if certain {
-            login_service.end_browser_sessions(requester, &left).await?;
+            self.0.sessions.end_browser_sessions(requester, &left).await?;
             let ended = match (session, hint.filter(|_| sessions.is_empty())) {
                 (Some(session), _) => {
                     self.0.stores.until_clients_know(&session).await;
-                    back = login_service.saml().after_logout(&session, back).await?;
+                    back = self.0.login_service.saml().after_logout(&session, back).await?;
                     true
                 }
                 (None, Some(hint)) => self.end_hinted_session(requester, &hint).await?,
@@ -101,7 +100,7 @@ impl OAuthService {
             return Ok(LogoutOutcome { hosted, ask: None, locale: None, ended, back, lost, kept });
         }
         let person = match left.iter().next() {
-            Some(token) => login_service.browser_user(token).await?,
+            Some(token) => self.0.sessions.browser_user(token).await?,
             None => None,
         };
         let locale = person.as_ref().and_then(|browser_user| browser_user.user.locale.clone());
@@ -112,7 +111,7 @@ impl OAuthService {
     /// Ends the session that a valid ID token names, for a request without the browser's cookie.
     async fn end_hinted_session(&self, requester: &Requester, hint: &LogoutHint) -> Result<bool> {
         let Some((user, sid)) = hint.live_session(self.0.clock.now()) else { return Ok(false) };
-        self.0.login_service.end_session_by_sid(requester, &hint.tenant, user, sid).await
+        self.0.sessions.end_session_by_sid(requester, &hint.tenant, user, sid).await
     }
 
     /// The only tenant whose client has registered `post_logout_redirect_uri`. Several tenants may have a client of
@@ -143,7 +142,7 @@ impl OAuthService {
             (None, None) => true,
         };
         for token in sessions.iter().filter(|token| may_be(token.tenant())) {
-            if let Some(BrowserUser { session, .. }) = self.0.login_service.browser_user(token).await? {
+            if let Some(BrowserUser { session, .. }) = self.0.sessions.browser_user(token).await? {
                 return Ok(Some(session));
             }
         }

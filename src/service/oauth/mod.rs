@@ -50,6 +50,7 @@ use super::login::LoginService;
 use super::tokens::TokenIssuer;
 use super::user_store::UserStores;
 use crate::access::AccessPolicy;
+use crate::sessions::Sessions;
 
 /// Settings of the OAuth endpoints.
 #[derive(Debug, Clone)]
@@ -79,8 +80,10 @@ pub struct OAuthParts {
     pub plane: ControlPlane,
     /// The user databases.
     pub stores: UserStores,
-    /// People and their sessions.
+    /// Knows login methods, and mails links.
     pub login_service: LoginService,
+    /// The sessions of users.
+    pub sessions: Sessions,
     /// Decides who gets in.
     pub access: AccessPolicy,
     /// Reads access tokens.

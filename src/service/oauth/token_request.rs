@@ -7,7 +7,7 @@ use super::authorization_request::missing_parameter;
 use super::exchange_code::CodeRedemption;
 use super::{OAuthService, Params, PresentedClient, TenantHint, scope};
 use crate::audit::Requester;
-use crate::login::{AuthenticatedRefresh, RefreshRequest};
+use crate::sessions::{AuthenticatedRefresh, RefreshRequest};
 use crate::tokens::TokenSet;
 use crate::{Code, Error, Result};
 
@@ -79,7 +79,7 @@ impl OAuthService {
                     client_id: Some(tenant_client.client.client_id.clone()),
                     at_token_endpoint: Some(redemption),
                 };
-                Box::pin(self.0.login_service.refresh(requester, &exchange)).await
+                Box::pin(self.0.sessions.refresh(requester, &exchange)).await
             }
         }
     }

@@ -12,8 +12,8 @@ use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::person_of;
 use crate::delivery::mail::Recipient;
+use crate::delivery::sent_codes::{CodeUse, too_recent};
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login::sent_codes::{CodeUse, too_recent};
 use crate::{Code, Error, Principal, Result};
 
 impl OwnAccountService {
@@ -37,7 +37,7 @@ impl OwnAccountService {
         principal: &Principal,
         new: &Email,
     ) -> Result<()> {
-        let (parts, person) = (&self.0.login.0, person_of(principal)?);
+        let person = person_of(principal)?;
         // An older node could not deliver the codes.
         if !self.0.login.all_nodes_know_codes() {
             return Err(Code::UpgradePending.into());
@@ -60,7 +60,7 @@ impl OwnAccountService {
         for (purpose, to) in recipients.iter().take(if user.email_verified { 2 } else { 1 }) {
             let of =
                 CodeUse { tenant, user: user.id, purpose: *purpose, within: person.session.0.as_bytes() };
-            if !parts.mail_code(&mut work, of, MailKind::AddressCode, to).await? {
+            if !self.0.codes.mail_code(&mut work, of, MailKind::AddressCode, to).await? {
                 return Err(too_recent(*purpose));
             }
         }
@@ -68,7 +68,7 @@ impl OwnAccountService {
             .stores
             .commit_with_audit(work, &[event(requester, AccountAction::SendCode, &person, principal)])
             .await?;
-        parts.mails.written(tenant, MailKind::AddressCode, parts.mails.has_server(tenant));
+        self.0.codes.mails.written(tenant, MailKind::AddressCode, self.0.codes.mails.has_server(tenant));
         Ok(())
     }
 
@@ -85,13 +85,13 @@ impl OwnAccountService {
         let person = person_of(principal)?;
         let event = event(requester, AccountAction::ChangeAddress, &person, principal);
         let change = Box::pin(async {
-            let (parts, (_, mut work)) = (&self.0.login.0, self.begin(principal).await?);
+            let (_, mut work) = self.begin(principal).await?;
             let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
             let mut user = work.users().find_for_update(person.user).await?.ok_or(Code::InvalidToken)?;
             let within = person.session.0.as_bytes();
             let of = |purpose| CodeUse { tenant: &entry.tenant, user: person.user, purpose, within };
-            let old = parts.use_code(&mut work, of(CodePurpose::OldAddress), old_code).await?;
-            let new = parts.use_code(&mut work, of(CodePurpose::NewAddress), new_code).await?;
+            let old = self.0.codes.use_code(&mut work, of(CodePurpose::OldAddress), old_code).await?;
+            let new = self.0.codes.use_code(&mut work, of(CodePurpose::NewAddress), new_code).await?;
             let new = new.filter(|_| !user.email_verified || old.as_deref() == Some(user.email.as_str()));
             user.email = new.and_then(|new| Email::parse(&new).ok()).ok_or(Code::InvalidMailToken)?;
             user.email_verified = true;

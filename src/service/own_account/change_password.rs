@@ -15,12 +15,11 @@ use crate::authenticator::{TokenPerson, person_of};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::audited::AuditedResult;
 use crate::login::login_target::LoginTarget;
-use crate::login::second_factor::both_factors::ShownBothFactors;
-use crate::login::second_factor::events_with_factor;
-use crate::login::{
-    BrowserUser, NewBrowserSession, NewSession, NewTokenFamily, SecondFactorProof, hash_pool_error,
-    parse_password,
-};
+use crate::login::{hash_pool_error, parse_password};
+use crate::second_factors::both_factors::ShownBothFactors;
+use crate::second_factors::{SecondFactorProof, events_with_factor};
+use crate::sessions::start::NewTokenFamily;
+use crate::sessions::{BrowserUser, NewBrowserSession, NewSession, drop_pending_logins_and_trust};
 use crate::tokens::{TokenSet, allowed_scopes};
 use crate::{Code, Error, Principal, Result};
 
@@ -83,7 +82,7 @@ impl OwnAccountService {
         browser_user: &BrowserUser,
         change: &PasswordChange,
     ) -> Result<NewBrowserSession> {
-        let goal = LoginTarget::Browser(self.0.login.target_of_session(&browser_user.session)?);
+        let goal = LoginTarget::Browser(self.0.sessions.target_of_session(&browser_user.session)?);
         let owner =
             PasswordOwner { person: &person_of(&browser_user.principal())?, goal: &goal, scope: Vec::new() };
         match self.change_password_with_audit(requester, &owner, change).await? {
@@ -158,8 +157,11 @@ impl OwnAccountService {
         let PasswordOwner { person, goal, scope } = owner;
         let mut work = self.0.stores.begin(&goal.entry().tenant).await?;
         let mut user = self.0.login.lock_verified_account(&mut work, verified).await?;
-        let shown =
-            self.0.login.check_both_factors(work, &goal.entry().tenant, person, &user, proof, event).await?;
+        let shown = self
+            .0
+            .factors
+            .check_both_factors(work, &goal.entry().tenant, person, &user, proof, event)
+            .await?;
         let ShownBothFactors { mut work, authentication: was, used } = shown;
         // Checks the way in which the session began. The client need not allow password logins.
         let point = match goal {
@@ -180,10 +182,10 @@ impl OwnAccountService {
         user.password_hash = Some(new);
         let reason = RevocationReason::PasswordChanged;
         work.refresh_tokens().revoke_all_of_user(user.id, now, reason).await?;
-        self.0.login.drop_pending_logins_and_trust(&mut work, user.id).await?;
+        drop_pending_logins_and_trust(&mut work, user.id).await?;
         let started = match goal {
             LoginTarget::Browser(_) => {
-                self.0.login.start_session(&mut work, goal, &user, event.requester, was, now).await?
+                self.0.sessions.start_session(&mut work, goal, &user, event.requester, was, now).await?
             }
             LoginTarget::Tokens(place) => {
                 let before =
@@ -204,7 +206,7 @@ impl OwnAccountService {
                     nonce: None,
                 };
                 NewSession::Tokens(
-                    self.0.login.start_token_family(&mut work, place, &user, opening, now).await?.1,
+                    self.0.sessions.start_token_family(&mut work, place, &user, opening, now).await?.1,
                 )
             }
         };

@@ -9,11 +9,10 @@ use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::authenticator::{TokenPerson, person_of};
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login::SecondFactorProof;
 use crate::login::audited::AuditedResult;
 use crate::login::parse_password;
-use crate::login::second_factor::both_factors::ShownBothFactors;
-use crate::login::second_factor::events_with_factor;
+use crate::second_factors::both_factors::ShownBothFactors;
+use crate::second_factors::{SecondFactorProof, events_with_factor};
 use crate::{Code, Error, Principal, Result};
 
 impl OwnAccountService {
@@ -73,7 +72,7 @@ impl OwnAccountService {
     ) -> AuditedResult<()> {
         let mut work = self.0.stores.begin(tenant).await?;
         let user = self.0.login.lock_verified_account(&mut work, verified).await?;
-        let shown = self.0.login.check_both_factors(work, tenant, person, &user, proof, event).await?;
+        let shown = self.0.factors.check_both_factors(work, tenant, person, &user, proof, event).await?;
         let ShownBothFactors { mut work, used, .. } = shown;
         let (now, old) = (self.0.clock.now(), user.password_hash.as_ref());
         // Revoked before the rows are deleted with the account, so that clients are notified of the logout.

@@ -15,9 +15,10 @@ use hellojohn_store::UnitOfWork;
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::authenticator::TokenPerson;
-use crate::login::has_both_factors;
-use crate::login::second_factor::FactorAccount;
-use crate::login::second_factor::recovery_code::RecoveryCodeKind;
+use crate::second_factors::SecondFactor;
+use crate::second_factors::both_factors::has_both_factors;
+use crate::second_factors::recovery_code::RecoveryCodeKind;
+use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Principal, Result};
 
 /// The codes that come with an account's first second factor; empty with a later one.
@@ -52,7 +53,7 @@ impl OwnAccountService {
         has_factor: bool,
     ) -> Result<()> {
         let now = self.0.clock.now();
-        let login = self.0.login.session_authentication(work, person, now).await?;
+        let login = self.0.factors.session_authentication(work, person, now).await?;
         if now.since(login.auth_time) <= RECENT_LOGIN && (!has_factor || has_both_factors(&login.amr)) {
             return Ok(());
         }
@@ -145,11 +146,11 @@ impl OwnAccountService {
     pub(super) async fn end_other_logins(&self, work: &mut UnitOfWork, person: &TokenPerson) -> Result<()> {
         let (now, reason) = (self.0.clock.now(), RevocationReason::MfaChanged);
         work.refresh_tokens().revoke_others_of_user(person.user, person.session, now, reason).await?;
-        self.0.login.drop_pending_logins_and_trust(work, person.user).await
+        drop_pending_logins_and_trust(work, person.user).await
     }
 
     async fn has_factor(&self, work: &mut UnitOfWork, tenant: &Tenant, user: &User) -> Result<bool> {
-        FactorAccount::load(&self.0.login.0, work, tenant, user).await?.has_own_factor().await
+        self.0.factors.of_account(work, tenant, user).await?.has_own_factor().await
     }
 
     async fn new_recovery_codes(
@@ -158,8 +159,8 @@ impl OwnAccountService {
         tenant: &Tenant,
         user: &User,
     ) -> Result<NewRecoveryCodes> {
-        let mut account = FactorAccount::load(&self.0.login.0, work, tenant, user).await?;
-        RecoveryCodeKind::enrol_as(&mut account, RecoveryCodeForm::Digits).await
+        let mut account = self.0.factors.of_account(work, tenant, user).await?;
+        RecoveryCodeKind::enrol(&mut account, RecoveryCodeForm::Digits).await
     }
 
     /// Refuses a change after which nothing opens the account.

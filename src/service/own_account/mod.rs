@@ -30,17 +30,31 @@ pub use second_factor::{MfaStatus, Reauthentication};
 use crate::access::AccessPolicy;
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::authenticator::{TokenPerson, person_of};
+use crate::delivery::sent_codes::SentCodes;
 use crate::limits::RateLimiter;
-pub use crate::login::second_factor::totp::NewTotpSecret;
-use crate::login::{AccountSettings, LoginService};
+use crate::login::{AccountSettings, LoginService, SocialLogins};
+use crate::passkey_ceremonies::PasskeyCeremonies;
+use crate::second_factors::SecondFactors;
+pub use crate::second_factors::totp::NewTotpSecret;
+use crate::sessions::Sessions;
 use crate::user_store::UserStores;
 use crate::{Code, Principal, Result};
 
 /// The parts of an [`OwnAccountService`].
 #[derive(Debug)]
 pub struct OwnAccountParts {
-    /// Checks passwords and second factors, and starts the session that follows a new password.
+    /// Checks passwords, and mails notices.
     pub login: LoginService,
+    /// Starts the session that follows a new password.
+    pub sessions: Sessions,
+    /// Adds and checks second factors.
+    pub factors: SecondFactors,
+    /// Sends and checks codes.
+    pub codes: SentCodes,
+    /// Makes the challenge for a new passkey.
+    pub passkeys: PasskeyCeremonies,
+    /// Knows the names of identity providers.
+    pub social: Arc<SocialLogins>,
     /// Decides who gets in.
     pub access: AccessPolicy,
     /// Tenants and clients.

@@ -10,11 +10,11 @@ use serde_json::{Value, json};
 use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, Passkey, event};
 use crate::audit::{AccountAction, Requester};
-use crate::login::passkey::{CEREMONY_MILLIS, descriptors};
-use crate::{Code, Error, Principal, Result};
+use crate::passkey_ceremonies::{CEREMONY_MILLIS, descriptors};
+use crate::second_factors::SecondFactor;
+use crate::second_factors::passkey::{MAX_PASSKEYS, NewPasskey, PasskeyKind};
+use crate::{Code, Principal, Result};
 
-/// Most passkeys of an account.
-const MAX_PASSKEYS: usize = 20;
 /// Bytes of a name.
 const MAX_NAME: usize = 200;
 
@@ -26,16 +26,16 @@ impl OwnAccountService {
     /// `provider_not_allowed` if the tenant has no passkeys; `invalid_token`, `storage_unavailable`.
     pub async fn list_passkeys(&self, principal: &Principal) -> Result<(Vec<Passkey>, Option<Value>)> {
         let (person, mut work) = self.begin(principal).await?;
-        let (parts, entry) = (&self.0.login.0, self.0.plane.view().tenant(&person.tenant).cloned());
+        let entry = self.0.plane.view().tenant(&person.tenant).cloned();
         let tenant = &entry.ok_or(Code::InvalidToken)?.tenant;
         let user = work.users().find_by_id(person.user).await?.ok_or(Code::InvalidToken)?;
         let known = work.passkeys().of_user(user.id).await?;
         // Tenants share the domain, so the browser offers the passkeys of all. The name tells them apart.
         let name = format!("{} · {}", user.label(), tenant.name);
         let options = json!({
-            "rp": {"id": parts.relying_party(tenant)?.id, "name": tenant.name},
+            "rp": {"id": self.0.passkeys.relying_party(tenant)?.id, "name": tenant.name},
             "user": {"id": URL_SAFE_NO_PAD.encode(user.id.0), "displayName": name, "name": name},
-            "challenge": parts.passkey_challenge(["create", tenant.slug.as_str(), &person.session.to_string()]),
+            "challenge": self.0.passkeys.passkey_challenge(["create", tenant.slug.as_str(), &person.session.to_string()]),
             "pubKeyCredParams": ALGORITHMS.map(|alg| json!({"type": "public-key", "alg": alg})),
             "excludeCredentials": descriptors(&known),
             "authenticatorSelection": {"residentKey": "preferred", "userVerification": "preferred"},
@@ -58,27 +58,13 @@ impl OwnAccountService {
         answer: &PasskeyAnswer,
         name: Option<&str>,
     ) -> Result<NewRecoveryCodes> {
-        let refused = |why| Error::new(Code::InvalidMfaCode).context(why);
-        let (parts, mut account) = (&self.0.login.0, self.begin_fresh(principal).await?);
-        let FreshAccount { work, entry, person, user, .. } = &mut account;
-        let party = parts.relying_party(&entry.tenant)?;
-        let credential = answer.verify_new(party).map_err(refused)?;
-        if !parts
-            .use_challenge(work, ["create", person.tenant.as_str(), &person.session.to_string()], answer)
-            .await?
-        {
-            return Err(refused("stale_challenge"));
-        }
+        let mut account = self.begin_fresh(principal).await?;
         let name = name
             .and_then(clean)
             .unwrap_or_else(|| device(requester.language, requester.user_agent.as_deref()));
-        let new = Passkey { credential, name, created_at: self.0.clock.now(), last_used_at: None };
-        if work.passkeys().of_user(user.id).await?.len() >= MAX_PASSKEYS {
-            return Err(refused("too_many_passkeys"));
-        }
-        if !work.passkeys().insert(user, party.id, &new).await? {
-            return Err(refused("known_passkey"));
-        }
+        let FreshAccount { work, entry, person, user, .. } = &mut account;
+        let new = NewPasskey { answer, name, session: person.session };
+        PasskeyKind::enrol(&mut self.0.factors.of_account(work, &entry.tenant, user).await?, new).await?;
         let person = person.clone();
         self.commit_added(account, &event(requester, AccountAction::AddPasskey, &person, principal)).await
     }

@@ -7,8 +7,10 @@ use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::person_of;
+use crate::delivery::sent_codes::CodeUse;
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login::sent_codes::CodeUse;
+use crate::second_factors::SecondFactor;
+use crate::second_factors::sms::SmsCodeKind;
 use crate::{Code, Error, Principal, Result};
 
 impl OwnAccountService {
@@ -32,7 +34,7 @@ impl OwnAccountService {
         principal: &Principal,
         number: &PhoneNumber,
     ) -> Result<()> {
-        let (parts, person) = (&self.0.login.0, person_of(principal)?);
+        let person = person_of(principal)?;
         let account = LimitedAccount::User(&person.tenant, person.user);
         self.0.limits.count_action(LimitedAction::MfaEnroll, requester.ip, Some(account)).await?;
         let FreshAccount { mut work, entry, user, .. } = self.begin_fresh(principal).await?;
@@ -41,12 +43,12 @@ impl OwnAccountService {
         }
         let within = person.session.0.as_bytes();
         let of = CodeUse { tenant: &entry.tenant, user: user.id, purpose: CodePurpose::NewNumber, within };
-        parts.text_code(&mut work, of, number, requester.language).await?;
+        self.0.codes.text_code(&mut work, of, number, requester.language).await?;
         self.0
             .stores
             .commit_with_audit(work, &[event(requester, AccountAction::SendCode, &person, principal)])
             .await?;
-        parts.sms.written(&entry.tenant);
+        self.0.codes.sms.written(&entry.tenant);
         Ok(())
     }
 
@@ -61,18 +63,12 @@ impl OwnAccountService {
         code: &str,
     ) -> Result<NewRecoveryCodes> {
         let (person, mut account) = (person_of(principal)?, self.begin_fresh(principal).await?);
-        let within = person.session.0.as_bytes();
-        let of = CodeUse {
-            tenant: &account.entry.tenant,
-            user: person.user,
-            purpose: CodePurpose::NewNumber,
-            within,
-        };
-        let Some(number) = self.0.login.0.use_code(&mut account.work, of, code).await? else {
+        let mut factors =
+            self.0.factors.of_account(&mut account.work, &account.entry.tenant, &account.user).await?;
+        if !SmsCodeKind::enrol(&mut factors, (person.session, code)).await? {
             account.work.commit().await?;
             return Err(Code::InvalidMfaCode.into());
-        };
-        account.work.phone_numbers().set(&account.user, &number, self.0.clock.now()).await?;
+        }
         self.commit_added(account, &event(requester, AccountAction::AddPhone, &person, principal)).await
     }
 

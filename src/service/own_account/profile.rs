@@ -3,7 +3,9 @@
 use hellojohn_control::documents::{Patch, Tenant};
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::user::{User, UserId};
-use hellojohn_store::{self as store, UnitOfWork};
+use hellojohn_store::{
+    UnitOfWork, {self as store},
+};
 
 use super::{OwnAccountService, event};
 use crate::account_fields::FieldErrors;

@@ -11,6 +11,7 @@ use crate::audit::{AccountAction, Requester};
 use crate::authenticator::person_of;
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::{ProviderRedirect, SocialStart, SocialTarget};
+use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Principal, Result};
 
 impl OwnAccountService {
@@ -22,7 +23,7 @@ impl OwnAccountService {
         let (person, mut work) = self.begin(principal).await?;
         let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
         let labelled = |link: ProviderLink| match &link.provider {
-            Some(name) => (self.0.login.0.social.label(&entry, name), link),
+            Some(name) => (self.0.social.label(&entry, name), link),
             None => (link.issuer.trim_start_matches("https://").to_owned(), link),
         };
         Ok(work.identities().links(person.user).await?.into_iter().map(labelled).collect())
@@ -97,7 +98,7 @@ impl OwnAccountService {
         work.refresh_tokens()
             .revoke_others_of_user(user.id, person.session, now, RevocationReason::LogoutAll)
             .await?;
-        self.0.login.drop_pending_logins_and_trust(&mut work, user.id).await?;
+        drop_pending_logins_and_trust(&mut work, user.id).await?;
         let event = event(requester, AccountAction::UnlinkProvider, &person, principal);
         self.0.stores.commit_with_audit(work, &[event]).await
     }

@@ -15,10 +15,11 @@ use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::authenticator::{TokenPerson, person_of};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::audited::{AuditedError, AuditedResult};
-use crate::login::second_factor::recovery_code::RecoveryCodeKind;
-use crate::login::second_factor::totp::{NewTotpSecret, TotpKind};
-use crate::login::second_factor::{FactorAccount, SecondFactor as _, VerifiedFactor, events_with_factor};
-use crate::login::{SecondFactorProof, parse_password};
+use crate::login::parse_password;
+use crate::second_factors::recovery_code::RecoveryCodeKind;
+use crate::second_factors::totp::{NewTotpSecret, TotpKind};
+use crate::second_factors::{SecondFactor as _, SecondFactorProof, VerifiedFactor, events_with_factor};
+use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Principal, Result};
 
 /// The factors that a person shows again.
@@ -59,7 +60,7 @@ impl OwnAccountService {
         let (person, mut work) = self.begin(principal).await?;
         let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
         let user = work.users().find_by_id(person.user).await?.ok_or(Code::InvalidToken)?;
-        let methods = self.0.login.second_factors(&mut work, &entry.tenant, &user).await?;
+        let methods = self.0.factors.methods_of(&mut work, &entry.tenant, &user).await?;
         let factor = work.totp().find(person.user).await?;
         let recovery_codes_left = work.recovery_codes().count(person.user).await?;
         let trusted_devices = work.trusted_devices().count(person.user, self.0.clock.now()).await?;
@@ -112,14 +113,14 @@ impl OwnAccountService {
             Some(verified) => self.0.login.lock_verified_account(&mut work, verified).await?,
             None => work.users().find_for_update(person.user).await?.ok_or(Code::InvalidToken)?,
         };
-        let methods = FactorAccount::load(&self.0.login.0, &mut work, tenant, &user).await?.methods().await?;
+        let methods = self.0.factors.of_account(&mut work, tenant, &user).await?.methods().await?;
         let mut used = None;
         match (methods.is_empty(), &verified, &said.proof) {
             (true, Some(_), _) => {}
             (true, None, _) => self.require_recent_login(&mut work, person).await?,
             (false, Some(_), Some(proof)) => {
                 let (returned, factor) =
-                    self.0.login.require_second_factor(work, tenant, &user, proof, event).await?;
+                    self.0.factors.require_second_factor(work, tenant, &user, proof, event).await?;
                 (work, used) = (returned, Some(factor));
             }
             // A passkey or an SMS is shown at a login, and an account of a directory has no password here.
@@ -132,8 +133,8 @@ impl OwnAccountService {
                 ));
             }
         }
-        let mut account = FactorAccount::load(&self.0.login.0, &mut work, tenant, &user).await?;
-        let secret = TotpKind::enrol(&mut account).await?;
+        let mut account = self.0.factors.of_account(&mut work, tenant, &user).await?;
+        let secret = TotpKind::enrol(&mut account, ()).await?;
         self.0.stores.commit_with_audit(work, &events_with_factor(event, used)).await?;
         Ok(secret)
     }
@@ -141,7 +142,8 @@ impl OwnAccountService {
     /// Requires a recent login, so that a stolen token alone cannot add a second factor.
     async fn require_recent_login(&self, work: &mut UnitOfWork, person: &TokenPerson) -> AuditedResult<()> {
         let now = self.0.clock.now();
-        if now.since(self.0.login.session_authentication(work, person, now).await?.auth_time) <= RECENT_LOGIN
+        if now.since(self.0.factors.session_authentication(work, person, now).await?.auth_time)
+            <= RECENT_LOGIN
         {
             Ok(())
         } else {
@@ -183,8 +185,8 @@ impl OwnAccountService {
         let mut work = self.0.stores.begin(tenant).await?;
         let user = work.users().find_for_update(person.user).await?.ok_or(Code::InvalidToken)?;
         let now = self.0.clock.now();
-        self.0.login.session_authentication(&mut work, person, now).await?;
-        let mut account = FactorAccount::load(&self.0.login.0, &mut work, tenant, &user).await?;
+        self.0.factors.session_authentication(&mut work, person, now).await?;
+        let mut account = self.0.factors.of_account(&mut work, tenant, &user).await?;
         let (enrolment, step) = match TotpKind::check_first_code(&mut account, code).await? {
             Ok(first) => first,
             Err(why) => {
@@ -197,9 +199,9 @@ impl OwnAccountService {
         let reason = RevocationReason::MfaChanged;
         work.refresh_tokens().revoke_others_of_user(user.id, person.session, now, reason).await?;
         work.totp().activate(user.id, enrolment.id, &enrolment.secret, step, now).await?;
-        self.0.login.drop_pending_logins_and_trust(&mut work, user.id).await?;
-        let mut account = FactorAccount::load(&self.0.login.0, &mut work, tenant, &user).await?;
-        let codes = RecoveryCodeKind::enrol_as(&mut account, form).await?;
+        drop_pending_logins_and_trust(&mut work, user.id).await?;
+        let mut account = self.0.factors.of_account(&mut work, tenant, &user).await?;
+        let codes = RecoveryCodeKind::enrol(&mut account, form).await?;
         let by = Some(event.requester);
         let told = self.0.login.queue_change_notice(&mut work, tenant, &user, MailKind::MfaOn, by).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
@@ -270,8 +272,8 @@ impl OwnAccountService {
             let tenant = &view.tenant(&person.tenant).ok_or(Code::InvalidToken)?.tenant;
             let ConfirmedAccount { mut work, user, used } =
                 self.confirm_both_factors(&event, &person, typed, proof).await?;
-            let mut account = FactorAccount::load(&self.0.login.0, &mut work, tenant, &user).await?;
-            let codes = RecoveryCodeKind::enrol_as(&mut account, form).await?;
+            let mut account = self.0.factors.of_account(&mut work, tenant, &user).await?;
+            let codes = RecoveryCodeKind::enrol(&mut account, form).await?;
             self.0.stores.commit_with_audit(work, &events_with_factor(&event, Some(used))).await?;
             Ok(codes)
         };
@@ -298,7 +300,7 @@ impl OwnAccountService {
             self.0.login.confirm_password(event, tenant, person.user, parse_password(typed)?).await?;
         let mut work = self.0.stores.begin(tenant).await?;
         let user = self.0.login.lock_verified_account(&mut work, &verified).await?;
-        let (work, used) = self.0.login.require_second_factor(work, tenant, &user, proof, event).await?;
+        let (work, used) = self.0.factors.require_second_factor(work, tenant, &user, proof, event).await?;
         Ok(ConfirmedAccount { work, user, used })
     }
 }

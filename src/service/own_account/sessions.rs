@@ -4,6 +4,7 @@ use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, Session};
 
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Principal, Result};
 
 impl OwnAccountService {
@@ -57,7 +58,7 @@ impl OwnAccountService {
         work.users().find_for_update(person.user).await?;
         let (now, reason) = (self.0.clock.now(), RevocationReason::LogoutAll);
         work.refresh_tokens().revoke_others_of_user(person.user, person.session, now, reason).await?;
-        self.0.login.drop_pending_logins_and_trust(&mut work, person.user).await?;
+        drop_pending_logins_and_trust(&mut work, person.user).await?;
         let event = event(requester, AccountAction::LogoutAll, &person, principal);
         self.0.stores.commit_with_audit(work, &[event]).await
     }

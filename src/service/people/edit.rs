@@ -13,6 +13,7 @@ use super::{PeopleService, find_user, lock_user};
 use crate::account_fields::FieldErrors;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::own_account::{ProfilePatch, update_account};
+use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Result};
 
 /// A merge patch for an account.
@@ -114,7 +115,7 @@ impl PeopleService {
         work.users().set_password_hash(id, &hash, now).await?;
         let reason = RevocationReason::PasswordChanged;
         work.refresh_tokens().revoke_all_of_user(id, now, reason).await?;
-        self.0.login.drop_pending_logins_and_trust(&mut work, id).await?;
+        drop_pending_logins_and_trust(&mut work, id).await?;
         // As at a reset: the password goes to the owner of the address, and a stranger may have made the account.
         work.identities().unlink_of_nobody_known(id).await?;
         self.0.login.remove_unproven_keys(&mut work, id).await?;

@@ -22,9 +22,10 @@ use std::sync::Arc;
 pub use consents::{ConsentKey, ConsentSearch};
 pub use create::NewUser;
 pub use edit::UserPatch;
-use hellojohn_cluster::ControlPlane;
+use hellojohn_cluster::{ControlPlane, Sealing};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::hash_pool::HashPool;
+use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::rng::Rng;
@@ -40,6 +41,7 @@ use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::MailWriter;
 use crate::implied_tenant::{client_with_uuid, implied_tenant};
 use crate::login::{AccountSettings, LoginService};
+use crate::second_factors::SecondFactors;
 use crate::tokens::TokenIssuer;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Principal, Result};
@@ -47,8 +49,14 @@ use crate::{AdminRights, Code, Error, Principal, Result};
 /// The parts of a [`PeopleService`].
 #[derive(Debug)]
 pub struct PeopleParts {
-    /// Ends pending logins and removes second factors.
+    /// Mails notices.
     pub login: LoginService,
+    /// Knows the second factors of accounts.
+    pub factors: SecondFactors,
+    /// Opens the tokens of SCIM sources.
+    pub sealing: Sealing,
+    /// Names the jobs of SCIM sources.
+    pub keyed: SubjectHasher,
     /// Decides who gets in.
     pub access: AccessPolicy,
     /// Tenants.

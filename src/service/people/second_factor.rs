@@ -8,6 +8,8 @@ use hellojohn_domain::user::UserId;
 use super::{PeopleService, find_user, lock_user};
 use crate::Result;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::second_factors::remove_second_factors;
+use crate::sessions::drop_pending_logins_and_trust;
 
 impl PeopleService {
     /// The kinds of second factors that an account has.
@@ -23,7 +25,7 @@ impl PeopleService {
         let entry = self.entry(by, tenant)?;
         let mut work = self.0.stores.read(&entry.tenant).await?;
         let user = find_user(&mut work, id).await?;
-        self.0.login.second_factors(&mut work, &entry.tenant, &user).await
+        self.0.factors.methods_of(&mut work, &entry.tenant, &user).await
     }
 
     /// Removes the second factor of an account, with its recovery codes and a secret that waits for its first code. Every session
@@ -42,7 +44,7 @@ impl PeopleService {
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         // Locks the account first. A session that starts meanwhile is either ended here, or starts after this.
         let user = lock_user(&mut work, event.by, id).await?;
-        let told = !self.0.login.second_factors(&mut work, &entry.tenant, &user).await?.is_empty()
+        let told = !self.0.factors.methods_of(&mut work, &entry.tenant, &user).await?.is_empty()
             && self
                 .0
                 .login
@@ -50,8 +52,8 @@ impl PeopleService {
                 .await?;
         let reason = RevocationReason::MfaChanged;
         work.refresh_tokens().revoke_all_of_user(id, self.0.clock.now(), reason).await?;
-        self.0.login.remove_second_factor(&mut work, id).await?;
-        self.0.login.drop_pending_logins_and_trust(&mut work, id).await?;
+        remove_second_factors(&mut work, id).await?;
+        drop_pending_logins_and_trust(&mut work, id).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         self.0.login.wake_mail_delivery(&entry.tenant, told);
         Ok(())

@@ -7,6 +7,7 @@ use hellojohn_domain::user::UserId;
 use super::{PeopleService, find_user, lock_user};
 use crate::Result;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::sessions::drop_pending_logins_and_trust;
 
 impl PeopleService {
     /// Lists at most `limit` live sessions of an account, ordered by id, after `after`.
@@ -43,7 +44,7 @@ impl PeopleService {
         lock_user(&mut work, event.by, id).await?;
         let reason = RevocationReason::Revoked;
         let ended = work.refresh_tokens().revoke_all_of_user(id, self.0.clock.now(), reason).await?;
-        self.0.login.drop_pending_logins_and_trust(&mut work, id).await?;
+        drop_pending_logins_and_trust(&mut work, id).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(ended)
     }

@@ -7,6 +7,7 @@ use hellojohn_store::UnitOfWork;
 
 use super::{PeopleService, find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Result};
 
 impl PeopleService {
@@ -37,7 +38,7 @@ impl PeopleService {
         work.mail_tokens().drop_all_of_user(id).await?;
         work.refresh_tokens().revoke_all_of_user(id, now, RevocationReason::UserDisabled).await?;
         // They must not work again after the account is enabled.
-        self.0.login.drop_pending_logins_and_trust(work, id).await
+        drop_pending_logins_and_trust(work, id).await
     }
 
     /// Enables an account. Its old sessions stay ended, and a locked account stays locked.
@@ -73,7 +74,7 @@ impl PeopleService {
         if !work.users().unlock(id, self.0.clock.now()).await? {
             return Err(Code::UserNotFound.into());
         }
-        work.totp().release(id).await?;
+        work.wrong_proofs().release(id).await?;
         let user = find_user(&mut work, id).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(user)

@@ -3,7 +3,9 @@
 
 use std::time::Duration;
 
-use hellojohn_connectors::saml::binding::{self, SamlMessage};
+use hellojohn_connectors::saml::binding::{
+    SamlMessage, {self},
+};
 use hellojohn_connectors::saml::{MessageHeader, SamlError};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
@@ -105,7 +107,7 @@ impl SamlService<'_> {
                 .named(&party, &request.name, &request.session_indexes)
                 .await?;
             for (_, user, sid) in &sessions {
-                self.login.end_session_by_sid(requester, &tenant.slug, *user, *sid).await?;
+                self.login.sessions().end_session_by_sid(requester, &tenant.slug, *user, *sid).await?;
             }
             let mut work = stores.begin(tenant).await?;
             work.saml().leave(&sessions.iter().map(|(row, ..)| *row).collect::<Vec<_>>()).await?;

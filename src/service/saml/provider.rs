@@ -7,14 +7,14 @@
 use std::time::Duration;
 
 use hellojohn_connectors::providers::{Provider, ProviderIdentity, SamlLogin};
-use hellojohn_connectors::saml::binding::{self, SamlMessage};
+use hellojohn_connectors::saml::binding::{
+    SamlMessage, {self},
+};
 use hellojohn_connectors::saml::response::ExpectedResponse;
 use hellojohn_connectors::saml::{MessageHeader, SamlError};
-use hellojohn_control::documents::Tenant;
-use hellojohn_control::{Slug, TenantEntry, Timestamp};
+use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::mfa::MFA_TOKEN_TTL;
-use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::rng;
 use hellojohn_domain::saml_subject::{SamlParty, SamlSubject};
 use hellojohn_domain::user::UserId;
@@ -148,23 +148,6 @@ impl SamlService<'_> {
     ) -> Result<ProviderIdentity> {
         let login: SamlLogin = self.open(["saml", tenant.as_str(), &provider.name, state], code.expose())?;
         Ok(login.into_identity(provider))
-    }
-
-    /// Gives the provider's session that was noted last the session that it has ended in, if that began by SAML.
-    pub(crate) async fn attach_login(
-        &self,
-        work: &mut UnitOfWork,
-        tenant: &Tenant,
-        (user, amr): (UserId, &[String]),
-        (session, until): (FamilyId, Timestamp),
-    ) -> Result<()> {
-        let is_saml = |name: &&String| {
-            tenant.settings.social_providers.get(*name).is_some_and(|own| own.saml.is_some())
-        };
-        match amr.first().filter(is_saml) {
-            Some(name) => Ok(work.saml().attach(user, name, session, until).await?),
-            None => Ok(()),
-        }
     }
 
     /// Notes the provider's session, for the session that follows now or after the second factor.

@@ -9,7 +9,9 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hellojohn_connectors::saml::MessageHeader;
-use hellojohn_connectors::saml::binding::{self, SamlMessage};
+use hellojohn_connectors::saml::binding::{
+    SamlMessage, {self},
+};
 use hellojohn_connectors::saml::login::{AuthnRequest, NewAssertion};
 use hellojohn_control::documents::{Client, SamlApplication, SamlValue};
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
@@ -25,8 +27,8 @@ use uuid::Uuid;
 use super::SamlService;
 use crate::access::{AccessPoint, AccessRefusal, check_client, role_sources};
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::login::BrowserUser;
 use crate::long_work::parse_message;
+use crate::sessions::BrowserUser;
 use crate::{Code, Error, Result};
 
 /// How long a login may take.
@@ -233,7 +235,7 @@ impl SamlService<'_> {
         let user = &if user.username.is_some() {
             user.clone()
         } else {
-            self.login.with_username(&mut work, entry, user).await?
+            self.login.sessions().with_username(&mut work, entry, user).await?
         };
         let roles = work.roles().of_session(user.id, &role_sources(tenant, &session.amr)).await?;
         let no_name = || {

@@ -46,3 +46,4 @@ pub mod user_admin;
 pub mod user_search;
 pub mod usernames;
 pub mod users;
+pub mod wrong_proofs;

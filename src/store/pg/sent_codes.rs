@@ -12,7 +12,7 @@ use crate::unit_of_work::UnitOfWork;
 
 /// The codes of the unit of work's tenant.
 #[derive(Debug)]
-pub struct SentCodes<'a>(pub(crate) &'a mut UnitOfWork);
+pub struct SentCodeRows<'a>(pub(crate) &'a mut UnitOfWork);
 
 const ISSUE: &str = "INSERT INTO sent_codes AS c (tenant, user_id, purpose, code_hash, recipient, created_at, expires_at) \
     VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (tenant, user_id, purpose) DO UPDATE \
@@ -27,7 +27,7 @@ const USE: &str = "WITH wrong AS (UPDATE sent_codes SET wrong_codes = wrong_code
 
 const DELETE: &str = "DELETE FROM sent_codes WHERE tenant = $1 AND user_id = $2";
 
-impl SentCodes<'_> {
+impl SentCodeRows<'_> {
     /// Makes a code the account's only one of its purpose. False, and nothing happens, if the last one is too recent.
     pub async fn issue(
         &mut self,

@@ -15,7 +15,7 @@ use crate::unit_of_work::UnitOfWork;
 
 /// The sessions of the unit of work's tenant.
 #[derive(Debug)]
-pub struct Sessions<'a>(pub(crate) &'a mut UnitOfWork);
+pub struct UserSessions<'a>(pub(crate) &'a mut UnitOfWork);
 
 // The newest token of a family shows the last refresh, and the family ends with it. For a client that redeemed a
 // code, the device is known from the browser in which the code was granted.
@@ -57,7 +57,7 @@ impl DomainRow for Session {
     }
 }
 
-impl Sessions<'_> {
+impl UserSessions<'_> {
     /// At most `limit` sessions of the account that are live at `now`, by identifier, after `after`.
     pub async fn of_user(
         &mut self,

@@ -4,8 +4,6 @@
 //!
 //! [`Users::find_for_update`]: super::users::Users::find_for_update
 
-use std::time::Duration;
-
 use hellojohn_control::Timestamp;
 use hellojohn_domain::mfa::{FactorId, MAX_WRONG_CODES, SealedTotpSecret, TotpEnrolment, TotpFactor};
 use hellojohn_domain::user::UserId;
@@ -13,7 +11,7 @@ use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 
 use super::master_keys::is_sealed_with_another_key;
-use super::rows::{DomainRow, moment, optional_moment, read_row, to_db};
+use super::rows::{DomainRow, moment, read_row, to_db};
 use super::unproven::no_unproven_factor;
 use crate::error::{Outage, StoreError};
 use crate::unit_of_work::UnitOfWork;
@@ -22,7 +20,7 @@ use crate::unit_of_work::UnitOfWork;
 #[derive(Debug)]
 pub struct Totp<'a>(pub(crate) &'a mut UnitOfWork);
 
-const FIND: &str = "SELECT id, secret, last_step, held_until, created_at, \
+const FIND: &str = "SELECT id, secret, last_step, created_at, \
     (SELECT count(*) FROM recovery_codes r WHERE r.tenant = $1 AND r.user_id = $2) AS recovery_codes \
     FROM totp_factors WHERE tenant = $1 AND user_id = $2";
 
@@ -39,17 +37,6 @@ const ACTIVATE: &str = concat!(
 // This condition prevents replay: of all requests that use a step, on any node, only one changes the row.
 const USE_STEP: &str = "UPDATE totp_factors SET last_step = $4, wrong_proofs = 0, held_until = NULL \
     WHERE tenant = $1 AND user_id = $2 AND id = $3 AND last_step < $4";
-
-// Counts as `Users::record_failed_login` does.
-const FAIL: &str = "UPDATE totp_factors SET \
-    wrong_proofs = CASE WHEN held_until <= $3 THEN 1 ELSE LEAST(wrong_proofs, 2147483646) + 1 END, \
-    held_until = CASE WHEN held_until > $3 THEN held_until \
-        WHEN (CASE WHEN held_until <= $3 THEN 1 ELSE LEAST(wrong_proofs, 2147483646) + 1 END) >= $4 THEN $5 \
-        ELSE NULL END \
-    WHERE tenant = $1 AND user_id = $2";
-
-const RELEASE: &str =
-    "UPDATE totp_factors SET wrong_proofs = 0, held_until = NULL WHERE tenant = $1 AND user_id = $2";
 
 const DELETE: &str = "DELETE FROM totp_factors WHERE tenant = $1 AND user_id = $2";
 
@@ -75,7 +62,7 @@ impl DomainRow for TotpFactor {
             id: FactorId(row.try_get("id")?),
             secret: SealedTotpSecret::new(row.try_get("secret")?),
             last_step: row.try_get("last_step")?,
-            locked_until: optional_moment(row, "held_until")?,
+
             created_at: moment(row, "created_at")?,
             recovery_codes: u32::try_from(recovery_codes).unwrap_or(u32::MAX),
         })
@@ -127,30 +114,6 @@ impl Totp<'_> {
         let (connection, tenant, call) = self.0.call("totp.use_step")?;
         let query = sqlx::query(USE_STEP).bind(tenant.as_str()).bind(user.0).bind(id.0).bind(step);
         Ok(call.run(query.execute(connection)).await?.rows_affected() == 1)
-    }
-
-    /// Counts a wrong code. The one that makes `max` locks the factor for `hold`.
-    pub async fn record_wrong_proof(
-        &mut self,
-        user: UserId,
-        now: Timestamp,
-        max: u32,
-        hold: Duration,
-    ) -> Result<(), StoreError> {
-        let (connection, tenant, call) = self.0.call("totp.record_wrong_proof")?;
-        let query = sqlx::query(FAIL)
-            .bind(tenant.as_str())
-            .bind(user.0)
-            .bind(to_db(now))
-            .bind(i32::try_from(max).unwrap_or(i32::MAX))
-            .bind(to_db(now.plus(hold)));
-        call.run(query.execute(connection)).await?;
-        Ok(())
-    }
-
-    /// Resets the count of wrong codes and the lock.
-    pub async fn release(&mut self, user: UserId) -> Result<(), StoreError> {
-        self.of_user("totp.release", RELEASE, user).await
     }
 
     /// Whether the active secret was enrolled before the account's address was verified.

@@ -65,7 +65,7 @@ impl World {
     pub(super) async fn browser_session(&self, cookie: &str) -> Option<BrowserSession> {
         let held = CookieTokens::parse(TokenKind::Browser, cookie);
         let newest = held.iter().next()?;
-        self.state.login_service.browser_user(newest).await.unwrap().map(|login| login.session)
+        self.state.login_service.sessions().browser_user(newest).await.unwrap().map(|login| login.session)
     }
 }
 

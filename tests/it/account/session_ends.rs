@@ -98,8 +98,9 @@ async fn what_ends_the_sessions_of_an_account_ends_its_browsers() {
         assert_eq!(world.get("/v1/me", &ann.access).await.status, 401, "{what}");
         assert_eq!(world.refresh(&ann.refresh).await.status, 401, "{what}");
         let held = CookieTokens::parse(TokenKind::Browser, &cookie);
-        let elsewhere = twin.state.login_service.browser_user(held.iter().next().unwrap()).await.unwrap();
-        assert_eq!(elsewhere, None, "{what}");
+        let elsewhere =
+            twin.state.login_service.sessions().browser_user(held.iter().next().unwrap()).await.unwrap();
+        assert!(elsewhere.is_none(), "{what}");
         if what != "client" {
             assert!(world.browser_session(&eve).await.is_some(), "{what}");
             continue;

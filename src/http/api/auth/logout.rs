@@ -4,7 +4,8 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LoginService, LogoutTokens};
+use hellojohn_service::login::LoginService;
+use hellojohn_service::sessions::LogoutTokens;
 use serde::Deserialize;
 
 use crate::ApiResult;
@@ -26,6 +27,9 @@ pub(super) async fn logout(
 ) -> ApiResult<StatusCode> {
     // A missing or malformed access token needs no denial.
     let bearer = bearer_of(&headers).ok().map(|bearer| SecretString::from(bearer.expose()));
-    login_service.logout(&requester, &LogoutTokens { refresh_token: body.refresh_token, bearer }).await?;
+    login_service
+        .sessions()
+        .logout(&requester, &LogoutTokens { refresh_token: body.refresh_token, bearer })
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }

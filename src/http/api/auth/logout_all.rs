@@ -13,6 +13,6 @@ pub(super) async fn logout_all(
     Caller(principal): Caller,
     Extracted(requester): Extracted<Requester>,
 ) -> ApiResult<StatusCode> {
-    login_service.logout_all(&requester, &principal).await?;
+    login_service.sessions().logout_all(&requester, &principal).await?;
     Ok(StatusCode::NO_CONTENT)
 }

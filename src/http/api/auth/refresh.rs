@@ -6,7 +6,8 @@ use axum::response::{IntoResponse, Response};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LoginService, RefreshRequest};
+use hellojohn_service::login::LoginService;
+use hellojohn_service::sessions::RefreshRequest;
 use serde::Deserialize;
 
 use super::response::TokensBody;
@@ -35,6 +36,6 @@ pub(super) async fn refresh(
         client_id: body.client_id,
         at_token_endpoint: None,
     };
-    let tokens = login_service.refresh(&requester, &exchange).await?;
+    let tokens = login_service.sessions().refresh(&requester, &exchange).await?;
     Ok(Json(TokensBody::from(&tokens)).into_response())
 }

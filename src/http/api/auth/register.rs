@@ -7,7 +7,8 @@ use axum::response::{IntoResponse, Response};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{FirstSession, LoginService, NewSession, Registration, RegistrationOutcome};
+use hellojohn_service::login::{FirstSession, LoginService, Registration, RegistrationOutcome};
+use hellojohn_service::sessions::NewSession;
 use serde::{Deserialize, Serialize};
 
 use super::response::{OwnAccountBody, TokensBody};

@@ -8,7 +8,8 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_service::Result;
-use hellojohn_service::login::{LoginOutcome, NewSession};
+use hellojohn_service::login::LoginOutcome;
+use hellojohn_service::sessions::NewSession;
 use hellojohn_service::tokens::TokenSet;
 use serde::Serialize;
 

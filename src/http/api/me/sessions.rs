@@ -27,7 +27,7 @@ pub(super) async fn list(
     let current = principal.session_id.as_deref();
     let held = rules.sessions_in(&headers);
     let browser = match held.iter().find(|token| token.tenant().as_str() == principal.tenant) {
-        Some(token) => login_service.browser_user(token).await?.map(|login| login.session.id),
+        Some(token) => login_service.sessions().browser_user(token).await?.map(|login| login.session.id),
         None => None,
     };
     let items = sessions.into_iter().map(|session| SessionBody::own(session, current, browser)).collect();

@@ -2,7 +2,7 @@
 
 use hellojohn_crypto::recovery_code::RecoveryCode;
 use hellojohn_domain::mfa::TotpCode;
-use hellojohn_service::login::SecondFactorProof;
+use hellojohn_service::second_factors::SecondFactorProof;
 use hellojohn_service::{Error, Result};
 
 /// The second factor of a body, if it has one.

@@ -22,6 +22,6 @@ pub(super) async fn send_sms(
     Extracted(requester): Extracted<Requester>,
     JsonBody(body): JsonBody<SendSmsBody>,
 ) -> ApiResult<StatusCode> {
-    login_service.send_sms_code(&requester, &body.mfa_token).await?;
+    login_service.second_factors().send_sms_code(&requester, &body.mfa_token).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -31,7 +31,7 @@ pub(super) async fn logout(
     OptionalJsonBody(BrowserLogoutBody { tenant_id }): OptionalJsonBody<BrowserLogoutBody>,
 ) -> ApiResult<Response> {
     let (left, kept) = rules.sessions_in(&headers).split_off(tenant_id.as_ref());
-    login_service.end_browser_sessions(&requester, &left).await?;
+    login_service.sessions().end_browser_sessions(&requester, &left).await?;
     let cookies = rules.after_logout(&headers, &kept)?.into_iter().map(|cookie| (header::SET_COOKIE, cookie));
     Ok((StatusCode::NO_CONTENT, AppendHeaders(cookies)).into_response())
 }

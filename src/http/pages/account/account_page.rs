@@ -8,8 +8,8 @@ use axum::response::{IntoResponse, Response};
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::mfa::LOA_TWO;
 use hellojohn_domain::return_to::ReturnTo;
-use hellojohn_service::login::BrowserUser;
 use hellojohn_service::oauth::{PageTenant, Params};
+use hellojohn_service::sessions::BrowserUser;
 use hellojohn_service::{Code, Error, Principal, Result};
 use hellojohn_texts::text;
 use minijinja::{Value, context};
@@ -82,7 +82,9 @@ impl FromRequestParts<AppState> for AccountPage {
         for token in
             sessions.iter().filter(|token| meant.as_ref().is_none_or(|meant| meant == token.tenant()))
         {
-            let Some(browser_user) = state.login_service.browser_user(token).await? else { continue };
+            let Some(browser_user) = state.login_service.sessions().browser_user(token).await? else {
+                continue;
+            };
             // From here on all links name the tenant, also after the session ends.
             let visit = visit
                 .for_tenant(&browser_user.session.tenant)

@@ -64,7 +64,7 @@ async fn submit(
     let outcome = match (page.check(&params), wanted) {
         (Err(error), _) => Err(error),
         (Ok(()), Some("log_out")) => {
-            state.login_service.end_browser_session(&requester, &page.token).await?;
+            state.login_service.sessions().end_browser_session(&requester, &page.token).await?;
             let next = state.login_service.saml().after_logout(&page.login.session, None).await?;
             return Ok(logged_out_page(&page, "logged_out", next.as_deref())?);
         }

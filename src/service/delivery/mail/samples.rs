@@ -15,7 +15,7 @@ use super::MailOutbox;
 use super::sender::sender_of;
 use crate::audit::Requester;
 use crate::limits::{LimitedAccount, LimitedAction, RateLimiter};
-use crate::login::BrowserUser;
+use crate::sessions::BrowserUser;
 use crate::user_store::UserStores;
 use crate::{AdminRights, AdminTask, Error, Result};
 

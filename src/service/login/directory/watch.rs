@@ -14,6 +14,7 @@ use super::directory_failed;
 use crate::Result;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::login::LoginService;
+use crate::sessions::drop_pending_logins_and_trust;
 
 /// With the time for a round, a person is out within five minutes.
 const EVERY: Duration = Duration::from_secs(4 * 60);
@@ -38,7 +39,8 @@ impl LoginService {
     }
 
     async fn watch_directory(&self, tenant: &Tenant, name: &str) -> Result<()> {
-        let job = HEXLOWER.encode(&self.0.keyed.hash(&[tenant.slug.as_str().as_bytes(), name.as_bytes()]));
+        let job =
+            HEXLOWER.encode(&self.0.codes.keyed.hash(&[tenant.slug.as_str().as_bytes(), name.as_bytes()]));
         if !self.0.stores.database(tenant)?.claim_job(&format!("directory.{job}"), EVERY).await? {
             return Ok(());
         }
@@ -108,7 +110,7 @@ impl LoginService {
             work.refresh_tokens()
                 .revoke_all_of_user(id, self.0.clock.now(), RevocationReason::UserDisabled)
                 .await?;
-            self.drop_pending_logins_and_trust(&mut work, id).await?;
+            drop_pending_logins_and_trust(&mut work, id).await?;
             AdminAction::EndSessions
         };
         let (by, object) =

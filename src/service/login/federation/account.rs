@@ -24,6 +24,8 @@ use crate::audit::{AccountAction, AccountEvent};
 use crate::delivery::mail::Recipient;
 use crate::limits::LimitedAction;
 use crate::login::LoginService;
+use crate::second_factors::remove_second_factors;
+use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Result};
 
 /// Attempts when others change the account at the same time.
@@ -249,8 +251,8 @@ impl LoginService {
         work.mail_tokens().drop_all_of_user(user.id).await?;
         let reason = RevocationReason::PasswordChanged;
         work.refresh_tokens().revoke_all_of_user(user.id, now, reason).await?;
-        self.drop_pending_logins_and_trust(work, user.id).await?;
-        self.remove_second_factor(work, user.id).await?;
+        drop_pending_logins_and_trust(work, user.id).await?;
+        remove_second_factors(work, user.id).await?;
         work.identities().unlink_all(user.id).await?;
         work.consents().delete_all_of_user(user.id).await?;
         user.email_verified = true;

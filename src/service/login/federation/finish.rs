@@ -26,7 +26,7 @@ use crate::login::LoginService;
 use crate::login::audited::AuditedResult;
 use crate::login::login_target::{BrowserTarget, LoginTarget};
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::login::session::NewSession;
+use crate::sessions::NewSession;
 use crate::{Code, Error, Result};
 
 /// How long a login at the provider may take.
@@ -113,7 +113,7 @@ impl LoginService {
         let work = Box::pin(self.enter_by_provider(requester, back, &carried));
         let reached = self.0.limits.count_guess(LimitedAction::Login, requester.ip, None, work).await;
         if let Ok(SocialOutcome::Browser(LoginOutcome::Session(NewSession::Browser(start)))) = &reached {
-            self.end_former_session(requester, &back.sessions, start).await;
+            self.0.sessions.end_former_session(requester, &back.sessions, start).await;
         }
         let SocialState { tenant, client, aim, .. } = carried;
         Ok(SocialLogin { tenant, client_id: client.map(|(_, client_id)| client_id), aim, outcome: reached })

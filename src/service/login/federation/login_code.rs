@@ -21,7 +21,7 @@ use crate::limits::LimitedAction;
 use crate::login::LoginService;
 use crate::login::audited::{AuditedError, AuditedResult};
 use crate::login::login_target::client_ref;
-use crate::login::second_factor::pending_login::fingerprint;
+use crate::login::pending_login::fingerprint;
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use crate::{Code, Error, Result};
 

@@ -9,8 +9,7 @@ use hellojohn_domain::user::UserStatus;
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
-use super::LineProblem;
-use super::keycloak;
+use super::{LineProblem, keycloak};
 
 /// Our members, each with the names that it has elsewhere: in lower case, letters and digits only, the best first.
 const MEMBERS: [(&str, &[&str]); 11] = [

@@ -1,7 +1,9 @@
 //! Cuts the objects out of JSON that is not one a line: an array, the array `users` of an object, or objects over
 //! several lines. It finds their ends only, and keeps one in memory at a time.
 
-use std::io::{self, BufRead};
+use std::io::{
+    BufRead, {self},
+};
 
 use super::lines::{InputLine, MAX_LINE};
 

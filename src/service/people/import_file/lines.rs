@@ -1,6 +1,8 @@
 //! Reads the lines of a file of any size. A line that is too long is skipped without keeping it in memory.
 
-use std::io::{self, BufRead};
+use std::io::{
+    BufRead, {self},
+};
 
 /// Longest line that is taken, in bytes.
 pub(super) const MAX_LINE: usize = 64 * 1024;

@@ -1,9 +1,13 @@
 //! Reads a file of people record by record: JSON Lines, other JSON, or CSV with a header. Its beginning tells which.
 
 use std::fmt;
-use std::io::{self, BufRead, Read as _};
+use std::io::{
+    BufRead, Read as _, {self},
+};
 
-use hellojohn_config::text_file::{self, TextFileError};
+use hellojohn_config::text_file::{
+    TextFileError, {self},
+};
 use serde_json::{Map, Value};
 
 use super::LineProblem;

@@ -54,8 +54,7 @@ impl PeopleService {
     }
 
     async fn follow_source(&self, tenant: &Tenant, name: &str, source: &ScimSource) -> Result<()> {
-        let job =
-            HEXLOWER.encode(&self.0.login.0.keyed.hash(&[tenant.slug.as_str().as_bytes(), name.as_bytes()]));
+        let job = HEXLOWER.encode(&self.0.keyed.hash(&[tenant.slug.as_str().as_bytes(), name.as_bytes()]));
         let mut is_due = self.0.stores.database(tenant)?.claim_job(&format!("scim.{job}"), EVERY).await?;
         while is_due {
             let mut work = self.0.stores.begin(tenant).await?;

@@ -73,9 +73,8 @@ impl PeopleService {
             .map(|entry| Arc::clone(&entry.tenant))
             .ok_or(Code::InvalidToken)?;
         let has_token = |(name, source): &(&String, &ScimSource)| {
-            let open = |sealed| {
-                self.0.login.0.sealing.open_setting(&tenant.slug, SecretField::ScimToken(name), sealed).ok()
-            };
+            let open =
+                |sealed| self.0.sealing.open_setting(&tenant.slug, SecretField::ScimToken(name), sealed).ok();
             source.enabled
                 && source
                     .token

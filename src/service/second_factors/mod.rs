@@ -5,29 +5,68 @@
 //! does not. Must never read the clock before it holds the lock.
 
 pub(crate) mod both_factors;
-pub(super) mod offered;
-mod passkey;
-pub(super) mod pending_login;
+mod offered;
+pub(crate) mod passkey;
 pub(crate) mod recovery_code;
-mod sms;
+pub(crate) mod sms;
 pub(crate) mod totp;
-pub(super) mod trusted_device;
+pub(crate) mod trusted_device;
 
+use std::sync::Arc;
+
+use hellojohn_cluster::ControlPlane;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_crypto::sealed::Sealer;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::subject_key::SubjectHasher;
+use hellojohn_domain::clock::Clock;
 use hellojohn_domain::mfa::{TotpCode, TotpFactor};
 use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::rng::Rng;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
+pub use self::offered::OfferedFactors;
 use self::passkey::PasskeyKind;
 use self::recovery_code::RecoveryCodeKind;
 use self::sms::SmsCodeKind;
 use self::totp::TotpKind;
-use super::audited::{AuditReason, AuditedError, AuditedResult};
-use super::{LoginParts, LoginService, PasskeyProof};
+use crate::access::AccessPolicy;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome};
+use crate::delivery::sent_codes::SentCodes;
+use crate::login::AccountSettings;
+use crate::login::audited::{AuditReason, AuditedError, AuditedResult};
+use crate::passkey_ceremonies::{PasskeyCeremonies, PasskeyProof};
+use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
+
+/// The parts of [`SecondFactors`].
+#[derive(Debug)]
+pub struct FactorParts {
+    /// Tenants.
+    pub plane: ControlPlane,
+    /// The user databases.
+    pub stores: UserStores,
+    /// Knows who is an administrator.
+    pub access: AccessPolicy,
+    /// Encrypts TOTP secrets.
+    pub sealer: Arc<Sealer>,
+    /// Hashes recovery codes with the master key.
+    pub keyed: SubjectHasher,
+    /// Sends and checks codes by SMS.
+    pub codes: SentCodes,
+    /// Checks passkeys.
+    pub passkeys: PasskeyCeremonies,
+    /// The limit on wrong proofs.
+    pub settings: Arc<AccountSettings>,
+    pub clock: Arc<dyn Clock>,
+    pub rng: Arc<dyn Rng>,
+}
+
+/// The second factors of all accounts. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct SecondFactors(Arc<FactorParts>);
 
 /// A presented second factor.
 #[derive(Debug, Clone)]
@@ -61,8 +100,24 @@ pub(crate) trait SecondFactor {
     /// The audit event of its use, in addition to that of the login.
     const ACTION: Option<AccountAction> = None;
 
+    /// What the owner gives to add one.
+    type Enrolment<'a>;
+    /// What the owner is shown after that.
+    type Enrolled;
+    /// What the page of the second step needs to ask for it.
+    type Challenge;
+
     /// Whether the account has it.
     async fn is_enrolled(account: &mut FactorAccount<'_>) -> Result<bool>;
+
+    /// Adds it to an account whose owner has just shown every factor that the account has.
+    async fn enrol(account: &mut FactorAccount<'_>, given: Self::Enrolment<'_>) -> Result<Self::Enrolled>;
+
+    /// How to ask the browser with this form cookie for it; `None` if the account does not have it.
+    async fn challenge(
+        account: &mut FactorAccount<'_>,
+        browser: &SecretString,
+    ) -> Result<Option<Self::Challenge>>;
 
     /// Verifies a proof and marks it as used; `None` for a proof of another kind.
     async fn verify(
@@ -76,14 +131,14 @@ pub(crate) trait SecondFactor {
 
 /// An account while its second factors are used or changed. Its row must be locked.
 pub(crate) struct FactorAccount<'a> {
-    parts: &'a LoginParts,
+    parts: &'a FactorParts,
     work: &'a mut UnitOfWork,
     tenant: &'a Tenant,
     user: &'a User,
-    /// Also has the lockout after wrong second factors, and the number of recovery codes.
+    /// Also has the number of recovery codes.
     totp: Option<TotpFactor>,
     /// The pending login that a proof is for.
-    pub(super) pending: Option<&'a TokenHash>,
+    pub(crate) pending: Option<&'a TokenHash>,
 }
 
 macro_rules! kinds {
@@ -113,25 +168,16 @@ macro_rules! kinds {
             }
         }
 
-        async fn remove_all(work: &mut UnitOfWork, user: UserId) -> Result<()> {
+        /// Removes all second factors of an account. Its row must be locked.
+        pub(crate) async fn remove_second_factors(work: &mut UnitOfWork, user: UserId) -> Result<()> {
             $(<$kind>::remove(work, user).await?;)+
-            Ok(())
+            Ok(work.wrong_proofs().release(user).await?)
         }
     };
 }
 kinds!(PasskeyKind, TotpKind, SmsCodeKind, RecoveryCodeKind);
 
-impl<'a> FactorAccount<'a> {
-    pub(crate) async fn load(
-        parts: &'a LoginParts,
-        work: &'a mut UnitOfWork,
-        tenant: &'a Tenant,
-        user: &'a User,
-    ) -> Result<Self> {
-        let totp = work.totp().find(user.id).await?;
-        Ok(Self { parts, work, tenant, user, totp, pending: None })
-    }
-
+impl FactorAccount<'_> {
     /// Whether the account has a factor that recovery codes stand in for. An administrator's number is one, and so is a
     /// kind that the tenant has switched off: the password alone must not become enough.
     pub(crate) async fn has_own_factor(&mut self) -> Result<bool> {
@@ -147,19 +193,34 @@ impl<'a> FactorAccount<'a> {
         proof: &SecondFactorProof,
     ) -> Result<std::result::Result<VerifiedFactor, AuditReason>> {
         let now = self.parts.clock.now();
-        if self.totp.as_ref().is_some_and(|factor| factor.is_locked_at(now)) {
+        if self.work.wrong_proofs().is_locked(self.user.id, now).await? {
             return Err(Error::new(Code::AccountLocked).context("too many wrong second factors"));
         }
         let verdict = self.verify_kind(proof).await?;
-        // The authenticator's row counts the wrong proofs of all kinds.
-        if verdict.is_ok() && self.totp.is_some() {
-            self.work.totp().release(self.user.id).await?;
+        if verdict.is_ok() {
+            self.work.wrong_proofs().release(self.user.id).await?;
         }
         Ok(verdict)
     }
 }
 
-impl LoginService {
+impl SecondFactors {
+    /// The service over `parts`.
+    pub fn new(parts: FactorParts) -> Self {
+        Self(Arc::new(parts))
+    }
+
+    /// The factors of a locked account.
+    pub(crate) async fn of_account<'a>(
+        &'a self,
+        work: &'a mut UnitOfWork,
+        tenant: &'a Tenant,
+        user: &'a User,
+    ) -> Result<FactorAccount<'a>> {
+        let totp = work.totp().find(user.id).await?;
+        Ok(FactorAccount { parts: &self.0, work, tenant, user, totp, pending: None })
+    }
+
     /// Verifies a second factor for an action of an account that has one. Counts a wrong one.
     ///
     /// # Errors
@@ -172,7 +233,7 @@ impl LoginService {
         proof: &SecondFactorProof,
         event: &AccountEvent<'_>,
     ) -> AuditedResult<(UnitOfWork, VerifiedFactor)> {
-        let mut account = FactorAccount::load(&self.0, &mut work, tenant, user).await?;
+        let mut account = self.of_account(&mut work, tenant, user).await?;
         if account.methods().await?.is_empty() {
             return Err(Code::MfaNotEnabled.into());
         }
@@ -183,7 +244,7 @@ impl LoginService {
     }
 
     /// Counts a wrong second factor, both as a failed login and for the factor itself, and commits `work` with the audit event.
-    pub(super) async fn count_wrong_factor(
+    pub(crate) async fn count_wrong_factor(
         &self,
         mut work: UnitOfWork,
         user: UserId,
@@ -195,7 +256,7 @@ impl LoginService {
         let event = AccountEvent { outcome: AuditOutcome::Refused(why), ..*event };
         let counted = async {
             work.users().record_failed_login(user, now, max, lockout).await?;
-            work.totp().record_wrong_proof(user, now, max, lockout).await?;
+            work.wrong_proofs().count(user, now, max, lockout).await?;
             self.0.stores.commit_with_audit(work, &[event]).await
         };
         match counted.await {
@@ -203,11 +264,6 @@ impl LoginService {
             // A guess that could not be counted must not get an answer.
             Err(error) => error.into(),
         }
-    }
-
-    /// Removes all second factors of an account. Its row must be locked.
-    pub(crate) async fn remove_second_factor(&self, work: &mut UnitOfWork, user: UserId) -> Result<()> {
-        remove_all(work, user).await
     }
 }
 

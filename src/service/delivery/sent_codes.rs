@@ -1,19 +1,24 @@
 //! Makes, sends and checks the codes that go by mail or SMS.
 
+use std::sync::Arc;
+
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::address_code;
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::subject_key::SubjectHasher;
+use hellojohn_domain::clock::Clock;
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::phone_number::PhoneNumber;
 use hellojohn_domain::rng;
+use hellojohn_domain::rng::Rng;
 use hellojohn_domain::sent_code::CodePurpose;
 use hellojohn_domain::typed_code::code_characters;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 use hellojohn_texts::{Language, fill};
 
-use super::LoginParts;
 use crate::delivery::mail::Recipient;
+use crate::delivery::{MailWriter, SmsSender};
 use crate::error::RateLimit;
 use crate::{Error, Result};
 
@@ -27,7 +32,18 @@ pub(crate) struct CodeUse<'a> {
     pub(crate) within: &'a [u8],
 }
 
-impl LoginParts {
+/// Sends and checks codes. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct SentCodes {
+    /// Hashes codes with the master key.
+    pub keyed: SubjectHasher,
+    pub mails: MailWriter,
+    pub sms: SmsSender,
+    pub clock: Arc<dyn Clock>,
+    pub rng: Arc<dyn Rng>,
+}
+
+impl SentCodes {
     /// Queues a new code by mail. False if the last one is too recent.
     pub(crate) async fn mail_code(
         &self,

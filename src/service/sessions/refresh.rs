@@ -20,10 +20,10 @@ use hellojohn_store::pg::refresh_rotation::TokenRotation;
 use hellojohn_store::pg::refresh_tokens::PresentedToken;
 use uuid::Uuid;
 
-use super::session::may_refresh;
-use super::{LoginService, REFRESH_OVERLAP};
 use crate::access::{AccessPoint, AccessRequest};
 use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
+use crate::sessions::start::may_refresh;
+use crate::sessions::{REFRESH_OVERLAP, Sessions};
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, TokenSet, allowed_scopes, resources};
 use crate::{Code, Error, Result};
@@ -81,7 +81,7 @@ enum RefreshDecision {
 /// How often a token is read. Another request can use it between reading and rotating, but only once.
 const LOOKS: usize = 3;
 
-impl LoginService {
+impl Sessions {
     /// Exchanges a refresh token.
     ///
     /// # Errors

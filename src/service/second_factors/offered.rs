@@ -10,9 +10,8 @@ use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 use serde_json::Value;
 
-use super::FactorAccount;
 use crate::Result;
-use crate::login::LoginService;
+use crate::second_factors::{PasskeyKind, SecondFactor, SecondFactors, SmsCodeKind, TotpKind};
 
 /// The second factors of an account, besides its recovery codes.
 #[derive(Debug, Clone)]
@@ -25,7 +24,7 @@ pub struct OfferedFactors {
     pub phone: Option<String>,
 }
 
-impl LoginService {
+impl SecondFactors {
     /// The factors of the pending login, for the browser with this form cookie. `None` if the login is over.
     ///
     /// # Errors
@@ -36,11 +35,12 @@ impl LoginService {
         browser: &SecretString,
     ) -> Result<Option<OfferedFactors>> {
         let Some((mut work, entry, _, user)) = self.open_pending_login(token).await? else { return Ok(None) };
-        let known = work.passkeys().of_user(user.id).await?;
-        let passkey = self.0.request_options(&entry.tenant, browser, &known).filter(|_| !known.is_empty());
-        let mut account = FactorAccount::load(&self.0, &mut work, &entry.tenant, &user).await?;
-        let phone = account.number_for_codes().await?.map(|number| number.hint());
-        Ok(Some(OfferedFactors { totp: account.totp.is_some(), passkey, phone }))
+        let account = &mut self.of_account(&mut work, &entry.tenant, &user).await?;
+        Ok(Some(OfferedFactors {
+            totp: TotpKind::challenge(account, browser).await?.is_some(),
+            passkey: PasskeyKind::challenge(account, browser).await?,
+            phone: SmsCodeKind::challenge(account, browser).await?,
+        }))
     }
 
     /// The tenant, the hash and the locked account of a login that waits for its second factor.

@@ -10,11 +10,10 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mfa::{MFA_TOKEN_TTL, PendingLogin, PendingTarget};
 use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::user::{PasswordHash, User, UserId};
+use hellojohn_domain::user::{PasswordHash, User};
 use hellojohn_store::UnitOfWork;
 use subtle::ConstantTimeEq as _;
 
-use super::SecondFactorProof;
 use crate::access::check_status;
 use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
@@ -23,7 +22,8 @@ use crate::login::audited::{AuditedError, AuditedResult};
 use crate::login::login_target::{BrowserTarget, LoginTarget, TenantClient, referenced_client};
 use crate::login::password_check::check_status_and_lockout;
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::login::session::NewSession;
+use crate::second_factors::SecondFactorProof;
+use crate::sessions::NewSession;
 use crate::{Code, Error, Result};
 
 /// The answer to the first step of a login.
@@ -66,7 +66,7 @@ pub(crate) fn fingerprint(user: &User) -> [u8; 32] {
 
 impl LoginService {
     /// Stores a login that waits for its second factor. Does not reset the counter of failed logins; only a complete login does.
-    pub(in crate::login) async fn store_pending_login(
+    pub(super) async fn store_pending_login(
         &self,
         mut work: UnitOfWork,
         login: &VerifiedLogin<'_>,
@@ -137,7 +137,7 @@ impl LoginService {
             self.guess_within_limits(LimitedAction::MfaChallenge, requester, account, completed).await;
         let completed = self.audit_result(&event, completed).await?;
         if let NewSession::Browser(session) = &completed.started {
-            self.end_former_session(requester, &answer.sessions, session).await;
+            self.0.sessions.end_former_session(requester, &answer.sessions, session).await;
         }
         Ok(completed)
     }
@@ -211,18 +211,5 @@ impl LoginService {
             }
         };
         Ok((target, user))
-    }
-
-    /// Deletes pending logins, sent codes, trusted devices, and a TOTP secret that waits for its first code. Everything that ends all sessions of
-    /// an account calls this.
-    pub(crate) async fn drop_pending_logins_and_trust(
-        &self,
-        work: &mut UnitOfWork,
-        user: UserId,
-    ) -> Result<()> {
-        work.mfa_tokens().delete_of_user(user).await?;
-        work.sent_codes().delete_of_user(user).await?;
-        work.trusted_devices().delete_of_user(user).await?;
-        Ok(work.totp().delete_enrolment(user).await?)
     }
 }

@@ -8,11 +8,11 @@ use hellojohn_domain::refresh_token::Authentication;
 use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
-use super::{FactorAccount, SecondFactorProof, VerifiedFactor};
+use super::VerifiedFactor;
 use crate::audit::AccountEvent;
 use crate::authenticator::TokenPerson;
-use crate::login::LoginService;
 use crate::login::audited::AuditedResult;
+use crate::second_factors::{SecondFactorProof, SecondFactors};
 use crate::{Code, Result};
 
 /// Both factors were shown, as far as the account has them.
@@ -25,7 +25,7 @@ pub(crate) struct ShownBothFactors {
     pub(crate) used: Option<VerifiedFactor>,
 }
 
-impl LoginService {
+impl SecondFactors {
     /// Checks a session after its owner typed the password again. The account's row must be locked. The password is enough if the
     /// account has no second factor, or if the session began with it. A session with one factor, such as one from a trusted
     /// device, needs a proof.
@@ -52,7 +52,7 @@ impl LoginService {
             let authentication = Authentication { amr, auth_time };
             return Ok(ShownBothFactors { work, authentication, used: None });
         }
-        let methods = self.second_factors(&mut work, tenant, user).await?;
+        let methods = self.methods_of(&mut work, tenant, user).await?;
         if methods.is_empty() {
             let authentication = Authentication { amr, auth_time: now };
             return Ok(ShownBothFactors { work, authentication, used: None });
@@ -66,13 +66,13 @@ impl LoginService {
     }
 
     /// The kinds of second factors that the account has.
-    pub(crate) async fn second_factors(
+    pub(crate) async fn methods_of(
         &self,
         work: &mut UnitOfWork,
         tenant: &Tenant,
         user: &User,
     ) -> Result<Vec<&'static str>> {
-        FactorAccount::load(&self.0, work, tenant, user).await?.methods().await
+        self.of_account(work, tenant, user).await?.methods().await
     }
 
     /// The authentication of the person's session.

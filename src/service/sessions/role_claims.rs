@@ -6,9 +6,9 @@ use hellojohn_domain::refresh_token::TokenFamily;
 use hellojohn_domain::role::Role;
 use hellojohn_store::UnitOfWork;
 
-use super::LoginService;
 use crate::Result;
 use crate::access::role_sources;
+use crate::sessions::Sessions;
 use crate::tokens::RoleClaims;
 use crate::tokens::rights_claims::RightsClaims;
 
@@ -23,7 +23,7 @@ struct NeededClaims {
     permissions: bool,
 }
 
-impl LoginService {
+impl Sessions {
     /// As [`Self::read_role_claims`], without an open unit of work.
     pub(super) async fn read_role_claims_alone(
         &self,

@@ -1,6 +1,6 @@
 //! Starts the session of a login: a family of refresh tokens with its first tokens, or a browser session.
 
-use hellojohn_control::documents::{Client, GrantType};
+use hellojohn_control::documents::{Client, GrantType, Tenant};
 use hellojohn_control::{ScopeName, TenantEntry, Timestamp};
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
@@ -9,13 +9,13 @@ use hellojohn_domain::refresh_token::{
     Authentication, FamilyGrant, FamilyId, RefreshToken, RefreshTokenId, TokenFamily, TokenHash,
 };
 use hellojohn_domain::rng;
-use hellojohn_domain::user::User;
+use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
-use super::LoginService;
-use super::browser_session::NewBrowserSession;
-use super::login_target::{LoginTarget, TenantClient};
 use crate::audit::Requester;
+use crate::login::TenantClient;
+use crate::login::login_target::LoginTarget;
+use crate::sessions::{NewBrowserSession, Sessions};
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, TokenSet, allowed_scopes};
 use crate::usernames::{AddressSource, give_usernames};
@@ -59,11 +59,11 @@ pub(crate) fn may_refresh(client: &Client) -> bool {
 }
 
 /// Whether a session at the client can start without a consent page: after a password reset, or with a new account.
-pub(super) fn needs_no_consent_page(tenant_client: &TenantClient) -> bool {
+pub(crate) fn needs_no_consent_page(tenant_client: &TenantClient) -> bool {
     !tenant_client.client.require_consent
 }
 
-impl LoginService {
+impl Sessions {
     /// Starts a session. Takes effect when `work` is committed.
     ///
     /// Does not ask for the second factor. Logins must call `complete_login`, which does.
@@ -99,7 +99,7 @@ impl LoginService {
         let (TenantClient { entry, client, .. }, amr) = (tenant_client, opening.authentication.amr.clone());
         let (family, tokens) = self.start_token_family(work, tenant_client, user, opening, now).await?;
         let end = now.plus(self.0.tokens.lifetimes().refresh_of(entry, client));
-        self.saml().attach_login(work, &entry.tenant, (user.id, &amr), (family, end)).await?;
+        attach_provider_login(work, &entry.tenant, (user.id, &amr), (family, end)).await?;
         Ok(NewSession::Tokens(tokens))
     }
 
@@ -226,5 +226,20 @@ impl LoginService {
             overlap: None,
         };
         (token, row)
+    }
+}
+
+/// Ties the SAML provider's session that was noted last to the new session, if that began at such a provider.
+pub(super) async fn attach_provider_login(
+    work: &mut UnitOfWork,
+    tenant: &Tenant,
+    (user, amr): (UserId, &[String]),
+    (session, until): (FamilyId, Timestamp),
+) -> Result<()> {
+    let is_saml =
+        |name: &&String| tenant.settings.social_providers.get(*name).is_some_and(|own| own.saml.is_some());
+    match amr.first().filter(is_saml) {
+        Some(name) => Ok(work.saml().attach(user, name, session, until).await?),
+        None => Ok(()),
     }
 }

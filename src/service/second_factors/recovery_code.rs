@@ -7,9 +7,10 @@ use hellojohn_domain::mfa::{AMR_MFA, RECOVERY_CODES};
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 
-use super::{FactorAccount, FactorVerdict, SecondFactor, SecondFactorProof};
+use super::{FactorAccount, FactorVerdict, SecondFactor};
 use crate::Result;
 use crate::audit::AccountAction;
+use crate::second_factors::SecondFactorProof;
 
 pub(crate) struct RecoveryCodeKind;
 
@@ -20,12 +21,33 @@ impl SecondFactor for RecoveryCodeKind {
     // An event of its own, because the list may have been stolen.
     const ACTION: Option<AccountAction> = Some(AccountAction::UseRecoveryCode);
 
+    type Enrolment<'a> = RecoveryCodeForm;
+    type Enrolled = Vec<SecretString>;
+    type Challenge = ();
+
     /// Without an authenticator they are not counted: an administrator with only a number must not get in without a second step.
     async fn is_enrolled(account: &mut FactorAccount<'_>) -> Result<bool> {
         match &account.totp {
             Some(factor) => Ok(factor.recovery_codes > 0),
             None => account.has_own_factor().await,
         }
+    }
+
+    /// Creates new codes of this form in place of all others. They have letters while an older node may get them.
+    async fn enrol(account: &mut FactorAccount<'_>, form: Self::Enrolment<'_>) -> Result<Vec<SecretString>> {
+        let FactorAccount { parts, work, tenant, user, .. } = account;
+        let form =
+            if parts.plane.view().format() >= APPLICATIONS_FORMAT { form } else { RecoveryCodeForm::Letters };
+        let codes: Vec<_> =
+            (0..RECOVERY_CODES).map(|_| RecoveryCode::generate(parts.rng.as_ref(), form)).collect();
+        let hashes: Vec<_> =
+            codes.iter().map(|code| code.hash(&parts.keyed, &tenant.slug, user.id)).collect();
+        work.recovery_codes().replace(user.id, &hashes).await?;
+        Ok(codes.iter().map(RecoveryCode::text).collect())
+    }
+
+    async fn challenge(account: &mut FactorAccount<'_>, _: &SecretString) -> Result<Option<()>> {
+        Ok(Self::is_enrolled(account).await?.then_some(()))
     }
 
     async fn verify(
@@ -37,29 +59,11 @@ impl SecondFactor for RecoveryCodeKind {
         if !work.recovery_codes().use_up(user.id, &code.hash(&parts.keyed, &tenant.slug, user.id)).await? {
             return Ok(Some(Err("wrong_recovery_code")));
         }
-        work.totp().release(user.id).await?;
+
         Ok(Some(Ok(())))
     }
 
     async fn remove(work: &mut UnitOfWork, user: UserId) -> Result<()> {
         Ok(work.recovery_codes().delete(user).await?)
-    }
-}
-
-impl RecoveryCodeKind {
-    /// Creates new codes of this form in place of all others. They have letters while an older node may get them.
-    pub(crate) async fn enrol_as(
-        account: &mut FactorAccount<'_>,
-        form: RecoveryCodeForm,
-    ) -> Result<Vec<SecretString>> {
-        let FactorAccount { parts, work, tenant, user, .. } = account;
-        let form =
-            if parts.plane.view().format() >= APPLICATIONS_FORMAT { form } else { RecoveryCodeForm::Letters };
-        let codes: Vec<_> =
-            (0..RECOVERY_CODES).map(|_| RecoveryCode::generate(parts.rng.as_ref(), form)).collect();
-        let hashes: Vec<_> =
-            codes.iter().map(|code| code.hash(&parts.keyed, &tenant.slug, user.id)).collect();
-        work.recovery_codes().replace(user.id, &hashes).await?;
-        Ok(codes.iter().map(RecoveryCode::text).collect())
     }
 }

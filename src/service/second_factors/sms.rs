@@ -5,25 +5,46 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::first_factor::AMR_SMS;
 use hellojohn_domain::mfa::AMR_MFA;
 use hellojohn_domain::phone_number::PhoneNumber;
+use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::sent_code::CodePurpose;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 use hellojohn_texts::Language;
 
-use super::{FactorAccount, FactorVerdict, SecondFactor, SecondFactorProof};
+use super::{FactorAccount, FactorVerdict, SecondFactor};
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::login::LoginService;
-use crate::login::sent_codes::CodeUse;
+use crate::delivery::sent_codes::CodeUse;
+use crate::second_factors::{SecondFactorProof, SecondFactors};
 use crate::{Code, Error, Result};
 
-pub(super) struct SmsCodeKind;
+pub(crate) struct SmsCodeKind;
 
 impl SecondFactor for SmsCodeKind {
     const NAME: &'static str = "sms";
     const AMR: &'static [&'static str] = &[AMR_SMS, AMR_MFA];
 
+    /// The session that has asked for a code to the new number, and that code.
+    type Enrolment<'a> = (FamilyId, &'a str);
+    /// Whether the code was right. A wrong one is counted at the commit.
+    type Enrolled = bool;
+    /// The end of the number.
+    type Challenge = String;
+
     async fn is_enrolled(account: &mut FactorAccount<'_>) -> Result<bool> {
         Ok(account.number_for_codes().await?.is_some())
+    }
+
+    async fn enrol(account: &mut FactorAccount<'_>, (session, code): Self::Enrolment<'_>) -> Result<bool> {
+        let FactorAccount { parts, work, tenant, user, .. } = account;
+        let of =
+            CodeUse { tenant, user: user.id, purpose: CodePurpose::NewNumber, within: session.0.as_bytes() };
+        let Some(number) = parts.codes.use_code(work, of, code).await? else { return Ok(false) };
+        work.phone_numbers().set(user, &number, parts.clock.now()).await?;
+        Ok(true)
+    }
+
+    async fn challenge(account: &mut FactorAccount<'_>, _: &SecretString) -> Result<Option<String>> {
+        Ok(account.number_for_codes().await?.map(|number| number.hint()))
     }
 
     async fn verify(
@@ -36,7 +57,7 @@ impl SecondFactor for SmsCodeKind {
         let Some(number) = account.number_for_codes().await? else { return Ok(None) };
         let FactorAccount { parts, work, tenant, user, .. } = account;
         let of = CodeUse { tenant, user: user.id, purpose: CodePurpose::SmsLogin, within: &pending.0 };
-        let sent_to = parts.use_code(work, of, &String::from_utf8_lossy(code.digits())).await?;
+        let sent_to = parts.codes.use_code(work, of, &String::from_utf8_lossy(code.digits())).await?;
         Ok(Some(if sent_to.as_deref() == Some(number.as_str()) { Ok(()) } else { Err("wrong_code") }))
     }
 
@@ -61,7 +82,7 @@ impl FactorAccount<'_> {
     }
 }
 
-impl LoginService {
+impl SecondFactors {
     /// Sends a code for the pending login of this token.
     ///
     /// # Errors
@@ -71,16 +92,16 @@ impl LoginService {
         let (mut work, entry, hash, user) =
             self.open_pending_login(token).await?.ok_or(Code::InvalidMfaToken)?;
         let tenant = &entry.tenant;
-        let number = FactorAccount::load(&self.0, &mut work, tenant, &user).await?.number_for_codes().await?;
+        let number = self.of_account(&mut work, tenant, &user).await?.number_for_codes().await?;
         let number = number
             .ok_or_else(|| Error::new(Code::MfaNotEnabled).detail("the account gets no codes by SMS"))?;
         let of = CodeUse { tenant, user: user.id, purpose: CodePurpose::SmsLogin, within: &hash.0 };
         let language = user.locale.as_deref().and_then(Language::parse).unwrap_or(requester.language);
-        self.0.text_code(&mut work, of, &number, language).await?;
+        self.0.codes.text_code(&mut work, of, &number, language).await?;
         let event =
             AccountEvent::on_own_account(requester, AccountAction::SendCode, (&tenant.slug, user.id), None);
         self.0.stores.commit_with_audit(work, &[event]).await?;
-        self.0.sms.written(tenant);
+        self.0.codes.sms.written(tenant);
         Ok(())
     }
 }

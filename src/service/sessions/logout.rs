@@ -7,9 +7,9 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
 use hellojohn_domain::user::UserId;
 
-use super::LoginService;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::authenticator::person_of;
+use crate::sessions::{Sessions, drop_pending_logins_and_trust};
 use crate::{Code, Principal, Result};
 
 /// The tokens of a logout. Both are optional and may have expired.
@@ -21,7 +21,7 @@ pub struct LogoutTokens {
     pub bearer: Option<SecretString>,
 }
 
-impl LoginService {
+impl Sessions {
     /// Ends the sessions of the tokens, and denies the access token until it expires. Ignores invalid and expired tokens.
     ///
     /// # Errors
@@ -52,7 +52,7 @@ impl LoginService {
         // Locks the account first. A session that starts meanwhile is either ended here, or starts after this.
         work.users().find_for_update(person.user).await?;
         work.refresh_tokens().revoke_all_of_user(person.user, now, RevocationReason::LogoutAll).await?;
-        self.drop_pending_logins_and_trust(&mut work, person.user).await?;
+        drop_pending_logins_and_trust(&mut work, person.user).await?;
         work.denied_jtis().insert(&person.token_id, person.expires_at).await?;
         let account = (&person.tenant, person.user);
         let client_id = principal.client_id.as_deref();

@@ -1,15 +1,15 @@
-//! Browser sessions: log in, log out, and find the person who is logged in.
+//! Browser sessions: start and end them, and find the user who is logged in.
 //!
-//! The login itself is the same as for tokens; only its result differs. Every login creates a new session, to prevent session
-//! fixation. It ends the browser's former session in that tenant; sessions in other tenants stay.
+//! Every login creates a new session, to prevent session fixation. It ends the browser's former session in that tenant; sessions in
+//! other tenants stay.
 
 use std::time::Duration;
 
 use hellojohn_control::documents::Client;
-use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
+use hellojohn_control::format::APPLICATIONS_FORMAT;
+use hellojohn_control::{Slug, TenantEntry, Timestamp};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
-use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::refresh_token::{Authentication, FamilyId, RevocationReason, TokenHash};
@@ -18,47 +18,18 @@ use hellojohn_domain::rng;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
-use super::LoginService;
-use super::audited::AuditedResult;
-use super::login_target::{BrowserTarget, LoginTarget, client_ref, referenced_client};
-use super::logout::logout_event;
-use super::password::Credentials;
-use super::second_factor::both_factors::has_both_factors;
-use super::sequence::LoginOutcome;
-use super::session::NewSession;
 use crate::access::{AccessPoint, AccessRequest};
 use crate::audit::{AccountEvent, Requester};
+use crate::login::client_ref;
+use crate::login::login_target::{BrowserTarget, referenced_client};
+use crate::second_factors::both_factors::has_both_factors;
+use crate::sessions::Sessions;
+use crate::sessions::logout::logout_event;
+use crate::sessions::start::attach_provider_login;
 use crate::{Code, Principal, Result};
 
 /// The last use of a session is updated at most once in this time (milliseconds), so that most reads need no write.
 const NOTED_EVERY_MILLIS: i64 = 60_000;
-
-/// The request to log in at a browser.
-#[derive(Debug, Clone)]
-pub struct BrowserLogin {
-    /// The credentials.
-    pub credentials: Credentials,
-    /// The client, if the person logs in to one.
-    pub client_id: Option<ClientId>,
-    /// The page to show afterwards.
-    pub return_to: Option<ReturnTo>,
-    /// The browser's present sessions.
-    pub sessions: CookieTokens,
-}
-
-/// Where a login at a browser leads, and what the browser holds.
-#[derive(Debug, Clone)]
-pub struct BrowserEntry {
-    pub tenant: Slug,
-    /// The client, if the person logs in to one.
-    pub client_id: Option<ClientId>,
-    /// The page to show afterwards.
-    pub return_to: Option<ReturnTo>,
-    /// The browser's present sessions.
-    pub sessions: CookieTokens,
-    /// The cookie of trusted devices.
-    pub device: Option<SecretString>,
-}
 
 /// A new browser session.
 #[derive(Debug)]
@@ -115,45 +86,12 @@ impl BrowserUser {
     }
 }
 
-impl LoginService {
-    /// Starts a browser session, or a pending login if the account has a second factor.
-    pub async fn log_in_browser(&self, requester: &Requester, login: &BrowserLogin) -> Result<LoginOutcome> {
-        let tenant = &login.credentials.tenant;
-        let browser = self.browser_target(tenant, login.client_id.as_ref(), login.return_to.clone())?;
-        let reached =
-            self.log_in_within_limits(requester, &LoginTarget::Browser(browser), &login.credentials).await?;
-        if let LoginOutcome::Session(NewSession::Browser(start)) = &reached {
-            self.end_former_session(requester, &login.sessions, start).await;
-        }
-        Ok(reached)
-    }
-
-    /// The target of a login at a browser, if it allows this first factor.
-    pub(super) fn target_of_entry(&self, entry: &BrowserEntry, first: &FirstFactor) -> Result<LoginTarget> {
-        let browser =
-            self.browser_target(&entry.tenant, entry.client_id.as_ref(), entry.return_to.clone())?;
-        self.0.access.check_method(&browser.entry, browser.client.as_deref(), first)?;
-        Ok(LoginTarget::Browser(browser))
-    }
-
-    /// Audits a refusal, or ends the session that a new one replaces.
-    pub(super) async fn finish_entry(
-        &self,
-        event: &AccountEvent<'_>,
-        entry: &BrowserEntry,
-        reached: AuditedResult<LoginOutcome>,
-    ) -> Result<LoginOutcome> {
-        let reached = self.audit_result(event, reached).await?;
-        if let LoginOutcome::Session(NewSession::Browser(start)) = &reached {
-            self.end_former_session(event.requester, &entry.sessions, start).await;
-        }
-        Ok(reached)
-    }
-
+impl Sessions {
     /// How long people can stay logged in on their device, if they can.
     pub fn stay_ttl(&self) -> Option<Duration> {
         // A logout at an older node would not find such a session.
-        Some(self.0.settings.stay_ttl).filter(|life| !life.is_zero() && self.all_nodes_know_codes())
+        Some(self.0.settings.stay_ttl)
+            .filter(|life| !life.is_zero() && self.0.plane.view().format() >= APPLICATIONS_FORMAT)
     }
 
     /// Lets a new session last for [`Self::stay_ttl`], which it returns. If that fails, the session has its usual life.
@@ -246,7 +184,7 @@ impl LoginService {
     /// Ends the browser's former session in the tenant after a new login. Grants of that session stay, because nobody logged
     /// out; they move to the new session if it is the same person's. A database error is only logged: the new session has
     /// started, and the old one expires by itself.
-    pub(super) async fn end_former_session(
+    pub(crate) async fn end_former_session(
         &self,
         requester: &Requester,
         sessions: &CookieTokens,
@@ -358,8 +296,7 @@ impl LoginService {
         let way =
             FirstFactor::from_amr(&session.amr).map(|first| first.name().to_owned()).unwrap_or_default();
         let longest = self.0.settings.session_ttl.max(self.0.settings.stay_ttl);
-        self.saml()
-            .attach_login(work, &browser.entry.tenant, (user.id, &session.amr), (id, now.plus(longest)))
+        attach_provider_login(work, &browser.entry.tenant, (user.id, &session.amr), (id, now.plus(longest)))
             .await?;
         Ok(NewBrowserSession { token, way, return_to: browser.return_to.clone() })
     }

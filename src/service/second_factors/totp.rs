@@ -7,8 +7,9 @@ use hellojohn_domain::rng;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 
-use super::{FactorAccount, FactorVerdict, SecondFactor, SecondFactorProof};
+use super::{FactorAccount, FactorVerdict, SecondFactor};
 use crate::login::audited::{AuditReason, AuditedError, AuditedResult};
+use crate::second_factors::SecondFactorProof;
 use crate::{Code, Error, Result};
 
 pub(crate) struct TotpKind;
@@ -26,8 +27,35 @@ impl SecondFactor for TotpKind {
     const NAME: &'static str = "totp";
     const AMR: &'static [&'static str] = &[AMR_OTP, AMR_MFA];
 
+    type Enrolment<'a> = ();
+    type Enrolled = NewTotpSecret;
+    type Challenge = ();
+
     async fn is_enrolled(account: &mut FactorAccount<'_>) -> Result<bool> {
         Ok(account.totp.is_some())
+    }
+
+    /// Creates a secret that waits for its first code. It then replaces the active one, if there is one.
+    async fn enrol(account: &mut FactorAccount<'_>, (): Self::Enrolment<'_>) -> Result<NewTotpSecret> {
+        let FactorAccount { parts, tenant, user, .. } = account;
+        let rng = parts.rng.as_ref();
+        let secret = TotpSecret::generate(rng);
+        let sealed = parts.sealer.seal_totp(rng, &tenant.slug, user.id, &secret).map_err(Error::internal)?;
+        let enrolment = TotpEnrolment {
+            id: FactorId(rng::uuid(rng)),
+            secret: sealed,
+            replaces: account.totp.as_ref().map(|active| active.id),
+            expires_at: parts.clock.now().plus(ENROLMENT_TTL),
+        };
+        account.work.totp().enrol(user.id, &enrolment).await?;
+        Ok(NewTotpSecret {
+            secret_base32: secret.base32(),
+            otpauth_url: secret.otpauth_url(&tenant.name, user.label()),
+        })
+    }
+
+    async fn challenge(account: &mut FactorAccount<'_>, _: &SecretString) -> Result<Option<()>> {
+        Ok(account.totp.as_ref().map(drop))
     }
 
     async fn verify(
@@ -52,25 +80,6 @@ impl SecondFactor for TotpKind {
 }
 
 impl TotpKind {
-    /// Creates a secret that waits for its first code. It then replaces the active one, if there is one.
-    pub(crate) async fn enrol(account: &mut FactorAccount<'_>) -> Result<NewTotpSecret> {
-        let FactorAccount { parts, tenant, user, .. } = account;
-        let rng = parts.rng.as_ref();
-        let secret = TotpSecret::generate(rng);
-        let sealed = parts.sealer.seal_totp(rng, &tenant.slug, user.id, &secret).map_err(Error::internal)?;
-        let enrolment = TotpEnrolment {
-            id: FactorId(rng::uuid(rng)),
-            secret: sealed,
-            replaces: account.totp.as_ref().map(|active| active.id),
-            expires_at: parts.clock.now().plus(ENROLMENT_TTL),
-        };
-        account.work.totp().enrol(user.id, &enrolment).await?;
-        Ok(NewTotpSecret {
-            secret_base32: secret.base32(),
-            otpauth_url: secret.otpauth_url(&tenant.name, user.label()),
-        })
-    }
-
     /// Checks the first code of a waiting secret. Counts a wrong one for the enrolment only: the person knows the secret, so this is
     /// no guess.
     ///

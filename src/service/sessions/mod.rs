@@ -1,0 +1,76 @@
+//! The sessions of users: browser sessions and token families, from their start to their end.
+//!
+//! A login decides whether a session starts. Every later use of one asks the access policy again.
+
+pub(crate) mod browser;
+mod logout;
+mod refresh;
+mod role_claims;
+pub(crate) mod start;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hellojohn_cluster::ControlPlane;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::rng::Rng;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
+
+pub use self::browser::{BrowserUser, NewBrowserSession};
+pub use self::logout::LogoutTokens;
+pub use self::refresh::{AuthenticatedRefresh, RefreshRequest};
+pub use self::start::NewSession;
+use crate::Result;
+use crate::access::AccessPolicy;
+use crate::authenticator::Authenticator;
+use crate::login::AccountSettings;
+use crate::tokens::TokenIssuer;
+use crate::user_store::UserStores;
+
+/// How long a used refresh token still yields its successor.
+pub const REFRESH_OVERLAP: Duration = Duration::from_secs(10);
+
+/// The parts of [`Sessions`].
+#[derive(Debug)]
+pub struct SessionParts {
+    /// Tenants and clients.
+    pub plane: ControlPlane,
+    /// The user databases.
+    pub stores: UserStores,
+    /// Decides who gets in.
+    pub access: AccessPolicy,
+    /// Issues tokens.
+    pub tokens: Arc<TokenIssuer>,
+    /// Reads access tokens.
+    pub authenticator: Authenticator,
+    /// The lifetimes of browser sessions, and the scopes that need no consent.
+    pub settings: Arc<AccountSettings>,
+    pub clock: Arc<dyn Clock>,
+    pub rng: Arc<dyn Rng>,
+}
+
+/// Starts, continues and ends sessions. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Sessions(Arc<SessionParts>);
+
+impl Sessions {
+    /// The service over `parts`.
+    pub fn new(parts: SessionParts) -> Self {
+        Self(Arc::new(parts))
+    }
+
+    /// Drops opened signing keys that were deleted. Call it when the view has changed.
+    pub fn forget_old_keys(&self) {
+        self.0.tokens.forget_old_keys(&self.0.plane.view());
+    }
+}
+
+/// Deletes pending logins, sent codes, trusted devices, and a TOTP secret that waits for its first code. Everything that ends all sessions of
+/// an account calls this.
+pub(crate) async fn drop_pending_logins_and_trust(work: &mut UnitOfWork, user: UserId) -> Result<()> {
+    work.mfa_tokens().delete_of_user(user).await?;
+    work.sent_codes().delete_of_user(user).await?;
+    work.trusted_devices().delete_of_user(user).await?;
+    Ok(work.totp().delete_enrolment(user).await?)
+}
