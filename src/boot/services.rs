@@ -28,6 +28,7 @@ use hellojohn_http::server::middleware::origins::Origins;
 use hellojohn_http::server::state::{AppParts, AppState};
 use hellojohn_http::{Edge, EdgeParts, EdgeSettings};
 use hellojohn_service::access::{AccessPolicy, AdminPolicy};
+use hellojohn_service::account_linker::AccountLinker;
 use hellojohn_service::api_authorizer::ApiAuthorizer;
 use hellojohn_service::authenticator::Authenticator;
 use hellojohn_service::catalogue::{CatalogueService, CatalogueSettings};
@@ -207,7 +208,15 @@ impl Services {
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
         });
+        let linker = AccountLinker {
+            access: access.clone(),
+            social: Arc::clone(&social),
+            mails: mails.clone(),
+            plane: plane.clone(),
+            clock: Arc::clone(&clock),
+        };
         let login_service = LoginService::new(LoginParts {
+            linker: linker.clone(),
             plane: plane.clone(),
             stores: stores.clone(),
             hashes: Arc::clone(&hashes),
@@ -245,6 +254,7 @@ impl Services {
         let people = PeopleService::new(PeopleParts {
             login: login_service.clone(),
             factors,
+            linker,
             sealing: sealing.clone(),
             keyed,
             access: access.clone(),

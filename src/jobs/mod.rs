@@ -90,7 +90,8 @@ pub const JOBS: &[Job] = jobs! {
     "members", secs(1), secs(30), None, |node| node.catalogue.follow_node_list();
     // Copies records of control-plane writes to the global database. The leader's duty.
     "audit", secs(5), secs(60), View, |node| node.audit.run();
-    // Revokes tokens of tenants and clients that were deleted or disabled while the database was down. The leader's duty.
+    // Revokes tokens of tenants and clients that were deleted or disabled while the database was down, and takes away the
+    // roles of removed sources. The leader's duty.
     "cleanup", secs(30), minutes(10), None, |node| node.catalogue.revoke_orphans(&node.stores);
     // Delete expired rows. The interval is short because a sealed successor must not stay long after its overlap; most
     // rows are due less often. The last of them opens the database of every tenant where this node leads, so it is rare.

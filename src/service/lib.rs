@@ -4,6 +4,7 @@
 
 pub mod access;
 pub mod account_fields;
+pub mod account_linker;
 mod admin_rights;
 pub mod api_authorizer;
 pub mod audit;

@@ -3,6 +3,7 @@
 mod audit;
 mod clients;
 mod console_link;
+mod links;
 mod mint_token;
 mod ping;
 mod scopes;
@@ -12,6 +13,7 @@ pub use audit::ShowAudit;
 use clap::Subcommand;
 pub use clients::ClientsCommand;
 pub use console_link::ConsoleLink;
+pub use links::LinksCommand;
 pub use mint_token::{MintToken, mint};
 pub use ping::Ping;
 pub use scopes::ScopesCommand;
@@ -38,6 +40,9 @@ pub enum AdminCommand {
     /// Show and change the scope catalogue of a tenant
     #[command(subcommand)]
     Scopes(ScopesCommand),
+    /// List and remove the links of a user to providers, directories and SCIM sources
+    #[command(subcommand)]
+    Links(LinksCommand),
 }
 
 impl AdminCommand {
@@ -50,6 +55,7 @@ impl AdminCommand {
             AdminCommand::Tenants(tenants) => tenants.run(context).await,
             AdminCommand::Clients(clients) => clients.run(context).await,
             AdminCommand::Scopes(scopes) => scopes.run(context).await,
+            AdminCommand::Links(links) => links.run(context).await,
         }
     }
 }

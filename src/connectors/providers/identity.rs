@@ -12,8 +12,10 @@ use super::{Provider, lists};
 pub struct ProviderIdentity {
     /// The issuer of `subject`.
     pub issuer: String,
-    /// The person's identifier there. It never changes and is never given to somebody else.
+    /// The user's identifier there. That of OpenID Connect is permanent; a SAML provider may give it to another user later.
     pub subject: String,
+    /// The id that a SAML provider sends in a well-known attribute, after that attribute's name and `=`.
+    pub permanent_id: Option<String>,
     pub address: ProviderAddress,
     /// The domain that the account belongs to.
     pub domain: Option<String>,

@@ -60,6 +60,8 @@ pub const fn defaults_of(kind: SocialKind) -> KindDefaults {
 pub struct Provider {
     /// Its name in paths and in `amr`.
     pub name: String,
+    /// The id under which its links and roles are kept.
+    pub id: String,
     /// What the administrator has set. Each kind is a module here.
     pub settings: SocialProvider,
     /// Our client secret there, opened; none for a public client.

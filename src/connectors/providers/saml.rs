@@ -18,11 +18,21 @@ const GIVEN_NAME: [&str; 4] = ["givenname", "firstname", "first_name", "urn:oid:
 const FAMILY_NAME: [&str; 5] = ["sn", "surname", "lastname", "last_name", "urn:oid:2.5.4.4"];
 const GROUPS: [&str; 6] = ["groups", "group", "memberof", "ismemberof", "roles", "role"];
 
+/// Attributes with an id that never passes to another user: that of Entra ID, and those of the SAML Subject Identifier Attributes
+/// Profile §3. A NameID promises this only in the format `persistent` (SAML Core §8.3.7).
+const PERMANENT_ID: [&str; 3] = [
+    "objectidentifier",
+    "urn:oasis:names:tc:SAML:attribute:subject-id",
+    "urn:oasis:names:tc:SAML:attribute:pairwise-id",
+];
+
 /// A verified login, small enough to travel sealed in an address.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SamlLogin {
     entity_id: String,
     pub subject: String,
+    #[serde(default)]
+    pub permanent_id: Option<String>,
     pub email: Option<String>,
     given_name: Option<String>,
     family_name: Option<String>,
@@ -54,9 +64,18 @@ impl SamlLogin {
         let name = &session.name_id;
         let is_transient =
             name.attributes.iter().any(|(key, value)| key == "Format" && value.ends_with(":transient"));
+        let permanent_id = PERMANENT_ID.iter().find_map(|usual| {
+            Some(format!(
+                "{}={}",
+                usual.rsplit(':').next()?,
+                first(&None, std::slice::from_ref(usual))?.to_lowercase()
+            ))
+        });
         let subject = match &settings.subject_attribute {
             Some(_) => first(&settings.subject_attribute, &[]),
-            None => Some(name.value.clone()).filter(|value| !is_transient && value.len() <= 255),
+            None => Some(name.value.clone())
+                .filter(|value| !is_transient && value.len() <= 255)
+                .or_else(|| permanent_id.clone().filter(|id| id.len() <= 255)),
         };
         let no_id = || {
             SamlError::new(
@@ -66,6 +85,7 @@ impl SamlLogin {
         Ok(Self {
             entity_id: entity_id.to_owned(),
             subject: subject.ok_or_else(no_id)?,
+            permanent_id,
             email: first(&settings.email_attribute, &EMAIL)
                 .or_else(|| Some(name.value.clone()).filter(|value| value.contains('@'))),
             given_name: first(&settings.given_name_attribute, &GIVEN_NAME),
@@ -80,8 +100,9 @@ impl SamlLogin {
         let address = ProviderAddress::judge(provider, self.email, None);
         ProviderIdentity {
             // Anybody can write any entity id into their metadata, also the issuer of another provider.
-            issuer: format!("saml:{}:{}", provider.name, self.entity_id),
+            issuer: format!("saml:{}:{}", provider.id, self.entity_id),
             subject: self.subject,
+            permanent_id: self.permanent_id,
             domain: address.domain(),
             address,
             given_name: self.given_name,

@@ -119,6 +119,8 @@ actions! {
         EnableUser = "user.enable",
         /// An account was unlocked.
         UnlockUser = "user.unlock",
+        /// The link of an account to a provider, directory or SCIM source was removed.
+        RemoveLink = "user.link_remove",
         /// Every session of an account was ended.
         EndSessions = "user.sessions_end",
         /// The second factor of an account was removed.

@@ -87,8 +87,9 @@ async fn page(visit: &Visit, id: &str, problem: Option<&ApiProblem>) -> Shown {
             Ok(Value::Null)
         }
     };
-    let (mut sessions, factors, roles, consents, events) = futures::try_join!(
+    let (mut sessions, links, factors, roles, consents, events) = futures::try_join!(
         get(format!("/users/{id}/sessions"), &latest),
+        get(format!("/users/{id}/links"), &[]),
         get(format!("/users/{id}/mfa"), &[]),
         get(format!("/rbac/users/{id}/roles"), &[]),
         get(format!("/consents/by-user/{id}"), &[("active_only", "true")]),
@@ -101,6 +102,7 @@ async fn page(visit: &Visit, id: &str, problem: Option<&ApiProblem>) -> Shown {
         "user": user["user"],
         "sessions": sessions,
         "factors": factors["methods"],
+        "links": links["items"],
         "roles": roles["roles"],
         "consents": consents["items"],
         "addresses": addresses(visit, items(&events["items"])).await,

@@ -12,7 +12,7 @@ use super::visit::{Visit, go_to};
 /// Seconds for which the old secret of a client still works.
 const SECRET_OVERLAP: u32 = 24 * 60 * 60;
 
-/// A step. In its paths `{slug}` is the tenant, and `{of}` the person, client, provider or node.
+/// A step. In its paths `{slug}` is the tenant, `{of}` the person, client, provider or node, and `{link}` a link of the person.
 struct ConsoleStep {
     /// Its name in the address and in the texts.
     name: &'static str,
@@ -41,12 +41,13 @@ const fn destructive(
     ConsoleStep { name, method, api, then, is_destructive: true }
 }
 
-static STEPS: [ConsoleStep; 18] = [
+static STEPS: [ConsoleStep; 19] = [
     harmless("unlock", "/users/{of}/unlock?tenant_id={slug}"),
     harmless("enable", "/users/{of}/enable?tenant_id={slug}"),
     harmless("invite", "/users/{of}/invite?tenant_id={slug}"),
     destructive("end_sessions", Method::DELETE, "/users/{of}/sessions?tenant_id={slug}", PERSON),
     destructive("reset_factors", Method::DELETE, "/users/{of}/mfa?tenant_id={slug}", PERSON),
+    destructive("remove_link", Method::DELETE, "/users/{of}/links/{link}?tenant_id={slug}", PERSON),
     destructive("disable", Method::POST, "/users/{of}/disable?tenant_id={slug}", PERSON),
     destructive("delete_person", Method::DELETE, "/users/{of}?tenant_id={slug}", "/tenants/{slug}/people"),
     destructive("new_secret", Method::POST, "/tenants/{slug}/clients/{of}/secret", APPLICATION),
@@ -80,7 +81,11 @@ pub(super) async fn take(visit: Visit) -> Shown {
         return visit.log_in_again(true);
     }
     let of = visit.value("of");
-    let fill = |path: &str| path.replace("{slug}", &segment(&visit.slug)).replace("{of}", &segment(of));
+    let fill = |path: &str| {
+        path.replace("{slug}", &segment(&visit.slug))
+            .replace("{of}", &segment(of))
+            .replace("{link}", &segment(visit.value("link")))
+    };
     let mut problem = None;
     if visit.is_post() && step.name == "save_snapshot" {
         return download(&visit, step).await;

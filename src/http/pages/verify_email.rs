@@ -44,7 +44,7 @@ pub(super) async fn confirm(
     let Some(token) = mailed_link::parse_token(below.as_ref(), &sent) else {
         return Ok(invalid_link_page(visit, None, NEW)?);
     };
-    let shown = match login_service.verify_email(&requester, &sent).await {
+    let shown = match login_service.verify_email(&requester, &sent, &visit.sessions()).await {
         Ok(()) => {
             let visit = visit.on_kept_way(token.tenant(), None);
             let (language, hosted) = (visit.language, visit.find_tenant().ok());

@@ -17,6 +17,7 @@ mod members;
 pub(super) mod new_documents;
 mod parallel;
 mod pasted_settings;
+mod removed_sources;
 mod revert;
 mod saml_settings;
 mod scopes;

@@ -58,6 +58,9 @@ impl CatalogueService {
         } else if changes_methods {
             wait_for_revocation(Box::pin(self.end_closed_sessions(stores, slug))).await;
         }
+        if let Some(before) = current.filter(|_| !context.was_replayed()) {
+            wait_for_revocation(Box::pin(self.drop_roles_of_removed(stores, &before, &tenant))).await;
+        }
         Ok((tenant, created, index))
     }
 

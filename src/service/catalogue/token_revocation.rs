@@ -40,7 +40,7 @@ pub struct DeletedDocument {
 /// How long an answer waits for the database before it is `pending`.
 const PATIENCE: Duration = Duration::from_secs(5);
 /// How long the clean-up waits until this node's view is as new as the rows it has read.
-const CATCH_UP: Duration = Duration::from_secs(2);
+pub(super) const CATCH_UP: Duration = Duration::from_secs(2);
 /// Pairs of tenant and client in one query.
 const PORTION: i64 = 1000;
 
@@ -169,7 +169,7 @@ impl CatalogueService {
         for what in [LiveSessions::Families, LiveSessions::Browsers] {
             self.revoke_orphans_of(stores, database, what, only).await?;
         }
-        Ok(())
+        self.drop_orphaned_roles(stores, database, only).await
     }
 
     async fn revoke_orphans_of(

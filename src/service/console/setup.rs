@@ -4,6 +4,7 @@
 //! directory and the SCIM source with the link's name, and bind them to the link's domains.
 
 use hellojohn_control::documents::{SecretField, SocialKind, TenantRole};
+use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::secret::SecretString;
 use serde_json::{Value, json};
@@ -53,6 +54,8 @@ pub struct SetupAccess {
     /// The revision of the tenant in which it works.
     pub revision: u64,
     name: String,
+    /// The format that the cluster writes.
+    format: u16,
     pub domains: Vec<String>,
     /// For the calls of its page. It never leaves the nodes.
     pub api_token: SecretString,
@@ -87,6 +90,9 @@ impl SetupAccess {
         }
         if is_new {
             members["enabled"] = json!(part == SetupPart::Scim);
+        }
+        if is_new && part == SetupPart::Saml && self.format >= ACCESS_FORMAT {
+            members["ssoOnly"] = json!(true);
         }
         self.patch(part, &members)
     }
@@ -155,6 +161,7 @@ impl ConsoleService {
             tenant: tenant.clone(),
             revision: entry.tenant.revision,
             name: name.clone(),
+            format: self.stores.view().format(),
             domains: link.domains.clone(),
             api_token,
         })

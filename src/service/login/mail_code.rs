@@ -117,11 +117,9 @@ impl LoginService {
         if !user.email_verified {
             // As a reset does, but without a new password.
             check_status(&user)?;
-            self.shut_out_strangers(&mut work, user.id, false).await?;
-            work.users().drop_password(user.id).await?;
-            user.email_verified = true;
-            user.updated_at = work.users().update(&user, self.0.clock.now()).await?;
-            if user.password_hash.take().is_some() {
+            let had_password = user.password_hash.is_some();
+            self.0.linker.reclaim(&mut work, &mut user).await?;
+            if had_password {
                 let (kind, by) = (MailKind::PasswordChanged, Some(event.requester));
                 told = self.queue_change_notice(&mut work, tenant, &user, kind, by).await?;
             }

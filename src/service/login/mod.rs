@@ -55,6 +55,7 @@ pub use sequence::LoginOutcome;
 
 use crate::access::AccessPolicy;
 use crate::account_fields::password_policy_of;
+use crate::account_linker::AccountLinker;
 use crate::authenticator::Authenticator;
 use crate::delivery::MailWriter;
 use crate::delivery::sent_codes::SentCodes;
@@ -146,6 +147,8 @@ pub struct LoginParts {
     pub sessions: Sessions,
     /// Checks the second factor of a login.
     pub factors: SecondFactors,
+    /// Links accounts to providers and directories.
+    pub linker: AccountLinker,
     /// Sends and checks codes by mail.
     pub codes: SentCodes,
     /// Checks passkeys.

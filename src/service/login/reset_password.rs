@@ -4,9 +4,7 @@ use hellojohn_control::ClientId;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::{PasswordHash, UserId};
-use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::mail_tokens::ResetToken;
 
 use super::login_target::{LoginTarget, TenantClient};
@@ -17,8 +15,6 @@ use crate::access::AccessRefusal;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::limits::LimitedAction;
-use crate::second_factors::remove_second_factors;
-use crate::sessions::drop_pending_logins_and_trust;
 use crate::sessions::start::needs_no_consent_page;
 use crate::{Code, Error, Result};
 
@@ -130,14 +126,14 @@ impl LoginService {
     ) -> Result<Option<LoginOutcome>> {
         let mut work = self.0.stores.begin(&presented.entry.tenant).await?;
         let account = work.users().find_for_update(user).await?.ok_or(Code::InvalidMailToken)?;
-        let (tenant, was_verified) = (&presented.entry.tenant, account.email_verified);
+        let tenant = &presented.entry.tenant;
         let opens =
             self.0.access.check_account_method(&mut work, tenant, &account, &FirstFactor::Password).await?;
         opens.map_err(|refusal| Error::new(Code::InvalidMailToken).context(refusal.explanation()))?;
         let now = self.0.clock.now();
         let reset = work.mail_tokens().reset(&presented.hash, hash, now).await?;
         reset.filter(|reset| *reset == user).ok_or(Code::InvalidMailToken)?;
-        self.shut_out_strangers(&mut work, user, was_verified).await?;
+        self.0.linker.shut_out_strangers(&mut work, &account).await?;
         let user = work.users().find_by_id(user).await?.ok_or(Code::InvalidMailToken)?;
         let by = Some(event.requester);
         let told = self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
@@ -178,42 +174,6 @@ impl LoginService {
         let outcome = self.complete_login(work, login).await.map_err(|refusal| refusal.error)?;
         self.wake_mail_delivery(tenant, told);
         Ok(Some(outcome))
-    }
-
-    /// For somebody who has shown the mailbox: ends all logins, and removes what was added before the address was verified,
-    /// because a stranger may have registered it. The account's row must be locked.
-    pub(super) async fn shut_out_strangers(
-        &self,
-        work: &mut UnitOfWork,
-        user: UserId,
-        was_verified: bool,
-    ) -> Result<()> {
-        work.mail_tokens().drop_all_of_user(user).await?;
-        work.refresh_tokens()
-            .revoke_all_of_user(user, self.0.clock.now(), RevocationReason::PasswordChanged)
-            .await?;
-        drop_pending_logins_and_trust(work, user).await?;
-        let foreign = work.totp().is_of_nobody_known(user).await?;
-        if foreign {
-            remove_second_factors(work, user).await?;
-        }
-        let added = self.remove_unproven_keys(work, user).await?;
-        let unlinked = work.identities().unlink_of_nobody_known(user).await?;
-        if !was_verified || foreign || added || unlinked {
-            // Consents may be a stranger's, too.
-            work.consents().delete_all_of_user(user).await?;
-        }
-        Ok(())
-    }
-
-    /// Removes passkeys and the number that were added before the address was verified. Whether there were any.
-    pub(crate) async fn remove_unproven_keys(&self, work: &mut UnitOfWork, user: UserId) -> Result<bool> {
-        let added =
-            work.passkeys().delete_unproven(user).await? | work.phone_numbers().delete_unproven(user).await?;
-        if added && work.totp().find(user).await?.is_none() {
-            work.recovery_codes().delete(user).await?;
-        }
-        Ok(added)
     }
 
     /// The client that a reset logs in to: the named one, else the one that asked for the link, if it still allows the login.

@@ -1,5 +1,6 @@
 //! Verify an address with the token of a mailed link.
 
+use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
 
 use super::LoginService;
@@ -14,18 +15,32 @@ impl LoginService {
     ///
     /// Sessions and password stay: the reader of the mail is nearly always the person who registered. If a stranger registered the
     /// address, its owner can reset the password. That also removes second factors and provider links from before the
-    /// verification, which are marked in the column `address_verified`.
+    /// verification. The factors stay if `sessions` has a login to the account: then the reader of the mail is who added them.
     ///
     /// # Errors
     /// `invalid_mail_token`, `tenant_suspended`, `too_many_requests`, `storage_unavailable`.
-    pub async fn verify_email(&self, requester: &Requester, token: &SecretString) -> Result<()> {
-        let work = self.verify_email_by_token(requester, token);
+    pub async fn verify_email(
+        &self,
+        requester: &Requester,
+        token: &SecretString,
+        sessions: &CookieTokens,
+    ) -> Result<()> {
+        let work = Box::pin(self.verify_email_by_token(requester, token, sessions));
         self.0.limits.count_guess(LimitedAction::Verify, requester.ip, None, work).await
     }
 
-    async fn verify_email_by_token(&self, requester: &Requester, token: &SecretString) -> Result<()> {
+    async fn verify_email_by_token(
+        &self,
+        requester: &Requester,
+        token: &SecretString,
+        sessions: &CookieTokens,
+    ) -> Result<()> {
         let presented = self.parse_mailed_token(token)?;
         let tenant = &presented.entry.tenant;
+        let login = match sessions.of(&tenant.slug) {
+            Some(cookie) => self.0.sessions.browser_user(cookie).await?,
+            None => None,
+        };
         let mut work = self.0.stores.begin(tenant).await?;
         let confirmed = work.mail_tokens().confirm(&presented.hash, self.0.clock.now()).await?;
         let user = confirmed.map(|confirmed| confirmed.user);
@@ -40,7 +55,12 @@ impl LoginService {
                 work.rollback();
                 Ok(())
             }
-            Some(_) => self.0.stores.commit_with_audit(work, &[event]).await,
+            Some(confirmed) => {
+                if login.is_some_and(|login| login.user.id == confirmed.user) {
+                    work.users().note_known_owner(confirmed.user).await?;
+                }
+                self.0.stores.commit_with_audit(work, &[event]).await
+            }
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The links between a person's account and identity providers, and the code that confirms an address from one.
 
+use hellojohn_control::documents::{SourceKind, source_name};
 use hellojohn_crypto::address_code;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::refresh_token::RevocationReason;
@@ -7,6 +8,7 @@ pub use hellojohn_store::pg::identities::ProviderLink;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
+use crate::account_linker::remove_provider_roles;
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::person_of;
 use crate::limits::{LimitedAccount, LimitedAction};
@@ -15,7 +17,8 @@ use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Principal, Result};
 
 impl OwnAccountService {
-    /// The account's links, then those that were ended, each with what people read of its provider.
+    /// The account's links, then those that were ended, each with what users read of its provider. A link has
+    /// the name of its provider, unless that was replaced.
     ///
     /// # Errors
     /// `invalid_token`, `storage_unavailable`.
@@ -23,7 +26,14 @@ impl OwnAccountService {
         let (person, mut work) = self.begin(principal).await?;
         let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
         let labelled = |link: ProviderLink| match &link.provider {
-            Some(name) => (self.0.social.label(&entry, name), link),
+            Some(id) => {
+                let name = source_name(id).to_owned();
+                let is_current = entry.tenant.source_id(SourceKind::Provider, &name) == *id;
+                (
+                    self.0.social.label(&entry, &name),
+                    ProviderLink { provider: is_current.then_some(name), ..link },
+                )
+            }
             None => (link.issuer.trim_start_matches("https://").to_owned(), link),
         };
         Ok(work.identities().links(person.user).await?.into_iter().map(labelled).collect())
@@ -68,7 +78,8 @@ impl OwnAccountService {
     /// makes an ended link again.
     ///
     /// # Errors
-    /// `invalid_parameter` if the account would have no way in; `upgrade_pending`, `invalid_token`, `storage_unavailable`.
+    /// `invalid_parameter` if the account would have no login method; `reauthentication_required`, `upgrade_pending`,
+    /// `invalid_token`, `storage_unavailable`.
     pub async fn set_provider_link(
         &self,
         requester: &Requester,
@@ -76,8 +87,7 @@ impl OwnAccountService {
         (issuer, subject): (&str, &str),
         allowed: bool,
     ) -> Result<()> {
-        let (person, mut work) = self.begin(principal).await?;
-        let user = work.users().find_for_update(person.user).await?.ok_or(Code::InvalidToken)?;
+        let FreshAccount { mut work, entry, person, user, .. } = self.begin_fresh(principal).await?;
         let links = work.identities().links(user.id).await?;
         let named = |link: &&ProviderLink| {
             link.issuer == issuer && link.subject == subject && link.is_ended == allowed
@@ -93,7 +103,7 @@ impl OwnAccountService {
             return Err(Code::UpgradePending.into());
         }
         work.identities().end(user.id, link, now).await?;
-        let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
+        remove_provider_roles(&mut work, link, now).await?;
         self.check_way_in_is_left(&mut work, &entry, &user).await?;
         work.refresh_tokens()
             .revoke_others_of_user(user.id, person.session, now, RevocationReason::LogoutAll)
@@ -132,6 +142,7 @@ impl OwnAccountService {
                 Some(confirmed) if !confirmed.is_news => Ok(()),
                 Some(_) => {
                     work.identities().confirm_address(person.user).await?;
+                    work.users().note_known_owner(person.user).await?;
                     self.0.stores.commit_with_audit(work, &[event]).await
                 }
             }

@@ -11,6 +11,7 @@ use serde_json::{Map, Value};
 
 use super::{PeopleService, find_user, lock_user};
 use crate::account_fields::FieldErrors;
+use crate::account_linker::unlink_directory;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::own_account::{ProfilePatch, update_account};
 use crate::sessions::drop_pending_logins_and_trust;
@@ -97,7 +98,7 @@ impl PeopleService {
                 fields.apply(user)
             })
             .await?;
-        let user = user.ok_or(Code::UserNotFound)?;
+        let mut user = user.ok_or(Code::UserNotFound)?;
         lock_user(&mut work, event.by, id).await?;
         if hash.is_some() || user.email.key() != present.email.key() {
             // Mailed links were for the old password or address.
@@ -108,17 +109,13 @@ impl PeopleService {
             return Ok(user);
         };
         let now = self.0.clock.now();
-        if let Some(directory) = &user.directory {
-            work.roles().map(id, &format!("ldap:{directory}"), &[], now).await?;
-            work.directory_entries().unlink(id).await?;
-        }
+        unlink_directory(&mut work, &mut user, now).await?;
         work.users().set_password_hash(id, &hash, now).await?;
         let reason = RevocationReason::PasswordChanged;
         work.refresh_tokens().revoke_all_of_user(id, now, reason).await?;
         drop_pending_logins_and_trust(&mut work, id).await?;
         // As at a reset: the password goes to the owner of the address, and a stranger may have made the account.
-        work.identities().unlink_of_nobody_known(id).await?;
-        self.0.login.remove_unproven_keys(&mut work, id).await?;
+        self.0.linker.remove_unproven_login_methods(&mut work, &user).await?;
         let user = find_user(&mut work, id).await?;
         let told = self
             .0

@@ -10,6 +10,7 @@ mod edit;
 mod import;
 pub mod import_file;
 mod invite;
+mod links;
 mod roles;
 mod scim;
 mod search;
@@ -33,10 +34,12 @@ use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 pub use import::{ImportLine, ImportedLine, MAX_IMPORT, SubmittedLine, UserImport};
+pub use links::{AccountLink, LinkId};
 pub use roles::NameChanges;
 pub use scim::{ScimCaller, ScimChange, ScimResource};
 
 use crate::access::AccessPolicy;
+use crate::account_linker::AccountLinker;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::MailWriter;
 use crate::implied_tenant::{client_with_uuid, implied_tenant};
@@ -53,6 +56,8 @@ pub struct PeopleParts {
     pub login: LoginService,
     /// Knows the second factors of accounts.
     pub factors: SecondFactors,
+    /// Links accounts to SCIM sources.
+    pub linker: AccountLinker,
     /// Opens the tokens of SCIM sources.
     pub sealing: Sealing,
     /// Names the jobs of SCIM sources.

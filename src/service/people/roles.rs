@@ -79,6 +79,9 @@ impl PeopleService {
             .await?
             .ok_or(Code::UserNotFound)?;
         check_count(roles.len(), MAX_ROLES, "roles")?;
+        if roles.iter().any(Role::is_system) {
+            work.users().note_known_owner(id).await?;
+        }
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(roles)
     }

@@ -17,10 +17,13 @@ pub struct DirectoryEntries<'a>(pub(crate) &'a mut UnitOfWork);
 const FIND: &str =
     "SELECT user_id FROM directory_entries WHERE tenant = $1 AND directory = $2 AND entry_id = $3";
 
+const OF_USER: &str = "SELECT directory, entry_id FROM directory_entries WHERE tenant = $1 AND user_id = $2";
+
 const LINK: &str = "WITH linked AS ( \
         INSERT INTO directory_entries (tenant, directory, entry_id, user_id) VALUES ($1, $2, $3, $4) \
         ON CONFLICT (tenant, directory, entry_id) DO UPDATE SET user_id = directory_entries.user_id RETURNING user_id) \
-    UPDATE users SET directory = $2, login_name = $5, password_hash = NULL, failed_logins = 0, locked_until = NULL \
+    UPDATE users SET directory = $2, login_name = $5, password_hash = NULL, failed_logins = 0, locked_until = NULL, \
+     owner_is_known = true \
     WHERE tenant = $1 AND id = $4 AND id IN (SELECT user_id FROM linked)";
 
 const UNLINK: &str = "WITH unlinked AS (DELETE FROM directory_entries WHERE tenant = $1 AND user_id = $2) \
@@ -45,6 +48,11 @@ impl DirectoryEntries<'_> {
             fetch_optional
         )?
         .map(UserId))
+    }
+
+    /// The id of the account's directory, and that of its entry there.
+    pub async fn of_user(&mut self, user: UserId) -> Result<Option<(String, String)>, StoreError> {
+        statement!(self.0, "directory_entries.of_user", query_as(OF_USER), [user.0], fetch_optional)
     }
 
     /// Makes the account that of the entry, without a password of its own. False if the entry has another account.

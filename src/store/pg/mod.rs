@@ -1,5 +1,6 @@
 //! The repositories: statements on the tables of the user database, and rows made into domain types.
 
+mod account_evidence;
 pub mod audit;
 pub mod authorization_codes;
 pub(crate) mod batched_query;
@@ -19,6 +20,7 @@ pub mod known_devices;
 pub mod live_clients;
 pub mod live_logins;
 pub mod mail_tokens;
+pub mod mapped_sources;
 mod master_keys;
 pub mod mfa_tokens;
 pub mod outbox;

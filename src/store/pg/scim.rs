@@ -48,6 +48,8 @@ pub struct ScimOwner {
     pub name_key: String,
     pub external_id: Option<String>,
     pub is_deleted: bool,
+    /// Whether the source has sent `"active": false`.
+    pub is_off: bool,
 }
 
 macro_rules! found {
@@ -98,8 +100,12 @@ const SAVE_GROUP: &str = "INSERT INTO scim_groups (tenant, source, id, name_key,
     VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (tenant, id) DO UPDATE \
     SET name_key = $4, external_id = $5, attributes = $6, updated_at = $8";
 
-const OWNER: &str = "SELECT source, name_key, external_id, erase_at IS NOT NULL AS is_deleted FROM scim_users \
+const OWNER: &str = "SELECT source, name_key, external_id, erase_at IS NOT NULL AS is_deleted, \
+        attributes @> '{\"active\": false}' AS is_off FROM scim_users \
     WHERE tenant = $1 AND user_id = $2";
+
+const RELEASE_USER: &str = "DELETE FROM scim_users WHERE tenant = $1 AND user_id = $2";
+const DELETED_NAMESAKES: &str = "SELECT user_id FROM scim_users WHERE tenant = $1 AND source = $2 AND name_key = $3 AND erase_at IS NOT NULL";
 const DELETE_USER: &str = "WITH gone AS (DELETE FROM scim_members WHERE tenant = $1 AND user_id = $2) \
     UPDATE scim_users SET erase_at = $3 WHERE tenant = $1 AND user_id = $2";
 const SPARE_USER: &str =
@@ -213,6 +219,22 @@ impl ScimRows<'_> {
 
     pub async fn owner(&mut self, user: UserId) -> Result<Option<ScimOwner>, StoreError> {
         statement!(self.0, "scim.owner", query_as(OWNER), [user.0], fetch_optional)
+    }
+
+    /// Takes an account out of its source and its groups.
+    pub async fn release_user(&mut self, user: UserId) -> Result<(), StoreError> {
+        statement!(self.0, "scim.release_user", query(RELEASE_USER), [user.0], execute).map(drop)
+    }
+
+    /// The accounts that had this `userName` when the source deleted them.
+    pub async fn deleted_namesakes(&mut self, source: &str, name_key: &str) -> Result<Vec<Uuid>, StoreError> {
+        statement!(
+            self.0,
+            "scim.deleted_namesakes",
+            query_scalar(DELETED_NAMESAKES),
+            [source, name_key],
+            fetch_all
+        )
     }
 
     /// Hides a person from the source, and has the account erased at this time unless somebody enables it.

@@ -40,7 +40,7 @@ const USE_STEP: &str = "UPDATE totp_factors SET last_step = $4, wrong_proofs = 0
 
 const DELETE: &str = "DELETE FROM totp_factors WHERE tenant = $1 AND user_id = $2";
 
-const OF_NOBODY_KNOWN: &str =
+const IS_UNPROVEN: &str =
     "SELECT EXISTS (SELECT 1 FROM totp_factors WHERE tenant = $1 AND user_id = $2 AND NOT address_verified)";
 
 const ENROL: &str = "INSERT INTO totp_enrolments (tenant, user_id, id, secret, replaces, expires_at) \
@@ -117,9 +117,9 @@ impl Totp<'_> {
     }
 
     /// Whether the active secret was enrolled before the account's address was verified.
-    pub async fn is_of_nobody_known(&mut self, user: UserId) -> Result<bool, StoreError> {
-        let (connection, tenant, call) = self.0.call("totp.is_of_nobody_known")?;
-        call.run(sqlx::query_scalar(OF_NOBODY_KNOWN).bind(tenant.as_str()).bind(user.0).fetch_one(connection))
+    pub async fn is_unproven(&mut self, user: UserId) -> Result<bool, StoreError> {
+        let (connection, tenant, call) = self.0.call("totp.is_unproven")?;
+        call.run(sqlx::query_scalar(IS_UNPROVEN).bind(tenant.as_str()).bind(user.0).fetch_one(connection))
             .await
     }
 

@@ -38,6 +38,8 @@ const AT_ONCE: usize = 16;
 pub struct DirectoryAccess {
     pub tenant: Slug,
     pub name: String,
+    /// The id under which its entries and roles are kept.
+    pub id: String,
     pub settings: Directory,
     pub bind_password: Option<SecretString>,
 }

@@ -6,6 +6,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Requester;
@@ -109,7 +110,7 @@ pub(super) async fn verify_email(
     Query(MailTokenQuery { token }): Query<MailTokenQuery>,
 ) -> ApiResult<Response> {
     if wants_json(&headers) {
-        login_service.verify_email(&requester, &token).await?;
+        login_service.verify_email(&requester, &token, &CookieTokens::default()).await?;
         return Ok(Json(json!({"email_verified": true})).into_response());
     }
     // Only a well-formed token may go into the header. Its characters need no escaping in a URL.

@@ -173,6 +173,45 @@ paths:
       responses:
         204: {$ref: '#/components/responses/Done'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/users/{user_id}/links:
+    parameters:
+      - {$ref: '#/components/parameters/UserId'}
+      - {$ref: '#/components/parameters/TenantId'}
+    get:
+      operationId: listUserLinks
+      summary: List the links of an account to providers, directories and SCIM sources
+      tags: [users]
+      security: [{administrator: []}]
+      x-codes: [tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
+      responses:
+        200:
+          description: The links.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/UserLinks'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/users/{user_id}/links/{link_id}:
+    parameters:
+      - {$ref: '#/components/parameters/UserId'}
+      - name: link_id
+        in: path
+        required: true
+        description: The `id` of the link in the list.
+        schema: {$ref: '#/components/schemas/Id'}
+        example: 6f1c2a54-0000-4000-8000-000000000002
+      - {$ref: '#/components/parameters/TenantId'}
+    delete:
+      operationId: removeUserLink
+      summary: Remove a link of an account
+      tags: [users]
+      description: >-
+        The roles that the source has mapped go with the link. If it was a login method, the user's sessions end. A later login can link the
+        account again by its email address. Repeating this has no further effect.
+      security: [{administrator: []}]
+      x-codes: [tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
+      responses:
+        204: {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/users/{user_id}/sessions:
     parameters:
       - {$ref: '#/components/parameters/UserId'}
@@ -295,6 +334,24 @@ components:
       required: [methods]
       properties:
         methods: {type: array, items: {type: string}, description: 'Their names, as at a login.'}
+    UserLinks:
+      type: object
+      required: [items]
+      properties:
+        items: {type: array, maxItems: 102, items: {$ref: '#/components/schemas/UserLink'}}
+    UserLink:
+      type: object
+      required: [id, kind, source, subject, state]
+      properties:
+        id: {$ref: '#/components/schemas/Id'}
+        kind: {type: string, description: '`provider`, `ldap` or `scim`.'}
+        source: {type: [string, 'null'], description: 'The name of the provider, directory or SCIM source.'}
+        subject: {type: string, description: Who the user is there.}
+        state:
+          type: string
+          description: >-
+            `active`; `ended` by the user, or deleted by the SCIM source; `blocked` while the SCIM source has disabled the user;
+            `source_removed`.
     UserPage:
       type: object
       required: [items, next_cursor]

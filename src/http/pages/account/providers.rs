@@ -89,6 +89,6 @@ async fn values(account: &OwnAccountService, page: &AccountPage) -> Result<Value
     let offers = linkable(page).into_iter().filter(|offer| !is_linked(offer));
     let offers: Vec<Value> =
         offers.map(|offer| context! { name => offer.name, label => offer.label }).collect();
-    let fresh = !offers.is_empty() && account.is_fresh(&page.principal()).await?;
+    let fresh = !(offers.is_empty() && links.is_empty()) && account.is_fresh(&page.principal()).await?;
     Ok(context! { offers, fresh, links => links.into_iter().map(shown).collect::<Vec<Value>>() })
 }

@@ -1,12 +1,12 @@
 //! Typed identifiers in the path, percent-decoded and checked.
 
-use axum::extract::FromRequestParts;
-use axum::extract::RawPathParams;
+use axum::extract::{FromRequestParts, RawPathParams};
 use axum::http::request::Parts;
 use hellojohn_control::{ClientId, Kid, Slug};
 use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
+use hellojohn_service::people::LinkId;
 use hellojohn_service::{Code, Error};
 use uuid::Uuid;
 
@@ -70,6 +70,14 @@ impl PathParam for UserId {
     const CODE: Code = Code::InvalidParameter;
     fn parse(text: &str) -> Result<Self, String> {
         text.parse().map_err(|_| "the user's id must be a UUID".to_owned())
+    }
+}
+
+impl PathParam for LinkId {
+    const NAME: &'static str = "link_id";
+    const CODE: Code = Code::InvalidParameter;
+    fn parse(text: &str) -> Result<Self, String> {
+        Uuid::try_parse(text).map(LinkId).map_err(|_| "the link's id must be a UUID".to_owned())
     }
 }
 

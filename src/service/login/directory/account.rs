@@ -1,22 +1,23 @@
 //! Finds or creates the account of a directory's entry, and lets its names, address and roles follow the entry.
 
 use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryPerson};
-use hellojohn_control::documents::Tenant;
+use hellojohn_control::TenantEntry;
+use hellojohn_control::documents::SourceKind;
 use hellojohn_domain::audit::truncate_visible;
 use hellojohn_domain::email::Email;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::rng;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
+use hellojohn_texts::Language;
 
 use super::route::has_domain;
-use crate::access::check_status;
 use crate::account_fields::valid_name;
+use crate::account_linker::EmailClaim;
 use crate::audit::AccountAction;
 use crate::login::{BUSY_RETRY, LoginService};
 use crate::usernames::{AddressSource, give_usernames};
-use crate::{Code, Error, Result};
+use crate::{Error, Result};
 
 /// Attempts when a parallel login makes the account.
 const ATTEMPTS: usize = 3;
@@ -28,25 +29,25 @@ impl LoginService {
     /// `email_taken` if an account that may not be linked has the address; `account_disabled`, `account_locked`.
     pub(super) async fn account_of_entry(
         &self,
-        tenant: &Tenant,
+        entry: &TenantEntry,
         access: &DirectoryAccess,
         person: &DirectoryPerson,
         typed_name: &str,
     ) -> Result<(UnitOfWork, User, Option<AccountAction>)> {
         let name = truncate_visible(person.login_name.as_deref().unwrap_or(typed_name), 256);
         for _ in 0..ATTEMPTS {
-            let mut work = self.0.stores.begin(tenant).await?;
-            let found = match work.directory_entries().find(&access.name, &person.entry_id).await? {
+            let mut work = self.0.stores.begin(&entry.tenant).await?;
+            let found = match work.directory_entries().find(&access.id, &person.entry_id).await? {
                 Some(id) => work.users().find_for_update(id).await?.map(|user| (user, None)),
-                None => self.admit_entry(&mut work, access, person, &name).await?,
+                None => self.admit_entry(&mut work, entry, access, person, &name).await?,
             };
             let Some((mut user, action)) = found else { continue };
             if action.is_some() || user.login_name.as_ref() != Some(&name) {
-                if !work.directory_entries().link((&access.name, &person.entry_id), user.id, &name).await? {
+                if !work.directory_entries().link((&access.id, &person.entry_id), user.id, &name).await? {
                     continue;
                 }
                 (user.directory, user.login_name, user.password_hash) =
-                    (Some(access.name.clone()), Some(name), None);
+                    (Some(access.id.clone()), Some(name), None);
             }
             self.follow_entry(&mut work, access, person, &mut user).await?;
             return Ok((work, user, action));
@@ -58,6 +59,7 @@ impl LoginService {
     async fn admit_entry(
         &self,
         work: &mut UnitOfWork,
+        entry: &TenantEntry,
         access: &DirectoryAccess,
         person: &DirectoryPerson,
         name: &str,
@@ -85,30 +87,24 @@ impl LoginService {
         let holder =
             work.users().find_for_update(holder.id).await?.filter(|holder| holder.email.key() == email.key());
         let Some(mut holder) = holder else { return Ok(None) };
-        if work.directory_entries().find(&access.name, &person.entry_id).await?.is_some() {
+        if work.directory_entries().find(&access.id, &person.entry_id).await?.is_some() {
             return Ok(None);
         }
-        let why = if holder.directory.is_some() {
-            "it belongs to another entry; give it another address"
-        } else if !is_vouched {
-            "linkByEmail and domains do not vouch for the address"
-        } else if self.0.access.is_administrator(work, &holder).await? {
-            "an address never links an administrator"
-        } else if holder.email_verified {
-            check_status(&holder)?;
-            // They began in ways that open the account no more.
-            work.refresh_tokens()
-                .revoke_all_of_user(holder.id, now, RevocationReason::PasswordChanged)
-                .await?;
-            work.mail_tokens().drop_all_of_user(holder.id).await?;
-            return Ok(Some((holder, Some(AccountAction::LinkProvider))));
-        } else {
-            self.reclaim_account(work, &mut holder, now).await?;
-            return Ok(Some((holder, Some(AccountAction::Reclaim))));
+        let claim = EmailClaim {
+            entry,
+            kind: SourceKind::Directory,
+            name: &access.name,
+            is_trusted: is_vouched,
+            identity: None,
+            language: Language::default(),
+        };
+        let why = match self.0.linker.take_by_email(work, &claim, &mut holder).await? {
+            Ok(taken) => return Ok(Some((holder, Some(taken.action)))),
+            Err(why) => why,
         };
         let (tenant, holder) = (access.tenant.as_str(), holder.id);
-        tracing::warn!(tenant, directory = access.name, %holder, reason = why, "an account has the address of an LDAP entry");
-        Err(Error::new(Code::EmailTaken).context(why))
+        tracing::warn!(tenant, directory = access.name, %holder, reason = %why, "an account has the address of an LDAP entry");
+        Err(Error::new(why.code()).context(why))
     }
 
     /// Updates the locked account. Returns whether its roles changed.
@@ -136,7 +132,7 @@ impl LoginService {
             user.updated_at = work.users().update(user, now).await?;
         }
         let roles = Role::of_groups(&access.settings.group_roles, &person.groups);
-        Ok(work.roles().map(user.id, &format!("ldap:{}", access.name), &roles, now).await?)
+        Ok(work.roles().map(user.id, &SourceKind::Directory.qualify(&access.id), &roles, now).await?)
     }
 }
 

@@ -9,7 +9,7 @@ mod watch;
 
 use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryError, DirectoryVerdict};
 use hellojohn_control::Slug;
-use hellojohn_control::documents::{SecretField, Tenant};
+use hellojohn_control::documents::{SecretField, SourceKind, Tenant};
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::role::Role;
 
@@ -69,7 +69,8 @@ impl LoginService {
                 return Err(Error::new(Code::AccountLocked).detail(detail).into());
             }
         };
-        let (work, user, action) = self.account_of_entry(tenant, &access, &person, route.name()).await?;
+        let (work, user, action) =
+            self.account_of_entry(target.entry(), &access, &person, route.name()).await?;
         event.actor = Some(user.id);
         let login = VerifiedLogin {
             target,
@@ -121,7 +122,13 @@ impl LoginService {
         let open =
             |sealed| self.0.sealing.open_setting(&tenant.slug, SecretField::DirectoryPassword(name), sealed);
         let bind_password = settings.bind_password.as_ref().map(open).transpose().map_err(Error::internal)?;
-        Ok(DirectoryAccess { tenant: tenant.slug.clone(), name: name.to_owned(), settings, bind_password })
+        Ok(DirectoryAccess {
+            tenant: tenant.slug.clone(),
+            name: name.to_owned(),
+            id: tenant.source_id(SourceKind::Directory, name),
+            settings,
+            bind_password,
+        })
     }
 }
 

@@ -1,7 +1,7 @@
 //! Which directory checks the password that goes with a typed name. A password goes to one place only: that of a local
 //! account to no directory, and that of one company never to another's.
 
-use hellojohn_control::documents::{Directory, Tenant};
+use hellojohn_control::documents::{Directory, SourceKind, Tenant, source_name};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::pasted;
 
@@ -45,8 +45,12 @@ impl LoginService {
         let Some(user) = work.users().find_by_email(&email).await? else {
             return Ok(route_by_domain(tenant, typed));
         };
+        let Some(id) = user.directory else { return Ok(None) };
+        if !tenant.has_source(SourceKind::Directory, &id) {
+            return Ok(route_by_domain(tenant, typed));
+        }
         let names = [typed.to_owned()].into_iter().chain(user.login_name).collect();
-        Ok(user.directory.map(|directory| DirectoryRoute { directory, names }))
+        Ok(Some(DirectoryRoute { directory: source_name(&id).to_owned(), names }))
     }
 }
 

@@ -68,7 +68,7 @@ impl LoginService {
                 .read(tenant)
                 .await?
                 .directory_entries()
-                .logged_in(&access.name, &after, now)
+                .logged_in(&access.id, &after, now)
                 .await?;
             let Some((last, _)) = batch.last() else { return Ok(true) };
             after.clone_from(last);
@@ -98,7 +98,7 @@ impl LoginService {
     ) -> Result<()> {
         let mut work = self.0.stores.begin(tenant).await?;
         let user = work.users().find_for_update(id).await?;
-        let Some(mut user) = user.filter(|user| user.directory.as_ref() == Some(&access.name)) else {
+        let Some(mut user) = user.filter(|user| user.directory.as_ref() == Some(&access.id)) else {
             return Ok(());
         };
         let action = if let Some(person) = person {

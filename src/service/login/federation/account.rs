@@ -1,31 +1,27 @@
 //! Finds or creates the account for an identity of a provider.
 //!
-//! A linked account is found by issuer and subject; later changes of the address do not matter. Without a link, the address counts
-//! if the provider has verified it. An account with the same verified address belongs to the same person and is linked. An
-//! account with an unverified address may have been registered by a stranger. It is given to the owner of the address, after its
-//! password, sessions, second factors and links were removed. An address that nobody vouches for links nothing: it can make a new
-//! account, and a mailed code confirms it.
+//! A linked account is found by its link; later changes of the email address do not matter. Without a link, an address that the
+//! provider has confirmed can take the account that has it (`account_linker`). An unconfirmed address links nothing: it can make a
+//! new account, and a mailed code confirms it.
 
 use hellojohn_connectors::providers::{Provider, ProviderAddress, ProviderIdentity};
-use hellojohn_control::documents::Client;
+use hellojohn_control::documents::{Client, SourceKind};
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::rng;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::identities::{NewIdentity, ProviderProfile};
+use hellojohn_store::pg::identities::{NewIdentity, ProviderLink, ProviderProfile};
 
 use super::profile::{describe, follow_names, profile_of};
 use crate::access::check_status;
+use crate::account_linker::{EmailClaim, Takeover, find_provider_link};
 use crate::audit::{AccountAction, AccountEvent};
 use crate::delivery::mail::Recipient;
 use crate::limits::LimitedAction;
 use crate::login::LoginService;
-use crate::second_factors::remove_second_factors;
-use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Result};
 
 /// Attempts when others change the account at the same time.
@@ -58,8 +54,37 @@ impl<'a> ProviderLogin<'a> {
     }
 
     pub(super) fn link(&self, profile: &'a ProviderProfile) -> NewIdentity<'a> {
-        let ProviderIdentity { issuer, subject, .. } = self.identity;
-        NewIdentity { issuer, subject, provider: &self.provider.name, profile }
+        let ProviderIdentity { issuer, subject, permanent_id, .. } = self.identity;
+        NewIdentity {
+            issuer,
+            subject,
+            provider: &self.provider.id,
+            permanent_id: permanent_id.as_deref(),
+            profile,
+        }
+    }
+
+    /// Links the identity to the account. False if a parallel login was faster.
+    pub(super) async fn add_link(&self, work: &mut UnitOfWork, user: UserId, now: Timestamp) -> Result<bool> {
+        let ProviderIdentity { issuer, subject, permanent_id, .. } = self.identity;
+        if let Some(id) = permanent_id {
+            work.identities().set_aside(issuer, subject, Some(id)).await?;
+        }
+        Ok(work.identities().link(&self.link(&profile_of(self.identity)), user, now).await?)
+    }
+
+    /// Lets a link follow the subject, the permanent id and the provider of this login.
+    async fn update_link(&self, work: &mut UnitOfWork, link: ProviderLink) -> Result<()> {
+        let current = ProviderLink {
+            subject: self.identity.subject.clone(),
+            provider: Some(self.provider.id.clone()),
+            permanent_id: self.identity.permanent_id.clone().or_else(|| link.permanent_id.clone()),
+            ..link.clone()
+        };
+        if current != link {
+            work.identities().update(&link.subject, &current).await?;
+        }
+        Ok(())
     }
 }
 
@@ -81,20 +106,18 @@ impl LoginService {
     /// address; if there is no account, `user_not_found` without a client, or `registration_closed`; `too_many_requests`;
     /// `storage_unavailable`.
     pub(super) async fn find_or_create_account(&self, arrival: &ProviderLogin<'_>) -> Result<LinkedAccount> {
-        let ProviderIdentity { issuer, subject, .. } = arrival.identity;
         let mut may_register = false;
         for _ in 0..ATTEMPTS {
             let mut work = self.0.stores.begin(&arrival.entry.tenant).await?;
-            let known = work.identities().find(issuer, subject).await?;
-            if let Some(id) = known {
-                let user = work.users().find_for_update(id).await?;
-                let Some(mut user) = user else { continue };
+            if let Some(ProviderLink { user: id, .. }) =
+                find_provider_link(&mut work, arrival.identity).await?
+            {
+                let Some(mut user) = work.users().find_for_update(id).await? else { continue };
                 // The link may have been removed while this waited for the lock.
-                let still = work.identities().find(issuer, subject).await?;
-                if still != Some(id) {
-                    continue;
-                }
+                let link = find_provider_link(&mut work, arrival.identity).await?;
+                let Some(link) = link.filter(|link| link.user == id) else { continue };
                 check_status(&user)?;
+                arrival.update_link(&mut work, link).await?;
                 self.follow_provider(&mut work, arrival, &mut user).await?;
                 return Ok(LinkedAccount { work, user, action: None, mail: None });
             }
@@ -113,7 +136,7 @@ impl LoginService {
                 Some(found) => match doubt {
                     None => self.link_account(work, arrival, found.id, &email).await?,
                     // Unless a parallel login of this identity has just made the account.
-                    Some(_) if work.identities().find(issuer, subject).await?.is_some() => None,
+                    Some(_) if find_provider_link(&mut work, arrival.identity).await?.is_some() => None,
                     Some(doubt) => {
                         let why = format!(
                             "the account {} has the address, which is unconfirmed there: {doubt}",
@@ -178,88 +201,33 @@ impl LoginService {
         id: UserId,
         email: &Email,
     ) -> Result<Option<LinkedAccount>> {
-        let taken = |why: &str| {
-            Err(arrival.refuse(Code::EmailTaken, &format!("the account {id} has the address, and {why}")))
-        };
-        if !arrival.provider.settings.link_by_email {
-            return taken("linkByEmail is false");
-        }
         let user = work.users().find_for_update(id).await?;
         let Some(mut user) = user.filter(|user| user.email.key() == email.key()) else { return Ok(None) };
-        let (ProviderIdentity { issuer, subject, .. }, now) = (arrival.identity, self.0.clock.now());
-        let links = work.identities().links(id).await?;
-        let links: Vec<_> = links.iter().filter(|link| link.issuer == *issuer).collect();
+        let (ProviderLogin { entry, identity, provider, .. }, now) = (*arrival, self.0.clock.now());
         // A parallel login has just linked this identity.
-        if links.iter().any(|link| link.subject == *subject && !link.is_ended) {
+        if find_provider_link(&mut work, identity).await?.is_some() {
             return Ok(None);
         }
-        if self.0.access.is_administrator(&mut work, &user).await? {
-            return taken("an address never links an administrator");
+        if !user.email_verified {
+            describe(&mut user, identity);
+        } else if provider.settings.sync_profile {
+            follow_names(&mut user, &mut ProviderProfile::default(), &profile_of(identity));
+            user.updated_at = work.users().update(&user, now).await?;
         }
-        if user.directory.is_some() {
-            return taken("it belongs to a directory");
-        }
-        let (done, kind) = if user.email_verified {
-            check_status(&user)?;
-            if links.iter().any(|link| link.subject == *subject) {
-                return taken("its owner has ended this link");
-            }
-            // Organisations give the address of a former member to a successor, who must not get the account.
-            if let Some(former) = links.first() {
-                return taken(&format!(
-                    "belongs to {:?} there; give that account another address",
-                    former.subject
-                ));
-            }
-            if arrival.provider.settings.sync_profile {
-                follow_names(&mut user, &mut ProviderProfile::default(), &profile_of(arrival.identity));
-                user.updated_at = work.users().update(&user, now).await?;
-            }
-            (AccountAction::LinkProvider, MailKind::Linked)
-        } else {
-            describe(&mut user, arrival.identity);
-            self.reclaim_account(&mut work, &mut user, now).await?;
-            (AccountAction::Reclaim, MailKind::Reclaimed)
+        let claim = EmailClaim {
+            entry,
+            kind: SourceKind::Provider,
+            name: &provider.name,
+            is_trusted: provider.settings.link_by_email,
+            identity: Some(identity),
+            language: arrival.event.requester.language,
         };
-        let (tenant, to) = (
-            &arrival.entry.tenant,
-            Recipient::of(Some(&user), &user.email, arrival.event.requester.language),
-        );
-        let provider = self.0.social.label(arrival.entry, &arrival.provider.name);
-        let notice = self
-            .0
-            .mails
-            .provider_linked(tenant, kind, &to, &provider, now)?
-            .filter(|_| self.all_nodes_know_codes());
-        if let Some(notice) = &notice {
-            work.mail_tokens().queue_notice(id, notice, now).await?;
-        }
-        let is_new = work.identities().link(&arrival.link(&profile_of(arrival.identity)), id, now).await?;
-        Ok(is_new.then_some(LinkedAccount { work, user, action: Some(done), mail: notice.map(|_| kind) }))
-    }
-
-    /// Gives an account with an unverified address to the owner of the address.
-    pub(crate) async fn reclaim_account(
-        &self,
-        work: &mut UnitOfWork,
-        user: &mut User,
-        now: Timestamp,
-    ) -> Result<()> {
-        // A lockout after wrong passwords does not count, because the password is removed.
-        check_status(user)?;
-        work.users().drop_password(user.id).await?;
-        work.mail_tokens().drop_all_of_user(user.id).await?;
-        let reason = RevocationReason::PasswordChanged;
-        work.refresh_tokens().revoke_all_of_user(user.id, now, reason).await?;
-        drop_pending_logins_and_trust(work, user.id).await?;
-        remove_second_factors(work, user.id).await?;
-        work.identities().unlink_all(user.id).await?;
-        work.consents().delete_all_of_user(user.id).await?;
-        user.email_verified = true;
-        user.updated_at = work.users().update(user, now).await?;
-        user.password_hash = None;
-        (user.failed_logins, user.locked_until) = (0, None);
-        Ok(())
+        let taken = self.0.linker.take_by_email(&mut work, &claim, &mut user).await?;
+        let Takeover { action, mail } = taken.map_err(|why| {
+            arrival.refuse(why.code(), &format!("the account {id} has the address, and {why}"))
+        })?;
+        let is_new = arrival.add_link(&mut work, id, now).await?;
+        Ok(is_new.then_some(LinkedAccount { work, user, action: Some(action), mail }))
     }
 
     /// Creates an account; `None` if the address was taken meanwhile.
@@ -279,7 +247,7 @@ impl LoginService {
         if !work.users().insert_unless_taken(&user).await? {
             return Ok(None);
         }
-        if !work.identities().link(&arrival.link(&profile_of(arrival.identity)), id, now).await? {
+        if !arrival.add_link(&mut work, id, now).await? {
             return Ok(None);
         }
         let mut mail = None;

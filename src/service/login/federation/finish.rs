@@ -7,7 +7,7 @@ use hellojohn_connectors::outbound::oauth_error;
 use hellojohn_connectors::providers::{
     Provider, ProviderError, ProviderIdentity, ProviderResponse, defaults_of,
 };
-use hellojohn_control::documents::{Client, SocialKind};
+use hellojohn_control::documents::{Client, SocialKind, SourceKind};
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
@@ -277,10 +277,11 @@ impl LoginService {
         arrival: &ProviderLogin<'_>,
     ) -> AuditedResult<SocialOutcome> {
         let LinkedAccount { mut work, user, action, mail } = self.find_or_create_account(arrival).await?;
-        let name = &arrival.provider.name;
-        if let Some(roles) = &arrival.identity.roles {
-            work.roles().map(user.id, &format!("provider:{name}"), roles, self.0.clock.now()).await?;
-        }
+        let (Provider { name, id, .. }, tenant) = (arrival.provider, &case.entry.tenant);
+        // An application's login code is committed before its login is decided, and a link must not be.
+        self.0.access.check_account_method(&mut work, tenant, &user, &case.first).await??;
+        let roles = arrival.identity.roles.as_deref().unwrap_or_default();
+        work.roles().map(user.id, &SourceKind::Provider.qualify(id), roles, self.0.clock.now()).await?;
         if let Some(subject) = &arrival.identity.saml_session {
             self.saml().note_login(&mut work, user.id, name, subject).await?;
         }

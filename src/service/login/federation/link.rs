@@ -5,7 +5,7 @@ use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::user::UserId;
 
 use super::account::ProviderLogin;
-use super::profile::profile_of;
+use crate::account_linker::find_provider_link;
 use crate::audit::{AccountAction, AccountEvent};
 use crate::delivery::mail::Recipient;
 use crate::login::LoginService;
@@ -27,17 +27,20 @@ impl LoginService {
         login.filter(|login| login.user.id == id).ok_or(Code::InvalidLoginState)?;
         let mut work = self.0.stores.begin(tenant).await?;
         let user = work.users().find_for_update(id).await?.ok_or(Code::InvalidLoginState)?;
-        match work.identities().find(&identity.issuer, &identity.subject).await? {
-            Some(owner) if owner == id => return Ok(()),
+        match find_provider_link(&mut work, identity).await? {
+            Some(link) if link.user == id => return Ok(()),
             Some(_) => {
                 return Err(arrival.refuse(Code::EmailTaken, "the identity is linked to another account"));
             }
             None => {}
         }
         let links = work.identities().links(id).await?;
-        match links.iter().find(|link| link.issuer == identity.issuer && link.subject == identity.subject) {
+        match links
+            .iter()
+            .find(|link| link.issuer == identity.issuer && link.subject == identity.subject && link.is_ended)
+        {
             Some(ended) => work.identities().allow_again(id, ended, now).await?,
-            None => drop(work.identities().link(&arrival.link(&profile_of(identity)), id, now).await?),
+            None => drop(arrival.add_link(&mut work, id, now).await?),
         }
         let (to, provider) = (
             Recipient::of(Some(&user), &user.email, arrival.event.requester.language),

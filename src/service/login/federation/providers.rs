@@ -8,7 +8,7 @@ use hellojohn_cluster::Sealing;
 use hellojohn_config::Config;
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_connectors::providers::{Provider, ProviderClient, defaults_of};
-use hellojohn_control::documents::{Client, SecretField, SocialKind, SocialProvider};
+use hellojohn_control::documents::{Client, SecretField, SocialKind, SocialProvider, SourceKind};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::CipherFailure;
 use hellojohn_crypto::pkce::new_verifier;
@@ -92,6 +92,7 @@ impl SocialLogins {
         let google = google.map(|client_id| InstallationGoogle {
             provider: Provider {
                 name: GOOGLE.to_owned(),
+                id: GOOGLE.to_owned(),
                 settings: SocialProvider {
                     kind: SocialKind::Google,
                     issuer: Some(social.google_issuer.as_str().to_owned()),
@@ -156,6 +157,7 @@ impl SocialLogins {
         let open = |sealed| self.sealing.open_setting(tenant, SecretField::SocialClientSecret(name), sealed);
         Ok(Provider {
             name: name.to_owned(),
+            id: entry.tenant.source_id(SourceKind::Provider, name),
             settings: own.clone(),
             client_secret: own.client_secret.as_ref().map(open).transpose().map_err(Error::internal)?,
             redirect_uri: format!("{}/t/{tenant}/v1/auth/social/{name}/callback", self.public_url),

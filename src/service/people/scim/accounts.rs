@@ -2,16 +2,18 @@
 
 use std::time::Duration;
 
+use hellojohn_control::documents::SourceKind;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::scim::schema::ScimKind;
 use hellojohn_domain::scim::{ScimFault, ScimObject};
 use hellojohn_domain::user::{User, UserId, UserStatus};
 use hellojohn_store::UnitOfWork;
+use hellojohn_texts::Language;
 use serde_json::Value;
-use uuid::Uuid;
 
 use super::{ScimCaller, ScimResource};
 use crate::account_fields::valid_name;
+use crate::account_linker::EmailClaim;
 use crate::audit::AdminAction;
 use crate::people::PeopleService;
 use crate::usernames::{AddressSource, give_usernames};
@@ -46,7 +48,7 @@ impl PeopleService {
             if self.0.access.is_administrator(work, &user).await? {
                 tracing::warn!(source = caller.name, user = %user.id, "SCIM does not change the address of an administrator");
             } else if !user.email.is_placeholder() && !is_listed(caller, &user.email) {
-                // The source's name may have been another company's.
+                // An administrator may have given the account to another company's user.
                 tracing::warn!(source = caller.name, user = %user.id, "SCIM does not change an address outside its domains");
             } else if is_off(&person.attributes) && work.users().find_by_email(&address).await?.is_some() {
                 // Switching off must not fail for an address that another account has by now.
@@ -59,18 +61,70 @@ impl PeopleService {
         if user != unchanged {
             work.users().update(&user, now).await?;
         }
-        // An account that an administrator has disabled stays so, unless the source has switched it off, too.
-        let action = match (is_off(&person.attributes), was_off) {
-            (true, _) if user.status != UserStatus::Disabled => {
-                self.disable_locked(work, user.id).await.map(|()| AdminAction::DisableUser)?
+        self.follow_names(work, caller, &user, (before, &unchanged.email), person).await?;
+        let action = if is_off(&person.attributes) {
+            if self.block(work, &user, was_off).await? {
+                AdminAction::DisableUser
+            } else {
+                AdminAction::EditUser
             }
-            (false, true) => {
-                work.users().set_status(user.id, &[UserStatus::Disabled], UserStatus::Active, now).await?;
-                AdminAction::EnableUser
-            }
-            _ => AdminAction::EditUser,
+        } else if was_off && !work.users().has_admin_block(user.id).await? {
+            work.users().set_status(user.id, &[UserStatus::Disabled], UserStatus::Active, now).await?;
+            AdminAction::EnableUser
+        } else {
+            AdminAction::EditUser
         };
         Ok(if before.is_some() { action } else { AdminAction::CreateUser })
+    }
+
+    /// Sets the source's block. Whether that has disabled the account.
+    async fn block(&self, work: &mut UnitOfWork, user: &User, was_off: bool) -> Result<bool> {
+        let is_disabled = user.status == UserStatus::Disabled;
+        // A block from before the source's is an administrator's, also if a node of version 0.1 has set it.
+        if !was_off || !is_disabled {
+            work.users()
+                .note_admin_block(user.id, user.status != UserStatus::Active, self.0.clock.now())
+                .await?;
+        }
+        if !is_disabled {
+            self.disable_locked(work, user.id).await?;
+        }
+        Ok(!is_disabled)
+    }
+
+    /// A SAML link often has `userName` or the email address as its subject. It follows a change of that name, and ends when the source
+    /// gives the name of a deleted user to another.
+    async fn follow_names(
+        &self,
+        work: &mut UnitOfWork,
+        caller: &ScimCaller,
+        user: &User,
+        (before, old_email): (Option<&ScimObject>, &Email),
+        person: &ScimResource,
+    ) -> Result<()> {
+        let own = |email: Email| is_listed(caller, &email).then_some(email);
+        let user_name =
+            |attributes: &ScimObject| own(Email::parse(attributes.get("userName")?.as_str()?).ok()?);
+        let (old, new) = (
+            [before.and_then(user_name), own(old_email.clone())],
+            [user_name(&person.attributes), own(user.email.clone())],
+        );
+        for (old, successor) in old.iter().zip(&new) {
+            if let Some(old) =
+                old.as_ref().filter(|old| new.iter().flatten().all(|kept| kept.key() != old.key()))
+            {
+                self.0.linker.move_saml_name(work, user, old, successor.as_ref()).await?;
+            }
+        }
+        let Some(name) = new[0].as_ref().filter(|_| old[0] != new[0]) else { return Ok(()) };
+        for id in work.scim().deleted_namesakes(&caller.id, &person.name_key(ScimKind::User)).await? {
+            if let Some(former) =
+                work.users().find_for_update(UserId(id)).await?.filter(|former| former.id != user.id)
+            {
+                self.0.linker.move_saml_name(work, &former, name, None).await?;
+            }
+        }
+        Ok(())
     }
 
     /// The locked account for a new person, and whether this source has deleted it before.
@@ -90,13 +144,15 @@ impl PeopleService {
                 .await?
                 .filter(|holder| holder.email.key() == email.key());
             let mut holder = holder.ok_or(Code::EmailTaken)?;
-            let taken = |why: &str| {
+            let taken = |why: &dyn std::fmt::Display| {
                 Err(Error::new(Code::EmailTaken).detail(format!("an account has this address, and {why}")))
             };
-            match work.scim().owner(holder.id).await? {
-                Some(owner) if owner.source != caller.name || !owner.is_deleted => {
-                    return taken("another resource stands for it");
-                }
+            match work
+                .scim()
+                .owner(holder.id)
+                .await?
+                .filter(|owner| owner.source == caller.id && owner.is_deleted)
+            {
                 Some(owner)
                     if owner.external_id.as_deref() == person.text("externalId")
                         && owner.name_key == name =>
@@ -105,24 +161,25 @@ impl PeopleService {
                 }
                 // A successor gets the address, and not the account.
                 Some(_) if holder.status == UserStatus::Disabled => {
+                    self.0.linker.move_saml_name(work, &holder, &email, None).await?;
                     (holder.email, holder.email_verified) = (Email::placeholder(&name, holder.id.0), false);
                     work.users().update(&holder, now).await?;
                 }
-                Some(_) => return taken("an administrator has enabled it"),
-                None if !caller.settings.link_by_email || caller.settings.domains.is_empty() => {
-                    return taken("linkByEmail and domains of the source do not allow to take it over");
-                }
-                None if self.0.access.is_administrator(work, &holder).await? => {
-                    return taken("it is an administrator's");
-                }
-                None if holder.status == UserStatus::Disabled => {
-                    return taken("an administrator has disabled it");
-                }
+                Some(_) => return taken(&"an administrator has enabled it"),
                 None => {
-                    if !holder.email_verified {
-                        self.0.login.reclaim_account(work, &mut holder, now).await?;
-                    }
-                    return Ok((holder, false));
+                    let is_trusted = caller.settings.link_by_email && !caller.settings.domains.is_empty();
+                    let claim = EmailClaim {
+                        entry: &caller.entry,
+                        kind: SourceKind::Scim,
+                        name: &caller.name,
+                        is_trusted,
+                        identity: None,
+                        language: Language::default(),
+                    };
+                    return match self.0.linker.take_by_email(work, &claim, &mut holder).await? {
+                        Ok(_) => Ok((holder, false)),
+                        Err(why) => taken(&why),
+                    };
                 }
             }
         }
@@ -137,10 +194,10 @@ impl PeopleService {
     }
 
     /// Disables the account of a deleted person.
-    pub(super) async fn retire_account(&self, work: &mut UnitOfWork, id: Uuid) -> Result<()> {
-        work.users().find_for_update(UserId(id)).await?;
-        self.disable_locked(work, UserId(id)).await?;
-        Ok(work.scim().delete_user(UserId(id), self.0.clock.now().plus(ERASE_AFTER)).await?)
+    pub(super) async fn retire_account(&self, work: &mut UnitOfWork, person: &ScimResource) -> Result<()> {
+        let user = work.users().find_for_update(UserId(person.id)).await?.ok_or(Code::UserNotFound)?;
+        self.block(work, &user, is_off(&person.attributes)).await?;
+        Ok(work.scim().delete_user(user.id, self.0.clock.now().plus(ERASE_AFTER)).await?)
     }
 }
 
@@ -149,8 +206,27 @@ fn is_listed(caller: &ScimCaller, email: &Email) -> bool {
     domains.is_empty() || domains.iter().any(|domain| own.eq_ignore_ascii_case(domain))
 }
 
-fn is_off(attributes: &ScimObject) -> bool {
+pub(super) fn is_off(attributes: &ScimObject) -> bool {
     attributes.get("active") == Some(&Value::Bool(false))
+}
+
+/// A user who is switched off stays so unless `active` is sent (RFC 7644 §3.5.1), and stays the same user.
+///
+/// # Errors
+/// `email_taken` for another `externalId`: Entra ID finds a former holder by `userName`, and patches that resource for the successor.
+pub(super) fn keep_status_and_holder(before: Option<&ScimObject>, after: &mut ScimObject) -> Result<()> {
+    let Some(before) = before.filter(|before| is_off(before)) else {
+        after.entry("active").or_insert(Value::Bool(true));
+        return Ok(());
+    };
+    after.entry("active").or_insert(Value::Bool(false));
+    match before.get("externalId") {
+        Some(holder) if after.entry("externalId").or_insert_with(|| holder.clone()) != holder => {
+            let detail = "a user who is switched off keeps their externalId; delete this resource, and create one for the successor";
+            Err(Error::new(Code::EmailTaken).detail(detail))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// The primary address, else that of work, else any, else a `userName` that is one.

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
-use hellojohn_control::documents::{ScimSource, Tenant};
+use hellojohn_control::documents::{ScimSource, SourceKind, Tenant};
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
@@ -19,7 +19,7 @@ impl PeopleService {
     pub(super) async fn map_group_roles(
         &self,
         work: &mut UnitOfWork,
-        name: &str,
+        id: &str,
         source: &ScimSource,
     ) -> Result<bool> {
         let mapped =
@@ -28,8 +28,9 @@ impl PeopleService {
             .filter(|(_, role)| !role.is_system())
             .map(|(group, role)| (group.trim().to_lowercase(), role))
             .unzip();
-        let (mapped_as, roles) = (format!("scim:{name}"), roles.iter().map(Role::as_str).collect::<Vec<_>>());
-        let stale = work.scim().stale_roles((name, &mapped_as), (&groups, &roles)).await?;
+        let (mapped_as, roles) =
+            (SourceKind::Scim.qualify(id), roles.iter().map(Role::as_str).collect::<Vec<_>>());
+        let stale = work.scim().stale_roles((id, &mapped_as), (&groups, &roles)).await?;
         for (id, roles) in &stale {
             let roles: Vec<Role> = roles.iter().filter_map(|role| Role::parse(role).ok()).collect();
             if work.users().find_for_update(UserId(*id)).await?.is_some() {
@@ -56,10 +57,11 @@ impl PeopleService {
     async fn follow_source(&self, tenant: &Tenant, name: &str, source: &ScimSource) -> Result<()> {
         let job = HEXLOWER.encode(&self.0.keyed.hash(&[tenant.slug.as_str().as_bytes(), name.as_bytes()]));
         let mut is_due = self.0.stores.database(tenant)?.claim_job(&format!("scim.{job}"), EVERY).await?;
+        let id = tenant.source_id(SourceKind::Scim, name);
         while is_due {
             let mut work = self.0.stores.begin(tenant).await?;
-            work.scim().begin(name, true).await?;
-            is_due = self.map_group_roles(&mut work, name, source).await?;
+            work.scim().begin(&id, true).await?;
+            is_due = self.map_group_roles(&mut work, &id, source).await?;
             work.commit().await?;
         }
         Ok(())

@@ -5,8 +5,8 @@ mod group_roles;
 
 use std::sync::Arc;
 
-use hellojohn_control::Slug;
-use hellojohn_control::documents::{ScimSource, SecretField, Tenant};
+use hellojohn_control::documents::{ScimSource, SecretField, SourceKind};
+use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::rng;
 use hellojohn_domain::scim::patch::patched;
@@ -21,6 +21,7 @@ use subtle::ConstantTimeEq as _;
 use uuid::Uuid;
 
 use super::PeopleService;
+use crate::access::check_tenant;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::long_work::parse_message;
 use crate::{Code, Error, Result};
@@ -33,8 +34,10 @@ const MEMBER_BYTES: usize = 48;
 /// A source whose token was shown.
 #[derive(Debug, Clone)]
 pub struct ScimCaller {
-    tenant: Arc<Tenant>,
+    entry: Arc<TenantEntry>,
     name: String,
+    /// The id under which its resources and roles are kept.
+    id: String,
     settings: ScimSource,
     by: Administrator,
 }
@@ -55,7 +58,7 @@ impl From<ScimFault> for Error {
 
 impl ScimCaller {
     fn of(&self, kind: ScimKind) -> (&str, ScimKind) {
-        (&self.name, kind)
+        (&self.id, kind)
     }
 }
 
@@ -65,13 +68,8 @@ impl PeopleService {
     /// # Errors
     /// `invalid_token`, also for an unknown tenant.
     pub fn scim_caller(&self, requester: Requester, tenant: &Slug, token: &str) -> Result<ScimCaller> {
-        let tenant = self
-            .0
-            .plane
-            .view()
-            .tenant(tenant)
-            .map(|entry| Arc::clone(&entry.tenant))
-            .ok_or(Code::InvalidToken)?;
+        let entry = self.0.plane.view().tenant(tenant).cloned().ok_or(Code::InvalidToken)?;
+        let tenant = &entry.tenant;
         let has_token = |(name, source): &(&String, &ScimSource)| {
             let open =
                 |sealed| self.0.sealing.open_setting(&tenant.slug, SecretField::ScimToken(name), sealed).ok();
@@ -85,7 +83,13 @@ impl PeopleService {
         let (name, settings) =
             tenant.settings.scim_sources.iter().find(has_token).ok_or(Code::InvalidToken)?;
         let by = Administrator::of_source(&tenant.slug, "scim", name, Some(requester));
-        Ok(ScimCaller { name: name.clone(), settings: settings.clone(), by, tenant: Arc::clone(&tenant) })
+        Ok(ScimCaller {
+            name: name.clone(),
+            settings: settings.clone(),
+            by,
+            id: tenant.source_id(SourceKind::Scim, name),
+            entry: Arc::clone(&entry),
+        })
     }
 
     /// How many resources the filter finds, and a page of them.
@@ -146,13 +150,14 @@ impl PeopleService {
     }
 
     /// # Errors
-    /// `validation_failed`; `email_taken` for a name, an external id or an address; `storage_unavailable`.
+    /// `validation_failed`; `email_taken` for a name, an external id or an address; `tenant_suspended`; `storage_unavailable`.
     pub async fn create_scim(
         &self,
         caller: &ScimCaller,
         kind: ScimKind,
         sent: &Value,
     ) -> Result<ScimResource> {
+        check_tenant(&caller.entry.tenant)?;
         let (attributes, now) = (kind.read(sent)?, self.0.clock.now());
         let new =
             ScimResource { id: rng::uuid(self.0.rng.as_ref()), attributes, created_at: now, updated_at: now };
@@ -176,7 +181,15 @@ impl PeopleService {
             ScimChange::Replace(_) => kind.read(sent),
             ScimChange::Patch(_) => patched(kind, before.attributes.clone(), sent),
         };
-        let attributes = parse_message(sent.to_string().len() + members * MEMBER_BYTES, read).await?;
+        let mut attributes = parse_message(sent.to_string().len() + members * MEMBER_BYTES, read).await?;
+        if let Err(suspended) = check_tenant(&caller.entry.tenant) {
+            // A dismissal must arrive all the same. Nothing else of the request counts.
+            if !accounts::is_off(&attributes) {
+                return Err(suspended.into());
+            }
+            attributes.clone_from(&before.attributes);
+            attributes.insert("active".to_owned(), false.into());
+        }
         let after = ScimResource { attributes, updated_at: self.0.clock.now(), ..before };
         self.save_scim(work, caller, kind, Some(&before.attributes), after).await
     }
@@ -187,12 +200,14 @@ impl PeopleService {
     /// As [`Self::read_scim`].
     pub async fn delete_scim(&self, caller: &ScimCaller, kind: ScimKind, id: Uuid) -> Result<()> {
         let mut work = self.begin_scim(caller, true).await?;
-        find(&mut work, caller, kind, id, false).await?;
+        let resource = find(&mut work, caller, kind, id, false).await?;
         let action = match kind {
-            ScimKind::User => self.retire_account(&mut work, id).await.map(|()| AdminAction::DisableUser)?,
+            ScimKind::User => {
+                self.retire_account(&mut work, &resource).await.map(|()| AdminAction::DisableUser)?
+            }
             ScimKind::Group => work.scim().delete_group(id).await.map(|()| AdminAction::ChangeGroup)?,
         };
-        self.map_group_roles(&mut work, &caller.name, &caller.settings).await?;
+        self.map_group_roles(&mut work, &caller.id, &caller.settings).await?;
         self.commit_scim(work, caller, action, id).await
     }
 
@@ -208,6 +223,9 @@ impl PeopleService {
         if serde_json::to_vec(&resource.attributes).map_err(Error::internal)?.len() > MAX_RESOURCE {
             return Err(ScimFault::new("tooMany", "a resource may have 64 KiB, without its members").into());
         }
+        if kind == ScimKind::User {
+            accounts::keep_status_and_holder(before, &mut resource.attributes)?;
+        }
         check_unique(&mut work, caller, kind, &resource).await?;
         let action = match kind {
             ScimKind::User => self.save_account(&mut work, caller, before, &mut resource).await?,
@@ -220,17 +238,17 @@ impl PeopleService {
                 .into_iter()
                 .flatten()
                 .filter_map(|member| member["value"].as_str()?.parse().ok());
-            work.scim().set_members(&caller.name, resource.id, &ids.collect::<Vec<_>>()).await?;
+            work.scim().set_members(&caller.id, resource.id, &ids.collect::<Vec<_>>()).await?;
             add_members(&mut work, &mut resource).await?;
-            self.map_group_roles(&mut work, &caller.name, &caller.settings).await?;
+            self.map_group_roles(&mut work, &caller.id, &caller.settings).await?;
         }
         self.commit_scim(work, caller, action, resource.id).await?;
         Ok(resource)
     }
 
     async fn begin_scim(&self, caller: &ScimCaller, writes: bool) -> Result<UnitOfWork> {
-        let mut work = self.0.stores.begin(&caller.tenant).await?;
-        work.scim().begin(&caller.name, writes).await?;
+        let mut work = self.0.stores.begin(&caller.entry.tenant).await?;
+        work.scim().begin(&caller.id, writes).await?;
         Ok(work)
     }
 
@@ -246,7 +264,7 @@ impl PeopleService {
             .stores
             .commit_with_audit(
                 work,
-                &[AdminEvent::of_tenant(&caller.by, action, &caller.tenant.slug).to(&object)],
+                &[AdminEvent::of_tenant(&caller.by, action, &caller.entry.tenant.slug).to(&object)],
             )
             .await
     }

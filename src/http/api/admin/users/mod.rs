@@ -2,6 +2,7 @@
 
 mod create;
 mod edit;
+mod links;
 mod list;
 mod mfa;
 mod sessions;
@@ -42,6 +43,8 @@ pub fn surface() -> Surface<AppState> {
         .route(Post, "/v1/admin/users/{user_id}/invite", User, HELP_PEOPLE, invite)
         .route(Get, "/v1/admin/users/{user_id}/mfa", User, FIND_PEOPLE, mfa::get)
         .route(Delete, "/v1/admin/users/{user_id}/mfa", User, HELP_PEOPLE, mfa::reset)
+        .route(Get, "/v1/admin/users/{user_id}/links", User, FIND_PEOPLE, links::list)
+        .route(Delete, "/v1/admin/users/{user_id}/links/{link_id}", User, MANAGE, links::remove)
         .route(Get, SESSIONS, User, FIND_PEOPLE, sessions::list)
         .route(Delete, SESSIONS, User, HELP_PEOPLE, sessions::end_all)
 }

@@ -1,0 +1,37 @@
+//! GET /v1/admin/users/{user_id}/links, and DELETE of one of them.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::{AccountLink, LinkId, PeopleService};
+use serde::Serialize;
+
+use crate::ApiResult;
+use crate::server::extract::{Extracted, QueryTenant, Segment};
+
+#[derive(Serialize)]
+pub(super) struct UserLinks {
+    items: Vec<AccountLink>,
+}
+
+pub(super) async fn list(
+    State(people): State<PeopleService>,
+    QueryTenant(tenant): QueryTenant,
+    Segment(id): Segment<UserId>,
+    Extracted(by): Extracted<Administrator>,
+) -> ApiResult<Json<UserLinks>> {
+    Ok(Json(UserLinks { items: people.links_of_user(&by, &tenant, id).await? }))
+}
+
+pub(super) async fn remove(
+    State(people): State<PeopleService>,
+    QueryTenant(tenant): QueryTenant,
+    Segment(id): Segment<UserId>,
+    Segment(link): Segment<LinkId>,
+    Extracted(by): Extracted<Administrator>,
+) -> ApiResult<StatusCode> {
+    people.remove_link(&by, &tenant, id, link).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

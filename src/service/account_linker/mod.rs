@@ -1,0 +1,220 @@
+//! Which account belongs to an outside identity: one of a provider, a directory or a SCIM source.
+//!
+//! [`AccountLinker::take_by_email`] is the only function that gives an account to an outside identity because of its email address.
+//! `strangers` says what an account loses when its mailbox is shown. `links` finds, moves and removes links. All functions need the
+//! lock of the account's row.
+
+mod links;
+mod strangers;
+
+use std::sync::Arc;
+
+use hellojohn_cluster::ControlPlane;
+use hellojohn_connectors::providers::ProviderIdentity;
+use hellojohn_control::TenantEntry;
+use hellojohn_control::documents::SourceKind;
+use hellojohn_control::format::APPLICATIONS_FORMAT;
+use hellojohn_domain::audit::AccountAction;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::UnitOfWork;
+use hellojohn_texts::Language;
+
+pub(crate) use self::links::{
+    find_provider_link, remove_provider_roles, unlink_directory, unlink_provider, unlink_scim,
+};
+use crate::access::{AccessPolicy, AccessRefusal, check_status};
+use crate::delivery::MailWriter;
+use crate::delivery::mail::Recipient;
+use crate::login::SocialLogins;
+use crate::{Code, Error, Result};
+
+/// What a kind of source does with an account that it takes.
+struct TakeoverRules {
+    /// Whether it may take an account whose password a directory checks.
+    takes_directory_accounts: bool,
+    /// Whether the sessions end also if the email address was confirmed.
+    ends_sessions: bool,
+    /// Whether the owner gets a mail.
+    mails_owner: bool,
+}
+
+const fn rules_of(kind: SourceKind) -> TakeoverRules {
+    let (takes_directory_accounts, ends_sessions, mails_owner) = match kind {
+        // It adds a login method, which the owner must learn of.
+        SourceKind::Provider => (false, false, true),
+        // It replaces the methods by which the sessions began.
+        SourceKind::Directory => (false, true, false),
+        // It is no login method, and often runs beside the company's directory.
+        SourceKind::Scim => (true, false, false),
+    };
+    TakeoverRules { takes_directory_accounts, ends_sessions, mails_owner }
+}
+
+/// An outside identity that has no link yet, and has the email address of an account.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct EmailClaim<'a> {
+    pub(crate) entry: &'a TenantEntry,
+    pub(crate) kind: SourceKind,
+    /// The name of the source.
+    pub(crate) name: &'a str,
+    /// Whether the source's settings trust it with this email address.
+    pub(crate) is_trusted: bool,
+    /// The identity, if it is one of a provider.
+    pub(crate) identity: Option<&'a ProviderIdentity>,
+    /// For the mail, unless the account has a language.
+    pub(crate) language: Language,
+}
+
+/// An account that was taken.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Takeover {
+    pub(crate) action: AccountAction,
+    /// The mail that leaves with the commit.
+    pub(crate) mail: Option<MailKind>,
+}
+
+/// Why an account is not taken. The text follows "an account has this email address, and".
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum LinkRefusal {
+    #[error("linkByEmail and the domains of the source do not allow to take it over")]
+    Untrusted,
+    #[error("an email address never links an administrator")]
+    Administrator,
+    #[error("it belongs to a directory; give it another email address, or remove its link")]
+    OfDirectory,
+    #[error("another SCIM resource stands for it")]
+    OfScimSource,
+    #[error("its owner has ended this link")]
+    Ended,
+    #[error("it belongs to {0:?} there; give that account another email address, or remove its link")]
+    OfFormerHolder(String),
+    #[error("an administrator has disabled it")]
+    Blocked(AccessRefusal),
+}
+
+impl LinkRefusal {
+    /// The answer to a login.
+    pub(crate) fn code(&self) -> Code {
+        match self {
+            Self::Blocked(refusal) => Error::from(*refusal).code(),
+            _ => Code::EmailTaken,
+        }
+    }
+}
+
+/// Links accounts to outside identities. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct AccountLinker {
+    /// Knows who is an administrator.
+    pub access: AccessPolicy,
+    /// Knows the names of providers.
+    pub social: Arc<SocialLogins>,
+    pub mails: MailWriter,
+    pub plane: ControlPlane,
+    pub clock: Arc<dyn Clock>,
+}
+
+impl AccountLinker {
+    /// Prepares the account for its new link, which the caller then makes. After a refusal the caller must roll back.
+    pub(crate) async fn take_by_email(
+        &self,
+        work: &mut UnitOfWork,
+        claim: &EmailClaim<'_>,
+        user: &mut User,
+    ) -> Result<std::result::Result<Takeover, LinkRefusal>> {
+        let (rules, now) = (rules_of(claim.kind), self.clock.now());
+        if let Some(refusal) = self.refusal(work, claim, user).await? {
+            return Ok(Err(refusal));
+        }
+        let (action, mail) = if user.email_verified {
+            (AccountAction::LinkProvider, MailKind::Linked)
+        } else {
+            self.reclaim(work, user).await?;
+            (AccountAction::Reclaim, MailKind::Reclaimed)
+        };
+        // After the reclaim, because a stranger's link must not stand in the way.
+        if let Some(refusal) = former_link(work, claim, user.id).await? {
+            return Ok(Err(refusal));
+        }
+        if rules.ends_sessions {
+            work.mail_tokens().drop_all_of_user(user.id).await?;
+            work.refresh_tokens().revoke_all_of_user(user.id, now, RevocationReason::PasswordChanged).await?;
+        }
+        // What is left of a source of this kind belongs to one that was removed.
+        match claim.kind {
+            SourceKind::Provider => {}
+            SourceKind::Directory => unlink_directory(work, user, now).await?,
+            SourceKind::Scim => unlink_scim(work, user.id, now).await?,
+        }
+        let is_mailed = rules.mails_owner && self.mail_owner(work, claim, user, mail).await?;
+        Ok(Ok(Takeover { action, mail: is_mailed.then_some(mail) }))
+    }
+
+    async fn refusal(
+        &self,
+        work: &mut UnitOfWork,
+        claim: &EmailClaim<'_>,
+        user: &User,
+    ) -> Result<Option<LinkRefusal>> {
+        let (tenant, kind) = (&claim.entry.tenant, claim.kind);
+        // A directory that is set up anew may get the accounts of the removed one.
+        let is_of_directory = user
+            .directory
+            .as_ref()
+            .is_some_and(|id| kind != SourceKind::Directory || tenant.has_source(kind, id));
+        let is_of_scim_source = kind == SourceKind::Scim
+            && work.scim().owner(user.id).await?.is_some_and(|owner| tenant.has_source(kind, &owner.source));
+        Ok(if is_of_scim_source {
+            Some(LinkRefusal::OfScimSource)
+        } else if is_of_directory && !rules_of(kind).takes_directory_accounts {
+            Some(LinkRefusal::OfDirectory)
+        } else if !claim.is_trusted {
+            Some(LinkRefusal::Untrusted)
+        } else if self.access.is_administrator(work, user).await? {
+            Some(LinkRefusal::Administrator)
+        } else {
+            check_status(user).err().map(LinkRefusal::Blocked)
+        })
+    }
+
+    async fn mail_owner(
+        &self,
+        work: &mut UnitOfWork,
+        claim: &EmailClaim<'_>,
+        user: &User,
+        kind: MailKind,
+    ) -> Result<bool> {
+        // A node with format 4 would send it as the notice about a new device.
+        if self.plane.view().format() < APPLICATIONS_FORMAT {
+            return Ok(false);
+        }
+        let (to, now) = (Recipient::of(Some(user), &user.email, claim.language), self.clock.now());
+        let source = self.social.label(claim.entry, claim.name);
+        let Some(notice) = self.mails.provider_linked(&claim.entry.tenant, kind, &to, &source, now)? else {
+            return Ok(false);
+        };
+        work.mail_tokens().queue_notice(user.id, &notice, now).await?;
+        Ok(true)
+    }
+}
+
+/// Organisations give the email address of a former member to a successor, who must not get the account.
+async fn former_link(
+    work: &mut UnitOfWork,
+    claim: &EmailClaim<'_>,
+    user: UserId,
+) -> Result<Option<LinkRefusal>> {
+    let Some(identity) = claim.identity else { return Ok(None) };
+    let mut links = work.identities().links(user).await?;
+    links.retain(|link| link.issuer == identity.issuer);
+    if links.iter().any(|link| link.is_ended && link.subject == identity.subject) {
+        return Ok(Some(LinkRefusal::Ended));
+    }
+    Ok(links
+        .into_iter()
+        .next()
+        .map(|link| LinkRefusal::OfFormerHolder(link.permanent_id.unwrap_or(link.subject))))
+}

@@ -1,0 +1,72 @@
+//! What an account loses when its mailbox is shown.
+//!
+//! Anybody can register another's email address, or name it at a lax provider, and add a second factor or a link. Those are
+//! *unproven*, because they were added before the address was confirmed. The owner of the address must be able to get rid of them.
+//! But a mailbox must never be enough to remove the second factor of an account's true owner.
+
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
+
+use super::{AccountLinker, unlink_provider};
+use crate::Result;
+use crate::second_factors::remove_second_factors;
+use crate::sessions::drop_pending_logins_and_trust;
+
+impl AccountLinker {
+    /// For a user who has shown the mailbox: ends all logins, and removes what a stranger may have added.
+    pub(crate) async fn shut_out_strangers(&self, work: &mut UnitOfWork, user: &User) -> Result<()> {
+        work.mail_tokens().drop_all_of_user(user.id).await?;
+        work.refresh_tokens()
+            .revoke_all_of_user(user.id, self.clock.now(), RevocationReason::PasswordChanged)
+            .await?;
+        drop_pending_logins_and_trust(work, user.id).await?;
+        let has_foreign_totp =
+            work.totp().is_unproven(user.id).await? && self.may_be_a_strangers(work, user).await?;
+        if has_foreign_totp {
+            remove_second_factors(work, user.id).await?;
+        }
+        if self.remove_unproven_login_methods(work, user).await? || has_foreign_totp || !user.email_verified {
+            // Consents may be a stranger's, too.
+            work.consents().delete_all_of_user(user.id).await?;
+        }
+        Ok(())
+    }
+
+    /// Gives an account with an unconfirmed email address to the owner of the address, who has shown it without setting a password.
+    pub(crate) async fn reclaim(&self, work: &mut UnitOfWork, user: &mut User) -> Result<()> {
+        self.shut_out_strangers(work, user).await?;
+        work.users().drop_password(user.id).await?;
+        (user.email_verified, user.password_hash, user.failed_logins, user.locked_until) =
+            (true, None, 0, None);
+        user.updated_at = work.users().update(user, self.clock.now()).await?;
+        Ok(())
+    }
+
+    /// Removes unproven links, and the passkeys and the phone number that a stranger may have added. Whether there were any.
+    pub(crate) async fn remove_unproven_login_methods(
+        &self,
+        work: &mut UnitOfWork,
+        user: &User,
+    ) -> Result<bool> {
+        let links = work.identities().unproven(user.id).await?;
+        for link in &links {
+            unlink_provider(work, link, self.clock.now()).await?;
+        }
+        let had_keys = self.may_be_a_strangers(work, user).await?
+            && work.passkeys().delete_unproven(user.id).await?
+                | work.phone_numbers().delete_unproven(user.id).await?;
+        if had_keys && work.totp().find(user.id).await?.is_none() {
+            work.recovery_codes().delete(user.id).await?;
+        }
+        Ok(had_keys || !links.is_empty())
+    }
+
+    /// Only evidence rules a stranger out: a `sys:` role, a directory, an import, an administrator who made the account, or an owner
+    /// who confirmed the email address while logged in.
+    async fn may_be_a_strangers(&self, work: &mut UnitOfWork, user: &User) -> Result<bool> {
+        Ok(!(user.directory.is_some()
+            || self.access.is_administrator(work, user).await?
+            || work.users().owner_is_known(user.id).await?))
+    }
+}

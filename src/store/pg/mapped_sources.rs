@@ -1,0 +1,39 @@
+//! The sources that have mapped roles, so that the roles of a removed source can be taken away.
+
+use hellojohn_domain::user::UserId;
+use sqlx::{query_as, query_scalar};
+use uuid::Uuid;
+
+use super::roles::Roles;
+use super::statement::statement;
+use crate::database::Database;
+use crate::error::StoreError;
+
+// Jumps from one pair to the next in the index, so the cost depends on the number of sources.
+const SOURCES: &str = "WITH RECURSIVE pairs AS ( \
+       (SELECT tenant, source FROM mapped_roles WHERE (tenant, source) > ($1, $2) ORDER BY tenant, source LIMIT 1) \
+       UNION ALL SELECT next.tenant, next.source FROM pairs CROSS JOIN LATERAL ( \
+         SELECT tenant, source FROM mapped_roles m WHERE (m.tenant, m.source) > (pairs.tenant, pairs.source) \
+         ORDER BY tenant, source LIMIT 1) next) \
+     SELECT tenant, source FROM pairs LIMIT 1000";
+const HOLDERS: &str = "SELECT DISTINCT user_id FROM (SELECT user_id FROM mapped_roles WHERE tenant = $1 AND source = $2 LIMIT 200) some_rows \
+     ORDER BY user_id";
+
+impl Database {
+    /// The next pairs of a tenant and a source that has mapped roles there.
+    pub async fn mapped_sources(
+        &self,
+        (tenant, source): &(String, String),
+    ) -> Result<Vec<(String, String)>, StoreError> {
+        let query = query_as(SOURCES).bind(tenant).bind(source);
+        self.run("roles.mapped_sources", async |connection| query.fetch_all(connection).await).await
+    }
+}
+
+impl Roles<'_> {
+    /// Some of the accounts that have roles from this source, by id.
+    pub async fn holders(&mut self, source: &str) -> Result<Vec<UserId>, StoreError> {
+        let ids: Vec<Uuid> = statement!(self.0, "roles.holders", query_scalar(HOLDERS), [source], fetch_all)?;
+        Ok(ids.into_iter().map(UserId).collect())
+    }
+}
