@@ -173,6 +173,7 @@ impl Services {
         let tokens =
             Arc::new(TokenIssuer::new(Arc::clone(&keys), Arc::clone(&rng), lifetimes, admin_tenants));
         let settings = Arc::new(AccountSettings::new(&config, blacklist));
+        let mail_counters = keyed.clone();
         let codes = SentCodes {
             keyed: keyed.clone(),
             mails: mails.clone(),
@@ -280,7 +281,12 @@ impl Services {
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
         });
-        let sender = MailSender { writer: mails, templates, smtp: mail_server(&config, outbound.clone())? };
+        let sender = MailSender {
+            writer: mails,
+            templates,
+            keyed: mail_counters,
+            smtp: mail_server(&config, outbound.clone())?,
+        };
         let mails = Outbox::new(stores.clone(), sender);
         let sms = Outbox::new(stores.clone(), sms);
         let logouts = Outbox::new(stores.clone(), LogoutSender { tokens, outbound });

@@ -1,7 +1,25 @@
 //! The tenant of a request without `tenant_id`: that of the named client, else that of the caller's token.
 
+use std::sync::Arc;
+
+use hellojohn_control::documents::{DiscoveryEndpoints, IssuerMode};
 use hellojohn_control::{ClientId, Slug, TenantEntry, View};
 use uuid::Uuid;
+
+/// Whether the tenant's applications use endpoints whose path does not name it.
+pub(super) fn needs_global_endpoints(entry: &TenantEntry) -> bool {
+    let settings = &entry.tenant.settings;
+    (settings.issuer_mode, settings.discovery_endpoints) != (IssuerMode::Path, DiscoveryEndpoints::Tenant)
+}
+
+/// The tenants that a login means if it names only a client: among those that need the global endpoints, else among all, the one
+/// with the oldest client of this name. So a later client changes nothing. Several only if their clients are of the same age.
+pub(super) fn tenants_of_client<'a>(view: &'a View, client: &ClientId) -> Vec<&'a Arc<TenantEntry>> {
+    let rank =
+        |entry: &TenantEntry| Some((!needs_global_endpoints(entry), entry.clients.get(client)?.created_at));
+    let first = view.tenants().values().filter_map(|entry| rank(entry)).min();
+    view.tenants().values().filter(|entry| first.is_some() && rank(entry) == first).collect()
+}
 
 /// `None` if neither tells: several tenants may have a client of one name.
 pub(super) fn implied_tenant(view: &View, client: Option<&ClientId>, of_token: Option<&str>) -> Option<Slug> {

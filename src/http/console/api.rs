@@ -115,6 +115,9 @@ impl VisitParts {
         condition: WriteCondition,
     ) -> Result<Response, ApiProblem> {
         let (client, is_read) = (ClientInfo::of(&self.parts.extensions), method == Method::GET);
+        if !is_read {
+            self.check_write(body).await?;
+        }
         let mut request = Request::builder()
             .method(method)
             .uri(path)

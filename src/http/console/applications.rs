@@ -1,5 +1,8 @@
 //! The applications (clients) of a tenant.
 
+use std::sync::Arc;
+
+use hellojohn_control::documents::Client;
 use hellojohn_domain::consent::ADMIN_SCOPE;
 use serde_json::{Value, json};
 
@@ -7,7 +10,7 @@ use super::Shown;
 use super::api::{items, segment};
 use super::editor::Editor;
 use super::fields::CLIENT;
-use super::visit::{Visit, go_to, with_query};
+use super::visit::{Visit, VisitParts, go_to, with_query};
 
 pub(super) async fn list(visit: Visit) -> Shown {
     let q = visit.value("q");
@@ -32,12 +35,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     let (mut client, mut problem) = (visit.get(&path).await?, None);
     if visit.is_post() {
         let patch = editor.patch(&client);
-        // Whoever gets the tokens of such a client can administer.
-        let administers = |client: &Value| {
-            !client["admin_role"].is_null() || items(&client["scopes"]).contains(&json!(ADMIN_SCOPE))
-        };
-        let is_sensitive = administers(&client) || administers(&patch) || patch["enabled"] == false;
-        match editor.save(&path, &patch, is_sensitive).await {
+        match editor.save(&path, &patch).await {
             // A client that becomes confidential gets a secret.
             Ok(put) if put["client_secret"].is_string() => {
                 return visit.show("secret", json!({"client": put}));
@@ -48,4 +46,17 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     }
     let form = editor.values(&client, client["revision"].as_u64().unwrap_or(0));
     visit.show_again("application", json!({"form": form, "client": client}), problem.as_ref())
+}
+
+/// Whether the patch disables the client, or the client can administer before or after it.
+pub(super) fn changes_access(visit: &VisitParts, patch: &Value) -> bool {
+    let view = visit.app().catalogue.plane().view();
+    let client = visit.tenant().ok().and_then(|slug| view.tenant(&slug)?.clients.get(visit.id.as_str()));
+    let administers = |client: &Arc<Client>| {
+        client.admin_role.is_some() || client.scopes.iter().any(|scope| scope.as_str() == ADMIN_SCOPE)
+    };
+    client.is_none_or(administers)
+        || !patch["admin_role"].is_null()
+        || items(&patch["scopes"]).contains(&json!(ADMIN_SCOPE))
+        || patch["enabled"] == false
 }

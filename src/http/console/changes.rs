@@ -29,10 +29,6 @@ pub(super) async fn one(visit: Visit) -> Shown {
     let path = format!("/v1/admin/changes/{}", segment(&visit.id));
     let (change, mut problem) = (visit.get(&path).await?, None);
     if visit.is_post() {
-        // It may lock people out or let others in, as the change itself could.
-        if !visit.is_fresh().await? {
-            return visit.log_in_again(true);
-        }
         match visit.send(Method::POST, &format!("{path}/revert"), &Value::Null).await {
             Ok(_) => {
                 let tenant = change["tenant_id"].as_str().unwrap_or_default();

@@ -68,7 +68,7 @@ async fn edit(visit: Visit, map: &SettingsMap) -> Shown {
         if let Some(token) = &token {
             entry["token"] = json!(token.expose());
         }
-        match (editor.save(&path, &json!({"settings": {map.member: {name: entry}}}), true).await, token) {
+        match (editor.save(&path, &json!({"settings": {map.member: {name: entry}}})).await, token) {
             (Ok(_), None) => return go_to(&format!("{here}?done=saved")),
             (Ok(_), Some(token)) => {
                 let link = if map.page == "scim" { String::new() } else { format!("{public}/setup?token=") };

@@ -21,15 +21,8 @@ pub(super) struct Editor<'a> {
 }
 
 impl Editor<'_> {
-    /// Writes `body` if the document still has the revision that the form showed. A change that locks people out, or lets
-    /// others in, `is_sensitive`.
-    pub(super) async fn save(
-        &self,
-        path: &str,
-        body: &Value,
-        is_sensitive: bool,
-    ) -> Result<Value, ApiProblem> {
-        self.visit.check_fresh(is_sensitive).await?;
+    /// Writes `body` if the document still has the revision that the form showed.
+    pub(super) async fn save(&self, path: &str, body: &Value) -> Result<Value, ApiProblem> {
         let condition = WriteCondition::Revision(self.visit.value("revision").parse().unwrap_or(0));
         Ok(self.visit.call(Method::PUT, path, body, condition).await?.body)
     }

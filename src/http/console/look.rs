@@ -31,7 +31,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     let (editor, path) = (Editor { visit: &visit, fields: &fields, usual: &usual }, visit.tenant_api(""));
     let mut problem = None;
     if visit.is_post() {
-        match editor.save(&path, &editor.patch(&Value::Null), false).await {
+        match editor.save(&path, &editor.patch(&Value::Null)).await {
             Ok(_) => return go_to(&visit.tenant_page("/look?done=saved")),
             Err(refusal) => problem = Some(refusal),
         }

@@ -40,7 +40,7 @@ use hellojohn_service::{Code, Error};
 pub use node_report::with_node_report;
 
 use self::api::ApiProblem;
-use self::visit::{Audience, Visit};
+use self::visit::{Audience, RecentLogin, Visit, VisitParts};
 use crate::server::same_origin::OwnOrigins;
 use crate::server::state::AppState;
 use crate::{Auth, Plane, Surface, Verb};
@@ -77,7 +77,9 @@ type Shown = Result<Response, ApiProblem>;
 /// The routes.
 pub fn surface() -> Surface<ConsoleState> {
     use Audience::{Administrator, Anybody, Operator};
+    use RecentLogin::{Never, ToOpen, ToWrite};
     use Verb::{Get, Post};
+    const EVERY_WRITE: RecentLogin = ToWrite(|_, _| true);
     Surface::new()
         .page(Get, "/", Operator, login::home)
         .page(Get, "/login", Anybody, login::begin)
@@ -88,65 +90,84 @@ pub fn surface() -> Surface<ConsoleState> {
         .page(Get, "/cluster", Operator, cluster::show)
         .page(Get, "/cluster/live", Operator, cluster::live)
         .page(Post, "/cluster/hand-over", Operator, cluster::hand_over)
-        .form("/cluster/do/{id}", steps::take)
+        .form("/cluster/do/{id}", ToOpen(steps::is_destructive), steps::take)
         .page(Get, "/audit", Administrator, audit::show)
         .page(Get, "/audit/download", Administrator, audit::download)
         .page(Get, "/audit/live", Administrator, audit::live)
         .page(Get, "/changes", Administrator, changes::list)
-        .form("/changes/{id}", changes::one)
-        .form("/explain", explain::explain)
-        .form("/tenants", tenants::list)
-        .form("/tenants/{slug}", tenants::settings)
-        .form("/tenants/{slug}/look", look::edit)
+        .form("/changes/{id}", ToOpen(VisitParts::is_post), changes::one)
+        .form("/explain", Never, explain::explain)
+        .form("/tenants", Never, tenants::list)
+        .form("/tenants/{slug}", ToWrite(tenants::changes_access), tenants::settings)
+        .form("/tenants/{slug}/look", Never, look::edit)
         .page(Get, "/tenants/{slug}/look/login", Administrator, look::login_page)
         .page(Get, "/tenants/{slug}/look/mail", Administrator, look::mail)
         .page(Post, "/tenants/{slug}/test/{id}", Administrator, checks::test)
-        .form("/tenants/{slug}/providers", tenants::providers)
-        .form("/tenants/{slug}/providers/{id}", tenants::provider)
-        .form("/tenants/{slug}/directories/{id}", companies::directory)
-        .form("/tenants/{slug}/scim/{id}", companies::scim_source)
-        .form("/tenants/{slug}/setup_links/{id}", companies::setup_link)
+        .form("/tenants/{slug}/providers", Never, tenants::providers)
+        .form("/tenants/{slug}/providers/{id}", EVERY_WRITE, tenants::provider)
+        .form("/tenants/{slug}/directories/{id}", EVERY_WRITE, companies::directory)
+        .form("/tenants/{slug}/scim/{id}", EVERY_WRITE, companies::scim_source)
+        .form("/tenants/{slug}/setup_links/{id}", EVERY_WRITE, companies::setup_link)
         .page(Get, "/tenants/{slug}/keys", Administrator, tenants::keys)
-        .form("/tenants/{slug}/scopes", scopes::list)
-        .form("/tenants/{slug}/scopes/{id}", scopes::edit)
+        .form("/tenants/{slug}/scopes", Never, scopes::list)
+        .form(
+            "/tenants/{slug}/scopes/{id}",
+            ToWrite(|visit, _| !visit.value("remove").is_empty()),
+            scopes::edit,
+        )
         .page(Get, "/tenants/{slug}/applications", Administrator, applications::list)
-        .form("/tenants/{slug}/applications/{id}", applications::edit)
+        .form("/tenants/{slug}/applications/{id}", ToWrite(applications::changes_access), applications::edit)
         .page(Get, "/tenants/{slug}/applications/{id}/try", Administrator, trial::try_it)
         .page(Get, "/tenants/{slug}/connect", Administrator, connect::choose)
-        .form("/tenants/{slug}/connect/{id}", connect::connect)
-        .form("/tenants/{slug}/people", people::list)
-        .form("/tenants/{slug}/people/{id}", people::person)
-        .form("/tenants/{slug}/import", import::import)
-        .form("/tenants/{slug}/do/{id}", steps::take)
+        .form("/tenants/{slug}/connect/{id}", Never, connect::connect)
+        .form("/tenants/{slug}/people", Never, people::list)
+        .form("/tenants/{slug}/people/{id}", ToWrite(people::changes_access), people::person)
+        .form("/tenants/{slug}/import", Never, import::import)
+        .form("/tenants/{slug}/do/{id}", ToOpen(steps::is_destructive), steps::take)
         .or_missing(|State(state): State<ConsoleState>, request: Request| {
-            visit::answer(state, request, Anybody, &|_| {
+            visit::answer(state, request, (Anybody, Never), &|_| {
                 async { Err(Error::new(Code::RouteNotFound).into()) }.boxed()
             })
         })
 }
 
 impl Surface<ConsoleState> {
-    /// Adds a page. The console checks its visitors itself, because they have a cookie and no token.
+    /// Adds a page that needs no recent login.
     fn page<F>(self, verb: Verb, path: &'static str, audience: Audience, handler: fn(Visit) -> F) -> Self
     where
         F: Future<Output = Shown> + Send + 'static,
     {
-        let handler = async move |State(state): State<ConsoleState>, request: Request| {
-            visit::answer(state, request, audience, &move |visit| handler(visit).boxed()).await
-        };
-        self.route(verb, path, Plane::User, Auth::Public, handler)
+        self.guarded(verb, path, (audience, RecentLogin::Never), handler)
     }
 
     /// Adds a page for administrators whose handler also takes its form, so that a refusal shows the page again.
-    fn form<F>(self, path: &'static str, handler: fn(Visit) -> F) -> Self
+    fn form<F>(self, path: &'static str, recent_login: RecentLogin, handler: fn(Visit) -> F) -> Self
     where
         F: Future<Output = Shown> + Send + 'static,
     {
-        self.page(Verb::Get, path, Audience::Administrator, handler).page(
-            Verb::Post,
-            path,
-            Audience::Administrator,
-            handler,
-        )
+        let guard = (Audience::Administrator, recent_login);
+        self.guarded(Verb::Get, path, guard, handler).guarded(Verb::Post, path, guard, handler)
+    }
+
+    fn guarded<F>(
+        self,
+        verb: Verb,
+        path: &'static str,
+        guard: (Audience, RecentLogin),
+        handler: fn(Visit) -> F,
+    ) -> Self
+    where
+        F: Future<Output = Shown> + Send + 'static,
+    {
+        let handler = async move |State(state): State<ConsoleState>, request: Request| {
+            visit::answer(state, request, guard, &move |visit| handler(visit).boxed()).await
+        };
+        let auth = match guard {
+            (Audience::Anybody, _) => Auth::Public,
+            (_, recent_login) => {
+                Auth::Console { needs_recent_login: !matches!(recent_login, RecentLogin::Never) }
+            }
+        };
+        self.route(verb, path, Plane::User, auth, handler)
     }
 }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::Shown;
 use super::addresses::addresses;
 use super::api::{ApiProblem, items, segment, text_at};
-use super::visit::{Visit, go_to};
+use super::visit::{Visit, VisitParts, go_to};
 
 /// Events and sessions on a person's page.
 const LATEST: &str = "20";
@@ -58,9 +58,6 @@ pub(super) async fn person(visit: Visit) -> Shown {
 }
 
 async fn change(visit: &Visit, id: &str, add: &[&str], remove: &[&str]) -> Result<Value, ApiProblem> {
-    // Either gives somebody the rights of another, or takes them.
-    let is_about_rights = add.iter().chain(remove).any(|role| role.starts_with("sys:"));
-    visit.check_fresh(is_about_rights || visit.value("email") != visit.value("was.email")).await?;
     if visit.values("email").next().is_none() {
         let path = visit.people_api(&format!("/rbac/users/{id}/roles"), &[]);
         return visit.send(Method::POST, &path, &json!({"add": add, "remove": remove})).await;
@@ -111,4 +108,10 @@ async fn page(visit: &Visit, id: &str, problem: Option<&ApiProblem>) -> Shown {
         "now": visit.app().clock.now(),
     });
     visit.show_again("person", values, problem)
+}
+
+/// A `sys:` role or another email address gives somebody the rights of another, or takes them.
+pub(super) fn changes_access(visit: &VisitParts, _: &Value) -> bool {
+    visit.values("add").chain(visit.values("remove")).any(|role| role.starts_with("sys:"))
+        || visit.value("email") != visit.value("was.email")
 }

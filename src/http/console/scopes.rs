@@ -51,8 +51,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
         } else {
             ("replace", json!(others))
         };
-        match editor.save(&format!("{path}?mode={mode}"), &json!({"scopes": scopes}), mode == "replace").await
-        {
+        match editor.save(&format!("{path}?mode={mode}"), &json!({"scopes": scopes})).await {
             Ok(_) => return go_to(&visit.tenant_page("/scopes?done=saved")),
             Err(refusal) => problem = Some(refusal),
         }

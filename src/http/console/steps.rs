@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::Shown;
 use super::api::{segment, text_at};
 use super::companies::MAPS;
-use super::visit::{Visit, go_to};
+use super::visit::{Visit, VisitParts, go_to};
 
 /// Seconds for which the old secret of a client still works.
 const SECRET_OVERLAP: u32 = 24 * 60 * 60;
@@ -69,7 +69,8 @@ static STEPS: [ConsoleStep; 19] = [
     destructive("save_snapshot", Method::POST, "/cluster/snapshot", CLUSTER),
 ];
 
-pub(super) async fn take(visit: Visit) -> Shown {
+/// The step that the request names, if the visitor may take steps.
+fn step_of(visit: &VisitParts) -> Result<&'static ConsoleStep, Error> {
     if visit.slug.is_empty() {
         visit.rights().check_installation()?;
     }
@@ -77,9 +78,15 @@ pub(super) async fn take(visit: Visit) -> Shown {
         |step: &&ConsoleStep| step.name == visit.id && (step.then == CLUSTER) == visit.slug.is_empty();
     let step = STEPS.iter().find(is_meant).ok_or_else(|| Error::new(Code::RouteNotFound))?;
     visit.rights().check_task(AdminTask::HelpPeople)?;
-    if step.is_destructive && !visit.is_fresh().await? {
-        return visit.log_in_again(true);
-    }
+    Ok(step)
+}
+
+pub(super) fn is_destructive(visit: &VisitParts) -> bool {
+    step_of(visit).is_ok_and(|step| step.is_destructive)
+}
+
+pub(super) async fn take(visit: Visit) -> Shown {
+    let step = step_of(&visit)?;
     let of = visit.value("of");
     let fill = |path: &str| {
         path.replace("{slug}", &segment(&visit.slug))

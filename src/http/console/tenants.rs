@@ -10,7 +10,7 @@ use super::api::{segment, text_at};
 use super::companies::MAPS;
 use super::editor::Editor;
 use super::fields::{PROVIDER, SAML, TENANT};
-use super::visit::{Visit, go_to, with_query};
+use super::visit::{Visit, VisitParts, go_to, with_query};
 
 /// Tenants on a page.
 const PAGE: usize = 50;
@@ -67,9 +67,7 @@ pub(super) async fn settings(visit: Visit) -> Shown {
     let mut problem = None;
     if visit.is_post() {
         let patch = editor.patch(&Value::Null);
-        let mut settings = patch["settings"].as_object().into_iter().flatten();
-        let is_sensitive = patch.get("status").is_some() || settings.any(|(name, _)| name != "branding");
-        match editor.save(&path, &patch, is_sensitive).await {
+        match editor.save(&path, &patch).await {
             Ok(_) => return go_to(&visit.tenant_page("?done=saved")),
             Err(refusal) => problem = Some(refusal),
         }
@@ -119,7 +117,7 @@ pub(super) async fn provider(visit: Visit) -> Shown {
             entry["kind"] = json!(SAML);
         }
         let patch = json!({"settings": {"socialProviders": {name: entry}}});
-        match editor.save(&path, &patch, true).await {
+        match editor.save(&path, &patch).await {
             Ok(_) => return go_to(&visit.tenant_page(&format!("/providers/{}?done=saved", segment(name)))),
             Err(refusal) => problem = Some(refusal),
         }
@@ -147,4 +145,10 @@ pub(super) async fn keys(visit: Visit) -> Shown {
         (false, Err(_)) => Value::Null,
     };
     visit.show("keys", json!({"is_own": is_own, "keys": keys["items"]}))
+}
+
+/// Whether the patch has more than the name and the branding.
+pub(super) fn changes_access(_: &VisitParts, patch: &Value) -> bool {
+    patch.get("status").is_some()
+        || patch["settings"].as_object().into_iter().flatten().any(|(name, _)| name != "branding")
 }

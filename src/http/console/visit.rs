@@ -15,6 +15,7 @@ use hellojohn_service::audit::Requester;
 use hellojohn_service::console::ConsoleUser;
 use hellojohn_service::{AdminRights, Code, Error};
 use hellojohn_texts::Language;
+use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use url::form_urlencoded;
 
@@ -37,6 +38,16 @@ pub(super) enum Audience {
     Administrator,
     /// The same, or the user of a console link.
     Operator,
+}
+
+/// What a page asks a recent login for: steps that lock users out, let others in, or cannot be undone.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum RecentLogin {
+    Never,
+    /// For these requests. The visitor is led through the login first.
+    ToOpen(fn(&VisitParts) -> bool),
+    /// For calls of the API that change something with such a body. The page keeps what was typed, and offers the login in another tab.
+    ToWrite(fn(&VisitParts, &Value) -> bool),
 }
 
 /// The cookies of the console.
@@ -64,6 +75,7 @@ pub(super) struct VisitParts {
     pub(super) parts: Parts,
     pub(super) requester: Requester,
     pub(super) user: Option<ConsoleUser>,
+    recent_login: RecentLogin,
     /// `{slug}` and `{id}` of the path; empty if it has none.
     pub(super) slug: String,
     pub(super) id: String,
@@ -87,7 +99,7 @@ type PageHandler = dyn Fn(Visit) -> BoxFuture<'static, Shown> + Send + Sync;
 pub(super) async fn answer(
     state: ConsoleState,
     request: Request,
-    audience: Audience,
+    (audience, recent_login): (Audience, RecentLogin),
     handler: &PageHandler,
 ) -> Response {
     let (mut parts, body) = request.into_parts();
@@ -99,15 +111,24 @@ pub(super) async fn answer(
     let mut values = form.as_mut().map(std::mem::take).unwrap_or_default();
     values.extend(form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes()).into_owned());
     let (slug, id) = (named("slug"), named("id"));
-    let mut visit =
-        VisitParts { state, parts, requester, user: None, slug, id, values, written: AtomicU64::new(0) };
+    let mut visit = VisitParts {
+        state,
+        parts,
+        requester,
+        user: None,
+        recent_login,
+        slug,
+        id,
+        values,
+        written: AtomicU64::new(0),
+    };
     let admitted = match form {
         Ok(_) => visit.admit(audience).await,
         Err(error) => Err(error),
     };
     let visit = Visit(Arc::new(visit));
     let shown = match admitted {
-        Ok(()) => handler(visit.clone()).await,
+        Ok(()) => open(&visit, handler).await,
         Err(error) if error.code() == Code::InvalidToken => visit.log_in_again(false),
         Err(error) => Err(error.into()),
     };
@@ -117,6 +138,15 @@ pub(super) async fn answer(
         visit.set_cookie(&mut response, Cookie::Index, &written.to_string(), Some(INDEX_LIFE));
     }
     response
+}
+
+async fn open(visit: &Visit, handler: &PageHandler) -> Shown {
+    if matches!(visit.recent_login, RecentLogin::ToOpen(asks) if asks(visit))
+        && !visit.has_recent_login().await?
+    {
+        return visit.log_in_again(true);
+    }
+    handler(visit.clone()).await
 }
 
 impl VisitParts {
@@ -205,18 +235,18 @@ impl VisitParts {
         ))
     }
 
-    /// Whether the visitor may take a destructive step.
-    pub(super) async fn is_fresh(&self) -> Result<bool, ApiProblem> {
+    async fn has_recent_login(&self) -> Result<bool, ApiProblem> {
         match self.user.as_ref().and_then(|user| user.login.as_ref()) {
             Some(login) => Ok(self.app().console.is_fresh(login).await?),
             None => Ok(false),
         }
     }
 
-    /// Refuses a form that `is_sensitive` after an old login. The page then keeps what was typed, and offers the login in
-    /// another tab.
-    pub(super) async fn check_fresh(&self, is_sensitive: bool) -> Result<(), ApiProblem> {
-        if is_sensitive && !self.is_fresh().await? {
+    /// Refuses a write after an old login, if the page's declaration says so.
+    pub(super) async fn check_write(&self, body: &Value) -> Result<(), ApiProblem> {
+        if matches!(self.recent_login, RecentLogin::ToWrite(asks) if asks(self, body))
+            && !self.has_recent_login().await?
+        {
             return Err(Error::new(Code::ReauthenticationRequired).into());
         }
         Ok(())

@@ -19,12 +19,13 @@ use url::form_urlencoded;
 
 use super::form_page::FormPage;
 use super::html_page::HtmlPage;
-use crate::ApiResult;
 use crate::api::admin;
+use crate::pages::PageHandler;
 use crate::server::edge::Connection;
 use crate::server::extract::{Extracted, body};
 use crate::server::request_id;
 use crate::server::state::AppState;
+use crate::{ApiResult, Auth, Plane, Surface, Verb};
 
 /// Largest tenant that is read.
 const MAX_ANSWER: usize = 16 * 1024 * 1024;
@@ -43,7 +44,14 @@ struct SetupVisit<'a> {
 /// What a form has led to; a refusal is in the words of the API.
 type SetupResult<T> = std::result::Result<T, String>;
 
-pub(super) async fn answer(
+impl Surface<AppState> {
+    /// Adds a page that only the holder of a setup link reaches.
+    pub(super) fn setup(self, verb: Verb, path: &'static str) -> Self {
+        self.route(verb, path, Plane::User, Auth::SetupLink, PageHandler::plain(admit))
+    }
+}
+
+async fn admit(
     State(state): State<AppState>,
     Extracted(requester): Extracted<Requester>,
     page: FormPage,

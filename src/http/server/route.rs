@@ -8,7 +8,8 @@ use std::convert::Infallible;
 use std::fmt;
 
 use axum::extract::{FromRequestParts, Request};
-use axum::http::{Method, request::Parts};
+use axum::http::Method;
+use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, Route};
 use hellojohn_service::principal::ACCOUNT_SCOPE;
@@ -44,6 +45,15 @@ pub enum Auth {
     Admin,
     /// As `Admin`, or a token with a tenant role that may do this task. The use case checks the tenant.
     TenantAdmin(AdminTask),
+    /// The token of a SCIM source of the tenant. `Surface::scim` checks it, because its refusals have a format of their own.
+    ScimSource,
+    /// The token of a setup link of the tenant. `Surface::setup` checks it, because it comes in the form.
+    SetupLink,
+    /// The cookie of an administrator. `Surface::guarded` checks it, and whether the login is recent, because its refusals are pages.
+    Console {
+        /// Whether some or all of the page's steps need a recent login.
+        needs_recent_login: bool,
+    },
 }
 
 impl Auth {
@@ -240,7 +250,7 @@ async fn admit(edge: &Edge, spec: &RouteSpec, request: &mut Request) -> Result<(
         edge.gate().check_knows()?;
     }
     let principal = match spec.auth {
-        Auth::Public => None,
+        Auth::Public | Auth::ScimSource | Auth::SetupLink | Auth::Console { .. } => None,
         Auth::User => {
             let bearer = bearer_of(request.headers())?;
             Some(edge.authorizer().authenticate(bearer.expose()).await?)

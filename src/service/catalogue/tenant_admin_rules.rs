@@ -3,20 +3,28 @@
 //! The rules compare a document before and after, so that the answer of a GET can be sent in a PUT.
 
 use hellojohn_control::documents::{
-    Client, ClientPatch, DiscoveryEndpoints, IssuerMode, Patch, SocialProvider, Tenant, TenantSmtp,
+    Budgets, Client, ClientPatch, Directory, IssuerMode, Patch, SmsSettings, SocialProvider, Tenant,
+    TenantSmtp,
 };
+use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{ClientId, TenantEntry, View};
 use hellojohn_domain::consent::ADMIN_SCOPE;
 
 use super::TenantInput;
+use crate::implied_tenant::needs_global_endpoints;
 use crate::{Code, Error, Result};
 
-/// Checks a change of the tenant, and adds to the patch what must follow from it.
+/// Checks a change of the tenant, and adds to the patch what must follow from it. `format` is the one that the cluster writes.
 ///
 /// # Errors
 /// `forbidden` for a member that only `sys:admin` may change; `validation_failed` for a stored secret that would go to
 /// another address.
-pub(super) fn check_tenant(before: &Tenant, after: &Tenant, mut input: TenantInput) -> Result<TenantInput> {
+pub(super) fn check_tenant(
+    before: &Tenant,
+    after: &Tenant,
+    mut input: TenantInput,
+    format: u16,
+) -> Result<TenantInput> {
     let (old, new) = (&before.settings, &after.settings);
     let servers = old.smtp.as_ref().zip(new.smtp.as_ref());
     refuse_first(&[
@@ -31,8 +39,40 @@ pub(super) fn check_tenant(before: &Tenant, after: &Tenant, mut input: TenantInp
             "settings.smtp.checkAddress",
             servers.is_some_and(|(old, new)| old.check_address && !new.check_address),
         ),
+        ("settings.budgets", old.budgets != new.budgets),
+        // Its mails would leave by the installation's server, under any name.
+        (
+            "settings.smtp, by removing it",
+            old.smtp.is_some() && new.smtp.is_none() && old.budgets().mails_per_day.is_none(),
+        ),
+        ("settings.sms.perDay, beyond budgets.smsPerDay", exceeds_sms_budget(before, after)),
+        (
+            "checkAddress of a directory",
+            new.directories.iter().any(|(name, new)| {
+                !new.check_address && old.directories.get(name).is_some_and(|old| old.check_address)
+            }),
+        ),
     ])?;
     check_secrets_stay(before, after)?;
+    if let Some((old, new)) = old.sms.as_ref().zip(new.sms.as_ref())
+        && stays(old.secret.as_ref(), new.secret.as_ref())
+        && costs_more(old, new)
+    {
+        let why =
+            "the stored secret pays for the old sender, countries and limits; send it again to widen them";
+        return Err(Error::invalid_field("settings.sms.secret", "required", why));
+    }
+    // A directory that the tenant has chosen reaches only the networks of its budget.
+    if format >= ACCESS_FORMAT
+        && let Patch::Set(settings) = &mut input.settings
+        && let Patch::Set(directories) = &mut settings.directories
+    {
+        for name in chosen_directories(before, after) {
+            if let Some(Patch::Set(directory)) = directories.get_mut(name) {
+                directory.check_address = Patch::Set(true);
+            }
+        }
+    }
     // The node's own network is closed to a server that the tenant has chosen.
     if chooses_mail_server(before, after)
         && let Patch::Set(settings) = &mut input.settings
@@ -47,6 +87,29 @@ pub(super) fn check_tenant(before: &Tenant, after: &Tenant, mut input: TenantInp
 pub(super) fn chooses_mail_server(before: &Tenant, after: &Tenant) -> bool {
     let servers = before.settings.smtp.as_ref().zip(after.settings.smtp.as_ref());
     servers.is_none_or(|(old, new)| is_another_server(old, new))
+}
+
+/// The directories of `after` whose server would be the tenant's own choice.
+fn chosen_directories<'a>(before: &'a Tenant, after: &'a Tenant) -> impl Iterator<Item = &'a String> {
+    let is_chosen = |(name, new): &(&String, &Directory)| {
+        before.settings.directories.get(*name).is_none_or(|old| old.server != new.server)
+    };
+    after.settings.directories.iter().filter(is_chosen).map(|(name, _)| name)
+}
+
+fn exceeds_sms_budget(before: &Tenant, after: &Tenant) -> bool {
+    let per_day = |tenant: &Tenant| tenant.settings.sms.as_ref().map_or(0, |sms| sms.per_day);
+    per_day(after)
+        > per_day(before).max(before.settings.budgets().sms_per_day.unwrap_or(Budgets::SMS_PER_DAY))
+}
+
+fn costs_more(old: &SmsSettings, new: &SmsSettings) -> bool {
+    let is_new = |country: &String| !old.countries.iter().any(|known| country.starts_with(known));
+    new.countries.iter().any(is_new)
+        || (&old.from, &old.body) != (&new.from, &new.body)
+        || new.per_day > old.per_day
+        || new.per_prefix > old.per_prefix
+        || new.per_number > old.per_number
 }
 
 /// # Errors
@@ -137,12 +200,9 @@ pub(super) fn check_client(
             shares_issuer && added(resources, &patch.resources).next().is_some(),
         ),
     ])?;
-    // The global endpoints find a tenant by the name of its client, and refuse a name that two tenants have.
+    // A request without a tenant means the oldest client of the name, but first one that needs the global endpoints.
     let needs_name = |other: &TenantEntry| {
-        let settings = &other.tenant.settings;
-        other.clients.contains_key(name)
-            && (settings.issuer_mode, settings.discovery_endpoints)
-                != (IssuerMode::Path, DiscoveryEndpoints::Tenant)
+        other.clients.contains_key(name) && (needs_global_endpoints(other) || needs_global_endpoints(entry))
     };
     if before.is_none() && view.tenants().values().any(|other| needs_name(other)) {
         let why =

@@ -3,7 +3,7 @@
 //!
 //! The functions here only check, and name the field that they refuse.
 
-use hellojohn_config::value::net::Host;
+use hellojohn_config::value::net::{Host, Network};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{IssuerMode, SettingsPatch, Tenant, TenantStatus};
 use hellojohn_control::format::APPLICATIONS_FORMAT;
@@ -30,6 +30,7 @@ impl TenantRules<'_> {
         let settings = input.settings.as_set();
         if let Some(settings) = settings {
             check_algs(settings)?;
+            check_networks(settings)?;
             check_dsn(settings)?;
             check_logo(settings, current)?;
             check_mail_host(settings, current)?;
@@ -178,6 +179,21 @@ fn comparable(url: &str) -> String {
     let default_port = if scheme == "https" { ":443" } else { ":80" };
     let authority = authority.strip_suffix(default_port).unwrap_or(authority);
     format!("{scheme}://{authority}{}", path.trim_end_matches('/'))
+}
+
+fn check_networks(settings: &SettingsPatch<SecretString>) -> Result<()> {
+    let networks = settings.budgets.as_set().and_then(|budgets| budgets.directory_networks.as_set());
+    match networks.into_iter().flatten().position(|network| Network::parse(network).is_none()) {
+        Some(at) => {
+            let why = "must be an IP address, or a network such as 10.1.0.0/16 whose bits beyond the prefix are zero";
+            Err(Error::invalid_field(
+                format!("settings.budgets.directoryNetworks[{at}]"),
+                "invalid_format",
+                why,
+            ))
+        }
+        None => Ok(()),
+    }
 }
 
 #[cfg(test)]

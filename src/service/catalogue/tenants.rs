@@ -112,7 +112,7 @@ impl CatalogueService {
         let view = self.plane.view();
         let before = &rights.tenant(&view, slug)?.tenant;
         let after = self.merged_tenant(&view, slug, input.clone())?;
-        Ok((tenant_admin_rules::check_tenant(before, &after, input)?, before.revision))
+        Ok((tenant_admin_rules::check_tenant(before, &after, input, view.format())?, before.revision))
     }
 
     /// The write of a tenant's own admin. It never makes a tenant.

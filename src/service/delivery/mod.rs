@@ -10,3 +10,6 @@ pub use logout::{LogoutOutbox, LogoutSender};
 pub use mail::{MailOutbox, MailSamples, MailSender, MailSettings, MailWriter};
 pub use outbox::Outbox;
 pub use sms::{SmsOutbox, SmsSender};
+
+/// The window of the budgets for mails and text messages.
+const DAY: std::time::Duration = std::time::Duration::from_secs(24 * 60 * 60);

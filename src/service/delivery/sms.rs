@@ -64,13 +64,17 @@ impl SmsSender {
         let limits = [
             ("limit_number", to.as_str(), settings.per_number),
             ("limit_prefix", to.prefix(), settings.per_prefix),
-            ("limit_day", "", settings.per_day),
+            (
+                "limit_day",
+                "",
+                settings.per_day.min(tenant.settings.budgets().sms_per_day.unwrap_or(u32::MAX)),
+            ),
         ];
         for (name, digits, limit) in limits {
             // Anybody can have a new number confirmed, and must not use up what logins need.
             let limit = if purpose == CodePurpose::NewNumber { limit.div_ceil(2) } else { limit };
             let counter = self.keyed.hash(&[name.as_bytes(), digits.as_bytes()]);
-            let (messages, end) = work.text_messages().count(&counter, now).await?;
+            let (messages, end) = work.count_message(&counter, super::DAY, now).await?;
             if messages > i64::from(limit) {
                 count(name);
                 let standing = RateLimit { limit: limit.into(), remaining: 0, reset: end.since(now) };

@@ -59,7 +59,7 @@ use crate::account_linker::AccountLinker;
 use crate::authenticator::Authenticator;
 use crate::delivery::MailWriter;
 use crate::delivery::sent_codes::SentCodes;
-use crate::implied_tenant::implied_tenant;
+use crate::implied_tenant::{implied_tenant, tenants_of_client};
 use crate::limits::RateLimiter;
 use crate::passkey_ceremonies::PasskeyCeremonies;
 use crate::second_factors::SecondFactors;
@@ -200,7 +200,13 @@ impl LoginService {
     ) -> Result<Slug> {
         let implied = || {
             let claims = bearer.and_then(|bearer| self.0.authenticator.verify(bearer).ok());
-            implied_tenant(&self.0.plane.view(), client, claims.as_ref().map(|claims| claims.tid.as_str()))
+            let view = self.0.plane.view();
+            implied_tenant(&view, client, claims.as_ref().map(|claims| claims.tid.as_str())).or_else(|| {
+                match tenants_of_client(&view, client?)[..] {
+                    [only] => Some(only.tenant.slug.clone()),
+                    _ => None,
+                }
+            })
         };
         let missing = || {
             Error::invalid_field(

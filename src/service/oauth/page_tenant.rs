@@ -6,7 +6,7 @@ use hellojohn_control::documents::{Branding, Client, Tenant, TenantStatus};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_domain::first_factor::FirstFactor;
 
-use super::tenant_lookup::only_tenant_of;
+use super::tenant_lookup::tenant_of_client;
 use super::{NamedClient, OAuthService, TenantHint};
 use crate::login::LoginMethod;
 use crate::{Code, Error, Result};
@@ -92,7 +92,7 @@ impl OAuthService {
         let view = self.0.plane.view();
         let entry = match (whereabouts.slug()?, client_id) {
             (Some(slug), _) => view.tenant(&slug).cloned().ok_or(Code::TenantNotFound)?,
-            (None, Some(client_id)) => only_tenant_of(&view, client_id)?,
+            (None, Some(client_id)) => tenant_of_client(&view, client_id)?,
             (None, None) => {
                 let mut open =
                     view.tenants().values().filter(|entry| entry.tenant.status == TenantStatus::Active);

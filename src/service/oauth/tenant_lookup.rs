@@ -6,6 +6,7 @@ use hellojohn_control::{ClientId, Slug, TenantEntry, View};
 
 use super::token_request::tenant_of_grant;
 use super::{OAuthService, Params};
+use crate::implied_tenant::tenants_of_client;
 use crate::login::TenantClient;
 use crate::{Code, Error, Result};
 
@@ -98,7 +99,7 @@ impl OAuthService {
         )
     }
 
-    /// The client in the named tenant, or in the only tenant that has it.
+    /// The client in the named tenant, or in the tenant that its name means.
     ///
     /// # Errors
     /// `tenant_not_found`, `client_not_found`; `invalid_parameter` if several tenants have such a client and none
@@ -110,7 +111,7 @@ impl OAuthService {
                 let detail = "the tenant does not exist: compare the issuer in the application with that of the tenant";
                 Error::new(Code::TenantNotFound).detail(detail)
             })?,
-            None => only_tenant_of(&view, client_id)?,
+            None => tenant_of_client(&view, client_id)?,
         };
         let client = entry.clients.get(client_id).cloned().ok_or_else(unknown_client)?;
         Ok(TenantClient { view, entry, client })
@@ -123,12 +124,11 @@ fn unknown_client() -> Error {
     Error::new(Code::ClientNotFound).detail(detail)
 }
 
-pub(super) fn only_tenant_of(view: &View, client_id: &ClientId) -> Result<Arc<TenantEntry>> {
-    let mut having = view.tenants().values().filter(|entry| entry.clients.contains_key(client_id));
-    match (having.next(), having.next()) {
-        (Some(only), None) => Ok(Arc::clone(only)),
-        (None, _) => Err(unknown_client()),
-        (Some(_), Some(_)) => Err(Error::bad_input(
+pub(super) fn tenant_of_client(view: &View, client_id: &ClientId) -> Result<Arc<TenantEntry>> {
+    match tenants_of_client(view, client_id)[..] {
+        [only] => Ok(Arc::clone(only)),
+        [] => Err(unknown_client()),
+        _ => Err(Error::bad_input(
             Code::InvalidParameter,
             "several tenants have a client of this name; add tenant_id, or use the address below /t/{slug}",
         )),

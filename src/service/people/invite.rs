@@ -10,6 +10,9 @@ use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::mail::{COOL_DOWN, Recipient};
 use crate::{Code, Error, Result};
 
+/// Invitations to one email address within the pause. An account's pause ends when its address changes or its link is used.
+const INVITATIONS_AT_ONCE: i64 = 3;
+
 impl PeopleService {
     /// Mails an invitation; to somebody who has a password, the link for a new one.
     ///
@@ -45,7 +48,10 @@ impl PeopleService {
         let (now, to) =
             (self.0.clock.now(), Recipient::of(Some(&user), &user.email, event.by.requester.language));
         let link = self.0.mails.link(&entry.tenant, kind, &to, None, now)?;
-        if !work.mail_tokens().issue(&link.token, now).await? {
+        let counter = self.0.keyed.hash(&[b"invitations", user.email.key().as_bytes()]);
+        if !work.mail_tokens().issue(&link.token, now).await?
+            || work.count_message(&counter, COOL_DOWN, now).await?.0 > INVITATIONS_AT_ONCE
+        {
             let detail = format!("a link was mailed less than {} seconds ago", COOL_DOWN.as_secs());
             return Err(Error::new(Code::TooManyRequests).detail(detail));
         }

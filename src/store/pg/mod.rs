@@ -22,6 +22,7 @@ pub mod live_logins;
 pub mod mail_tokens;
 pub mod mapped_sources;
 mod master_keys;
+mod message_counters;
 pub mod mfa_tokens;
 pub mod outbox;
 pub mod passkeys;

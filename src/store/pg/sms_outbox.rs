@@ -1,15 +1,13 @@
-//! Text messages that wait for their gateway, and the counters that limit them. See `outbox` for how they are taken.
-
-use std::time::Duration;
+//! Text messages that wait for their gateway. See `outbox` for how they are taken.
 
 use hellojohn_control::{Sealed, Timestamp};
 use hellojohn_domain::user::UserId;
 use sqlx::postgres::PgRow;
-use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
+use sqlx::{FromRow, Row as _, query, query_scalar};
 use uuid::Uuid;
 
 use super::outbox::{OutboxMessage, OutboxQuery, OutboxTable};
-use super::rows::{from_db, moment, parsed_by, to_db};
+use super::rows::{moment, parsed_by, to_db};
 use super::statement::statement;
 use crate::database::Database;
 use crate::error::StoreError;
@@ -30,18 +28,10 @@ pub struct QueuedSms {
     pub expires_at: Timestamp,
 }
 
-/// A counter starts anew this long after its first message.
-const WINDOW: Duration = Duration::from_secs(24 * 60 * 60);
-
 // An older message that still waits has a code that no longer works.
 const QUEUE: &str = "WITH superseded AS (DELETE FROM sms_outbox WHERE tenant = $1 AND user_id = $2) \
     INSERT INTO sms_outbox (tenant, user_id, id, sealed, created_at, next_attempt_at, expires_at) \
     VALUES ($1, $2, $3, $4, $5, $5, $6)";
-
-const COUNT: &str = "INSERT INTO sms_counters AS c (tenant, counter, messages, expires_at) VALUES ($1, $2, 1, $4) \
-    ON CONFLICT (tenant, counter) DO UPDATE SET messages = CASE WHEN c.expires_at <= $3 THEN 1 ELSE c.messages + 1 END, \
-        expires_at = CASE WHEN c.expires_at <= $3 THEN $4 ELSE c.expires_at END \
-    RETURNING messages, expires_at";
 
 const DUE_TENANTS: &str = "SELECT DISTINCT tenant FROM sms_outbox WHERE next_attempt_at <= $1";
 
@@ -51,14 +41,6 @@ impl TextMessages<'_> {
         let (sealed, end) = (sms.sealed.as_str(), to_db(sms.expires_at));
         statement!(self.0, "sms.queue", query(QUEUE), [user.0, sms.id, sealed, to_db(now), end], execute)
             .map(drop)
-    }
-
-    /// Counts a message. Returns the count of the day, and when that day ends.
-    pub async fn count(&mut self, counter: &[u8], now: Timestamp) -> Result<(i64, Timestamp), StoreError> {
-        let end = to_db(now.plus(WINDOW));
-        let (count, end) =
-            statement!(self.0, "sms.count", query_as(COUNT), [counter, to_db(now), end], fetch_one)?;
-        Ok((count, from_db(end)))
     }
 }
 

@@ -42,6 +42,8 @@ pub struct DirectoryAccess {
     pub id: String,
     pub settings: Directory,
     pub bind_password: Option<SecretString>,
+    /// The networks of the tenant's budget, if they bind this directory.
+    pub granted: Option<Vec<Network>>,
 }
 
 /// Why a directory has not said yes or no. It never means that somebody is gone.

@@ -58,7 +58,10 @@ pub(super) async fn connect(
         (url.host_str().unwrap_or_default().trim_matches(['[', ']']), url.scheme() == "ldaps");
     let port = url.port().unwrap_or(if is_ldaps { 636 } else { 389 });
     let found = tokio::net::lookup_host((host, port)).await.map_err(unreachable)?;
-    let allowed = within(found.collect(), networks, (host, "SERVER_DIRECTORY_NETWORKS"))?;
+    let mut allowed = within(found.collect(), networks, (host, "SERVER_DIRECTORY_NETWORKS"))?;
+    if let Some(granted) = &access.granted {
+        allowed = within(allowed, granted, (host, "the tenant's budgets.directoryNetworks"))?;
+    }
     // A domain's name leads to all of its controllers. The first that answers is asked.
     let attempts = allowed.into_iter().take(8).map(|address| TcpStream::connect(address).boxed());
     let (mut stream, _) = futures::future::select_ok(attempts).await.map_err(unreachable)?;

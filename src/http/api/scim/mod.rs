@@ -3,7 +3,7 @@
 mod discovery;
 
 use axum::extract::{Path, Request, State};
-use axum::http::{HeaderValue, Method, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::Slug;
 use hellojohn_domain::scim::member;
@@ -11,9 +11,8 @@ use hellojohn_domain::scim::patch::project;
 use hellojohn_domain::scim::path::ScimPath;
 use hellojohn_domain::scim::schema::{ENTERPRISE, ScimKind};
 use hellojohn_service::audit::Requester;
-use hellojohn_service::json;
 use hellojohn_service::people::{PeopleService, ScimCaller, ScimChange, ScimResource};
-use hellojohn_service::{Code, Error, Payload, Result};
+use hellojohn_service::{Code, Error, Payload, Result, json};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use url::form_urlencoded;
@@ -32,10 +31,28 @@ pub fn surface() -> Surface<AppState> {
     let mut surface = Surface::new();
     for verb in [Verb::Get, Verb::Post, Verb::Put, Verb::Patch, Verb::Delete] {
         for path in ["/t/{slug}/scim/v2/{endpoint}", "/t/{slug}/scim/v2/{endpoint}/{id}"] {
-            surface = surface.route(verb, path, Plane::User, Auth::Public, answer);
+            surface = surface.scim(verb, path);
         }
     }
     surface
+}
+
+impl Surface<AppState> {
+    /// Adds a route that only a SCIM source of the tenant reaches.
+    fn scim(self, verb: Verb, path: &'static str) -> Self {
+        let guarded = async |State(state): State<AppState>,
+                             Extracted(requester): Extracted<Requester>,
+                             Path(address): Path<ScimAddress>,
+                             request: Request| {
+            match admit(&state, requester, &address, request.headers()) {
+                Ok((tenant, caller)) => {
+                    Box::pin(route(&state, (tenant, caller), &address, request)).await.unwrap_or_else(refusal)
+                }
+                Err(error) => refusal(error),
+            }
+        };
+        self.route(verb, path, Plane::User, Auth::ScimSource, guarded)
+    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -55,29 +72,29 @@ struct ScimRequest<'a> {
     asked: Value,
 }
 
-async fn answer(
-    State(state): State<AppState>,
-    Extracted(requester): Extracted<Requester>,
-    Path(address): Path<ScimAddress>,
-    request: Request,
-) -> Response {
-    Box::pin(route(&state, requester, &address, request)).await.unwrap_or_else(refusal)
-}
-
-async fn route(
+fn admit(
     state: &AppState,
     requester: Requester,
     address: &ScimAddress,
-    request: Request,
-) -> Result<Response> {
-    let (parts, sent) = request.into_parts();
+    headers: &HeaderMap,
+) -> Result<(Slug, ScimCaller)> {
     let authorization =
-        parts.headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.split_once(' '));
+        headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.split_once(' '));
     let (_, token) = authorization
         .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"))
         .ok_or_else(Error::no_credentials)?;
     let tenant = Slug::parse(&address.slug).map_err(|_| Code::InvalidToken)?;
     let caller = state.people.scim_caller(requester, &tenant, token.trim())?;
+    Ok((tenant, caller))
+}
+
+async fn route(
+    state: &AppState,
+    (tenant, caller): (Slug, ScimCaller),
+    address: &ScimAddress,
+    request: Request,
+) -> Result<Response> {
+    let (parts, sent) = request.into_parts();
     let sent = body::read(&parts.extensions, sent).await?;
     let sent: Value = if sent.is_empty() { Value::Null } else { json::parse(&sent)? };
     let (endpoint, id, method) = (address.endpoint.as_str(), address.id.as_deref(), &parts.method);

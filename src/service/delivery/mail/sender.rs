@@ -9,9 +9,12 @@ use std::time::Duration;
 use hellojohn_connectors::mail::{
     MailBranding, MailGrant, MailLogin, MailServer, Message, SendError, SmtpClient, Templates,
 };
-use hellojohn_control::documents::{SecretField, Tenant};
+use hellojohn_control::documents::{Budgets, SecretField, Tenant};
+use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{Sealed, Slug, Timestamp, View};
 use hellojohn_crypto::sealed::OpenError;
+use hellojohn_crypto::subject_key::SubjectHasher;
+use hellojohn_domain::email::Email;
 use hellojohn_domain::sender::{HeaderLine, Sender};
 use hellojohn_store::Database;
 use hellojohn_store::pg::outbox::{QueuedMail, Taken};
@@ -19,8 +22,11 @@ use hellojohn_store::pg::outbox::{QueuedMail, Taken};
 use super::content::MailContent;
 use super::{MailWriter, count};
 use crate::Result;
+use crate::delivery::DAY;
 use crate::delivery::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};
 use crate::user_store::UserStores;
+
+const OVER_BUDGET: &str = "over_budget";
 
 /// Sends mails by SMTP.
 #[derive(Debug)]
@@ -29,6 +35,8 @@ pub struct MailSender {
     pub writer: MailWriter,
     /// What mails say.
     pub templates: Templates,
+    /// Hashes the recipients that are counted.
+    pub keyed: SubjectHasher,
     /// Calls mail servers.
     pub smtp: SmtpClient,
 }
@@ -110,6 +118,14 @@ impl MessageSender for MailSender {
         let rendered = self.templates.render(kind, &look, &content.values()).map_err(|error| {
             Failure::Unusable(format!("a template: {} in line {}", error.kind(), error.line().unwrap_or(0)))
         })?;
+        if mail.attempts == 1 && view.format() >= ACCESS_FORMAT {
+            let is_paid = self.spend_budget(stores, tenant, &content.to).await;
+            if !is_paid.map_err(|error| {
+                Failure::Unusable(format!("its budget cannot be counted: {}", error.code().as_str()))
+            })? {
+                return Err(Failure::Obsolete(OVER_BUDGET));
+            }
+        }
         let from = sender_of(tenant, server);
         let message =
             Message { id: *id, written: mail.created_at, from: &from, to: &content.to, content: &rendered };
@@ -134,6 +150,8 @@ impl MessageSender for MailSender {
         reason: &'static str,
         now: Timestamp,
     ) -> Result<bool> {
+        // The table of version 0.1 knows three reasons.
+        let reason = if reason == OVER_BUDGET { "rejected" } else { reason };
         Ok(database.bury_mail(mail, reason, now).await?)
     }
 
@@ -173,6 +191,25 @@ pub(super) fn sender_of(tenant: &Tenant, server: &MailServer) -> Sender {
 }
 
 impl MailSender {
+    /// Counts a mail. False if the tenant's budget for the recipient or for the installation's server is used up.
+    async fn spend_budget(&self, stores: &UserStores, tenant: &Tenant, to: &Email) -> Result<bool> {
+        let budgets = tenant.settings.budgets();
+        let per_day = budgets.mails_per_day.unwrap_or(Budgets::MAILS_PER_DAY);
+        let of_installation = tenant.settings.smtp.is_none().then_some(("mails_per_day", "", per_day));
+        let mut work = stores.begin(tenant).await?;
+        for (name, recipient, limit) in [("mails_per_recipient", to.key(), budgets.mails_per_recipient)]
+            .into_iter()
+            .chain(of_installation)
+        {
+            let counter = self.keyed.hash(&[name.as_bytes(), recipient.as_bytes()]);
+            if work.count_message(&counter, DAY, stores.now()).await?.0 > i64::from(limit) {
+                return Ok(false);
+            }
+        }
+        work.commit().await?;
+        Ok(true)
+    }
+
     /// The tenant's own server.
     pub(super) fn server_of(&self, tenant: &Tenant) -> std::result::Result<MailServer, String> {
         let smtp = tenant.settings.smtp.as_ref().ok_or("the tenant has no mail server")?;

@@ -7,6 +7,7 @@ mod account;
 mod route;
 mod watch;
 
+use hellojohn_config::value::net::Network;
 use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryError, DirectoryVerdict};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{SecretField, SourceKind, Tenant};
@@ -122,7 +123,15 @@ impl LoginService {
         let open =
             |sealed| self.0.sealing.open_setting(&tenant.slug, SecretField::DirectoryPassword(name), sealed);
         let bind_password = settings.bind_password.as_ref().map(open).transpose().map_err(Error::internal)?;
+        let networks: Vec<_> = tenant
+            .settings
+            .budgets()
+            .directory_networks
+            .iter()
+            .filter_map(|text| Network::parse(text))
+            .collect();
         Ok(DirectoryAccess {
+            granted: (settings.check_address || !networks.is_empty()).then_some(networks),
             tenant: tenant.slug.clone(),
             name: name.to_owned(),
             id: tenant.source_id(SourceKind::Directory, name),
