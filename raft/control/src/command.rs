@@ -13,6 +13,7 @@ use crate::{ClientId, Kid, Slug};
 /// An intent to change the control plane.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
+#[expect(clippy::large_enum_variant, reason = "commands are few and short-lived")]
 pub enum Command {
     /// The first entry of a cluster: its id and the Raft ids of its founders.
     FormCluster {

@@ -146,8 +146,12 @@ fn every_golden_image_survives_decoding_installing_and_encoding_byte_for_byte() 
 /// Nodes of different releases compare their states by this hash.
 #[test]
 fn the_hash_of_the_golden_image_is_pinned() {
-    let machine = golden_machine();
-    insta::assert_snapshot!(machine.image().hash().unwrap());
+    let (_, of_format_5) =
+        golden_files().into_iter().find(|(name, _)| name == "image-after-23.json").unwrap();
+    let mut released = machine();
+    released.install(Image::decode(of_format_5.as_bytes()).unwrap()).unwrap();
+    insta::assert_snapshot!(released.image().hash().unwrap());
+    insta::assert_snapshot!("the_hash_of_format_6", golden_machine().image().hash().unwrap());
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn with_an_unknown_member(document: &Value) -> Vec<(String, Value)> {
 fn is_map(path: &str) -> bool {
     let ways =
         ["/directories", "/scimSources", "/setupLinks", "/groupRoles", "/saml/keys", "/saml/attributes"];
-    ["/members", "/socialProviders", "/tombstones", "/precondition"]
+    ["/members", "/socialProviders", "/tombstones", "/precondition", "/source_revisions"]
         .iter()
         .chain(&ways)
         .any(|map| path.ends_with(map))
@@ -89,14 +89,14 @@ fn an_unknown_command_is_refused_by_name() {
 #[test]
 fn a_newer_batch_is_refused_by_its_version() {
     for document in [
-        r#"{"v":6,"items":[]}"#,
-        r#"{"v":6,"items":[{"command":{"type":"new"}}],"more":1}"#,
-        r#"{"v":6,"more":{}}"#,
+        r#"{"v":7,"items":[]}"#,
+        r#"{"v":7,"items":[{"command":{"type":"new"}}],"more":1}"#,
+        r#"{"v":7,"more":{}}"#,
     ] {
         let error = refusal(document);
         assert!(
             error.starts_with(
-                "log entry has format version 6, this release knows versions up to 5; upgrade this node"
+                "log entry has format version 7, this release knows versions up to 6; upgrade this node"
             ),
             "{error}"
         );
@@ -124,11 +124,11 @@ fn a_batch_has_exactly_a_version_and_items() {
 
 #[test]
 fn a_newer_image_is_refused_by_its_version() {
-    let error = Image::decode(br#"{"v":6,"everything":"new"}"#).unwrap_err();
-    assert!(matches!(error, ImageError::UnknownVersion { found: 6 }));
+    let error = Image::decode(br#"{"v":7,"everything":"new"}"#).unwrap_err();
+    assert!(matches!(error, ImageError::UnknownVersion { found: 7 }));
     assert_eq!(
         error.to_string(),
-        "snapshot image has format version 6, this release knows versions up to 5; upgrade this node"
+        "snapshot image has format version 7, this release knows versions up to 6; upgrade this node"
     );
     assert!(matches!(Image::decode(b"not an image"), Err(ImageError::Malformed(_))));
 }
