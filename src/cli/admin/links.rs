@@ -20,7 +20,8 @@ pub enum LinksCommand {
     ///
     /// If the link is a login method, the user's sessions end. A later login can link the account again by its email address.
     #[command(after_long_help = "Examples:
-  hellojohn admin links remove --tenant acme --user 6f1c2a54-0000-4000-8000-000000000001 0b9e41d7-5c3a-8f12-d6e0-7a4c19b2f835")]
+  hellojohn admin links remove --tenant acme --user 6f1c2a54-0000-4000-8000-000000000001 \\
+      0b9e41d7-5c3a-8f12-d6e0-7a4c19b2f835")]
     Remove {
         /// Id of the link in the list
         #[arg(value_name = "LINK")]

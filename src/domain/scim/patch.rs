@@ -90,7 +90,7 @@ fn note_members(
             items_of(list.read(sent)?).iter().for_each(|member| members.remove(member));
         }
         (PatchVerb::Remove, 1) if path.only.contains_key("value") => {
-            members.remove(&path.only.clone().into())
+            members.remove(&path.only.clone().into());
         }
         _ => return Ok(false),
     }

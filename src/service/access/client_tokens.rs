@@ -13,17 +13,35 @@ use crate::Result;
 use crate::authenticator::invalid_token;
 use crate::user_store::UserStores;
 
+const SECRET_BITS: u128 = 0xffff_ffff;
+
 /// A `jti` with the time of issue in milliseconds (RFC 9562 §5.7). The seconds of `iat` cannot order a token and a revocation.
+///
+/// Its last 32 bits are the second of the newest secret that this node knows. A node takes an old secret until it learns of the
+/// new one, and those tokens must end with the old secret.
 pub(crate) fn new_token_id(rng: &dyn Rng, client: &Client, now: Timestamp) -> Uuid {
     // The leader has dated the secrets, and its clock may be ahead.
     let millis = now.max(oldest_secret(client)).millis().unsigned_abs();
-    Builder::from_unix_timestamp_millis(millis, &rng::bytes(rng)).into_uuid()
+    let newest = client.secrets.iter().map(|secret| secret.created_at).max().unwrap_or(client.created_at);
+    let id = Builder::from_unix_timestamp_millis(millis, &rng::bytes(rng)).into_uuid().as_u128();
+    Uuid::from_u128(id & !SECRET_BITS | second_of(newest))
 }
 
-/// Version 0.1 made random ids. Its tokens count as issued at the end of their second.
+fn second_of(time: Timestamp) -> u128 {
+    u128::from(time.secs().unsigned_abs()) & SECRET_BITS
+}
+
+/// Version 0.1 made random ids.
+fn dated_id(claims: &AccessClaims) -> Option<u128> {
+    Uuid::try_parse(&claims.jti)
+        .ok()
+        .filter(|id| id.get_version() == Some(Version::SortRand))
+        .map(|id| id.as_u128())
+}
+
+/// A token of version 0.1 counts as issued at the end of their second.
 fn issued_at(claims: &AccessClaims) -> Timestamp {
-    let id = Uuid::try_parse(&claims.jti).ok().filter(|id| id.get_version() == Some(Version::SortRand));
-    let millis = id.and_then(|id| i64::try_from(id.as_u128() >> 80).ok());
+    let millis = dated_id(claims).and_then(|id| i64::try_from(id >> 80).ok());
     Timestamp::from_millis(millis.unwrap_or(claims.iat.saturating_mul(1000).saturating_add(999)))
 }
 
@@ -45,7 +63,8 @@ pub(crate) async fn check_client_token(
         client.filter(|client| client.client_type == ClientType::Confidential && issued >= client.created_at);
     let client = client.ok_or_else(|| invalid_token("the client is gone"))?;
     check_client(entry, client).map_err(|refusal| invalid_token(refusal.explanation()))?;
-    if issued < oldest_secret(client) {
+    let oldest = oldest_secret(client);
+    if issued < oldest || dated_id(claims).is_some_and(|id| id & SECRET_BITS < second_of(oldest)) {
         return Err(invalid_token("the client has got a new secret"));
     }
     // Without a database no token was ever revoked.

@@ -30,18 +30,15 @@ pub(crate) async fn find_provider_link(
     if let Some(link) = work.identities().find(issuer, subject).await? {
         return Ok(Some(link).filter(may_be_same_user));
     }
-    // The link may have the subject in another case, or the NameID from before `subjectAttribute` was set.
-    let (Some(session), ProviderAddress::Confirmed(email) | ProviderAddress::Unconfirmed(email, _)) =
+    // The link may have the subject in another case.
+    let (Some(_), ProviderAddress::Confirmed(email) | ProviderAddress::Unconfirmed(email, _)) =
         (saml_session, address)
     else {
         return Ok(None);
     };
     let Ok(email) = Email::parse(email) else { return Ok(None) };
     let Some(holder) = work.users().find_by_email(&email).await? else { return Ok(None) };
-    let is_named = |link: &ProviderLink| {
-        is_same_name(&link.subject, subject)
-            || address.confirmed().is_some() && is_same_name(&link.subject, &session.name_id.value)
-    };
+    let is_named = |link: &ProviderLink| is_same_name(&link.subject, subject);
     let links = work.identities().links(holder.id).await?;
     Ok(links
         .into_iter()
@@ -74,7 +71,12 @@ impl AccountLinker {
             {
                 continue;
             }
-            match new {
+            // A name that another account's link has is not this source's to give.
+            let is_taken = match new {
+                Some(new) => work.identities().find(&link.issuer, new.as_str()).await?.is_some(),
+                None => false,
+            };
+            match new.filter(|_| !is_taken) {
                 // The source would choose who opens an administrator's account.
                 Some(new) if !self.access.is_administrator(work, user).await? => {
                     work.identities()

@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use hellojohn_control::documents::{Client, Patch};
+use hellojohn_control::documents::{Client, Patch, SocialProvider};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
@@ -102,7 +102,12 @@ impl CatalogueService {
             };
             methods.iter().any(|method| !allows(before, method) && allows(after, method))
         };
-        opens_for(only) || only.is_none() && after.clients.keys().any(|name| opens_for(Some(name)))
+        let frees_users = |(name, provider): (&String, &SocialProvider)| {
+            provider.sso_only && new.social_providers.get(name) != Some(provider)
+        };
+        old.social_providers.iter().any(frees_users)
+            || opens_for(only)
+            || only.is_none() && after.clients.keys().any(|name| opens_for(Some(name)))
     }
 
     /// Ends the tenant's sessions whose login method is closed to them. Each page of sessions is a transaction.

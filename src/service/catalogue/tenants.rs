@@ -49,7 +49,7 @@ impl CatalogueService {
                 .await?;
         }
         let (tenant, created, index) = match context.principal.rights {
-            AdminRights::Installation => self.write_tenant(context, slug, input).await?,
+            AdminRights::Installation => Box::pin(self.write_tenant(context, slug, input)).await?,
             _ => Box::pin(self.write_own_tenant(context, slug, input)).await?,
         };
         if tenant.status == TenantStatus::Suspended && !context.was_replayed() {

@@ -212,7 +212,7 @@ impl LoginService {
             Error::invalid_field(
                 "tenant_id",
                 "required",
-                "is required unless one tenant alone has the client",
+                "is required unless the client's name tells the tenant",
             )
         };
         named.or_else(implied).ok_or_else(missing)

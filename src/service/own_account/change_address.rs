@@ -3,9 +3,13 @@
 //! An old address that was never confirmed gets none: it may be mistyped. Whether the new one has an account is told only to
 //! somebody who has read its code.
 
+use hellojohn_control::documents::Tenant;
 use hellojohn_domain::email::Email;
+use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::sent_code::CodePurpose;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
@@ -23,7 +27,15 @@ impl OwnAccountService {
     /// `invalid_token`, `storage_unavailable`.
     pub async fn owns_address(&self, principal: &Principal) -> Result<bool> {
         let (person, mut work) = self.begin(principal).await?;
-        Ok(!work.users().is_managed(person.user).await?)
+        let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
+        let user = work.users().find_by_id(person.user).await?.ok_or(Code::InvalidToken)?;
+        Ok(!self.is_address_managed(&mut work, &entry.tenant, &user).await?)
+    }
+
+    /// Whether a directory, a SCIM source or a provider with `ssoOnly` decides about the account.
+    async fn is_address_managed(&self, work: &mut UnitOfWork, tenant: &Tenant, user: &User) -> Result<bool> {
+        Ok(work.users().is_managed(user.id).await?
+            || self.0.access.check_account_method(work, tenant, user, &FirstFactor::Password).await?.is_err())
     }
 
     /// Mails the codes.
@@ -48,7 +60,7 @@ impl OwnAccountService {
             self.0.limits.count_action(LimitedAction::Verify, requester.ip, Some(account)).await?;
         }
         let FreshAccount { mut work, entry, user, .. } = self.begin_fresh(principal).await?;
-        if work.users().is_managed(user.id).await? {
+        if self.is_address_managed(&mut work, &entry.tenant, &user).await? {
             return Err(Error::new(Code::Forbidden).detail("the address is set where the account comes from"));
         }
         let (tenant, old) = (&entry.tenant, Recipient::of(Some(&user), &user.email, requester.language));

@@ -14,7 +14,7 @@ use crate::authenticator::person_of;
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::{ProviderRedirect, SocialStart, SocialTarget};
 use crate::sessions::drop_pending_logins_and_trust;
-use crate::{Code, Principal, Result};
+use crate::{Code, Error, Principal, Result};
 
 impl OwnAccountService {
     /// The account's links, then those that were ended, each with what users read of its provider. A link has
@@ -101,6 +101,20 @@ impl OwnAccountService {
         }
         if !self.0.login.all_nodes_know_codes() {
             return Err(Code::UpgradePending.into());
+        }
+        let is_its_provider =
+            |name: &String| link.provider == Some(entry.tenant.source_id(SourceKind::Provider, name));
+        if entry
+            .tenant
+            .settings
+            .social_providers
+            .iter()
+            .any(|(name, provider)| provider.sso_only && is_its_provider(name))
+        {
+            return Err(Error::bad_input(
+                Code::InvalidParameter,
+                "the account logs in at this provider only",
+            ));
         }
         work.identities().end(user.id, link, now).await?;
         remove_provider_roles(&mut work, link, now).await?;

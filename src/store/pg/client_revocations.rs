@@ -16,7 +16,7 @@ pub struct ClientRevocations<'a>(pub(crate) &'a mut UnitOfWork);
 const RECORD: &str = "INSERT INTO client_revocations AS r (tenant, client_uuid, revoked_at) VALUES ($1, $2, $3) \
      ON CONFLICT (tenant, client_uuid) DO UPDATE SET revoked_at = GREATEST(r.revoked_at, $3)";
 const COVERS: &str = "SELECT EXISTS (SELECT 1 FROM denied_jti WHERE tenant = $1 AND jti = $3) \
-     OR EXISTS (SELECT 1 FROM client_revocations WHERE tenant = $1 AND client_uuid IN ($2, $5) AND revoked_at > $4)";
+     OR EXISTS (SELECT 1 FROM client_revocations WHERE tenant = $1 AND client_uuid IN ($2, $5) AND revoked_at >= $4)";
 
 impl ClientRevocations<'_> {
     /// Revokes the tokens from before `now`: of this client, or of all.

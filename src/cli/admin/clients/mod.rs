@@ -199,8 +199,8 @@ impl PutClientArgs {
         }
         if provider.names_shared_endpoints {
             context.terminal.note(&format!(
-                "discovery of tenant {} names the shared endpoints, which refuse {} once another tenant has a client of this \
-                 name; see the first command of docs/applications.md",
+                "discovery of tenant {} names the shared endpoints, where {} means the oldest client of this name in \
+                 any tenant; see the first command of docs/applications.md",
                 self.client.tenant, self.client.client_id
             ));
         }

@@ -129,7 +129,7 @@ pub(super) async fn relay(directory: TlsStream<TcpStream>, mut library: UnixStre
                 Ok(_) => return ReplyFault::Malformed,
                 // The library still reads what it has got, and then fails the operation that waits.
                 Err(ReplyFault::Closed) if to_library.shutdown().await.is_ok() => {
-                    std::future::pending().await
+                    std::future::pending::<()>().await;
                 }
                 Err(fault) => return fault,
             }

@@ -98,7 +98,7 @@ paths:
       operationId: revokeClientTokens
       summary: Revoke the refresh tokens of a client
       tags: [clients]
-      description: Every node can do this, not only the leader.
+      description: The tokens that the client got for itself end, too. Every node can do this, not only the leader.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, client_not_found, tenant_db_missing, tenant_db_error]
       responses:

@@ -108,9 +108,11 @@ paths:
       operationId: enableUser
       summary: Enable a disabled account
       tags: [users]
-      description: The person can log in again. Old sessions stay ended.
+      description: >-
+        Lifts the block of the administrators. Old sessions stay ended. The account stays disabled while its SCIM source blocks it. If only
+        the source blocks it, the answer is `validation_failed`.
       security: [{administrator: []}]
-      x-codes: [tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
+      x-codes: [validation_failed, tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
       responses:
         200: {$ref: '#/components/responses/User'}
         default: {$ref: '#/components/responses/Problem'}
@@ -166,8 +168,8 @@ paths:
       summary: Remove the second factor of an account
       tags: [users]
       description: >-
-        For a person who has lost the authenticator and the recovery codes. This also deletes the recovery codes, ends every session, and no
-        device is trusted any more. Repeating this has no further effect.
+        For a person who has lost the authenticator and the recovery codes. This also deletes the recovery codes, the passkeys and the phone
+        number. Every session ends, and no device is trusted any more. Repeating this has no further effect.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
       responses:

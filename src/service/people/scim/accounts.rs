@@ -61,7 +61,7 @@ impl PeopleService {
         if user != unchanged {
             work.users().update(&user, now).await?;
         }
-        self.follow_names(work, caller, &user, (before, &unchanged.email), person).await?;
+        self.follow_names(work, caller, &user, before, person).await?;
         let action = if is_off(&person.attributes) {
             if self.block(work, &user, was_off).await? {
                 AdminAction::DisableUser
@@ -99,29 +99,30 @@ impl PeopleService {
         work: &mut UnitOfWork,
         caller: &ScimCaller,
         user: &User,
-        (before, old_email): (Option<&ScimObject>, &Email),
+        before: Option<&ScimObject>,
         person: &ScimResource,
     ) -> Result<()> {
-        let own = |email: Email| is_listed(caller, &email).then_some(email);
-        let user_name =
-            |attributes: &ScimObject| own(Email::parse(attributes.get("userName")?.as_str()?).ok()?);
-        let (old, new) = (
-            [before.and_then(user_name), own(old_email.clone())],
-            [user_name(&person.attributes), own(user.email.clone())],
-        );
+        let names = |person: &ScimResource| {
+            let user_name = person.text("userName").and_then(|name| Email::parse(name).ok());
+            [user_name, address_of(caller, person).ok().flatten()]
+                .map(|name| name.filter(|name| is_listed(caller, name)))
+        };
+        let old = before.map(|before| names(&ScimResource { attributes: before.clone(), ..person.clone() }));
+        let (old, new) = (old.unwrap_or_default(), names(person));
+        if let Some(name) = new[0].as_ref().filter(|_| old[0] != new[0]) {
+            for id in work.scim().deleted_namesakes(&caller.id, &person.name_key(ScimKind::User)).await? {
+                if let Some(former) =
+                    work.users().find_for_update(UserId(id)).await?.filter(|former| former.id != user.id)
+                {
+                    self.0.linker.move_saml_name(work, &former, name, None).await?;
+                }
+            }
+        }
         for (old, successor) in old.iter().zip(&new) {
             if let Some(old) =
                 old.as_ref().filter(|old| new.iter().flatten().all(|kept| kept.key() != old.key()))
             {
                 self.0.linker.move_saml_name(work, user, old, successor.as_ref()).await?;
-            }
-        }
-        let Some(name) = new[0].as_ref().filter(|_| old[0] != new[0]) else { return Ok(()) };
-        for id in work.scim().deleted_namesakes(&caller.id, &person.name_key(ScimKind::User)).await? {
-            if let Some(former) =
-                work.users().find_for_update(UserId(id)).await?.filter(|former| former.id != user.id)
-            {
-                self.0.linker.move_saml_name(work, &former, name, None).await?;
             }
         }
         Ok(())
