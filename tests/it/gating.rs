@@ -19,6 +19,7 @@ fn concrete(spec: &RouteSpec) -> String {
         ("{role}", "editor"),
         ("{provider}", "google"),
         ("{change_id}", "1-000000"),
+        ("{link_id}", "6f1c2a54-0000-4000-8000-000000000002"),
         ("{session_id}", "6f1c2a54-0000-4000-8000-000000000000"),
     ];
     named.iter().fold(spec.path.to_owned(), |path, (parameter, value)| path.replace(parameter, value))

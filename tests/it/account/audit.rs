@@ -190,6 +190,19 @@ async fn every_administrative_write_names_its_actor_and_its_object() {
     world.end().await;
 }
 
+impl World {
+    /// Gives an account of `acme` the record of a link that its owner has ended. Returns the link's id.
+    pub(super) async fn ended_link(&self, admin: &str, user: &str) -> String {
+        let insert = "INSERT INTO ended_identities (tenant, user_id, issuer, subject, ended_at) VALUES ('acme', $1::uuid, 'https://idp.example', 'x', now())";
+        sqlx::query(insert).bind(user).execute(&mut self.db.connection().await).await.unwrap();
+        text_of(
+            &self.get(&format!("/v1/admin/users/{user}/links?tenant_id=acme"), admin).await.json()["items"]
+                [0],
+            "id",
+        )
+    }
+}
+
 /// Routes for data in the user database.
 const AREAS: [&str; 3] = ["/v1/admin/users", "/v1/admin/consents", "/v1/admin/rbac"];
 
@@ -202,6 +215,7 @@ async fn every_change_of_somebodys_account_is_recorded_without_its_content() {
     let world = World::with(Choice { env, ..Choice::default() }).await;
     let admin = world.admin().await;
     let id = text_of(&world.register("acme", "ann@example.com").await.json()["user"], "id");
+    let link = world.ended_link(&admin, &id).await;
     let surface = hellojohn::boot::surface();
     let mut routes: Vec<_> = surface
         .routes()
@@ -230,7 +244,7 @@ async fn every_change_of_somebodys_account_is_recorded_without_its_content() {
             "PATCH" => json!({"given_name": "Secretname", "password": "a secret phrase"}),
             _ => Value::Null,
         };
-        let path = path.replace("{client_id}", "web").replace("{role}", "editor");
+        let path = path.replace("{client_id}", "web").replace("{role}", "editor").replace("{link_id}", &link);
         let body = if body.is_null() { String::new() } else { body.to_string() };
         let query = if body.contains("tenant_id") { "" } else { "?tenant_id=acme" };
         let path = format!("{}{query}", path.replace("{user_id}", &id));

@@ -166,7 +166,6 @@ async fn what_the_token_depends_on_is_judged_at_every_use() {
     world.put_client("acme", "web", json!({"scopes": ["openid", "offline_access"]})).await;
     let mut token = world.session("acme", "ann@example.com").await.refresh;
     for (kill, revive) in [
-        (json!({"providers": ["google"]}), json!({"providers": null})),
         (json!({"grant_types": ["authorization_code"]}), json!({"grant_types": null})),
         (json!({"scopes": ["openid"]}), json!({"scopes": ["openid", "offline_access"]})),
     ] {
@@ -189,6 +188,12 @@ async fn what_the_token_depends_on_is_judged_at_every_use() {
         world.try_login("acme", "ann@example.com", "wrong wrong wrong").await;
     }
     token = TokenPair::of(&world.refresh(&token).await).refresh;
+    // A closed login method ends the token for good.
+    for providers in [json!(["google"]), json!(null)] {
+        world.put_client("acme", "web", json!({"providers": providers})).await;
+        assert_eq!(world.refresh(&token).await.refusal(), refused());
+    }
+    token = world.session("acme", "bea@example.com").await.refresh;
     world.sql("DELETE FROM users").await;
     assert_eq!(world.refresh(&token).await.refusal(), refused());
     world.end().await;

@@ -50,6 +50,8 @@ const ALLOWED: &str = "
     A POST /v1/admin/users/{user_id}/enable
     AS POST /v1/admin/users/{user_id}/unlock
     AS POST /v1/admin/users/{user_id}/invite
+    ASR GET /v1/admin/users/{user_id}/links
+    A DELETE /v1/admin/users/{user_id}/links/{link_id}
     ASR GET /v1/admin/users/{user_id}/mfa
     AS DELETE /v1/admin/users/{user_id}/mfa
     ASR GET /v1/admin/users/{user_id}/sessions
@@ -91,6 +93,7 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
         ("{client_id}", "gone"),
         ("{user_id}", user),
         ("{role}", "editor"),
+        ("{link_id}", NOBODY),
         ("{id}", "n3"),
         ("{change_id}", "1-000000"),
     ];

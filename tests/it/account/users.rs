@@ -224,7 +224,8 @@ async fn an_account_of_another_tenant_is_nobodys_on_every_route() {
     let routes: Vec<_> = surface.routes().filter(|spec| spec.path.contains("{user_id}")).collect();
     assert!(routes.len() >= 8, "{routes:?}");
     for spec in routes {
-        let path = spec.path.replace("{user_id}", &id).replace("{client_id}", "web");
+        let path =
+            spec.path.replace("{user_id}", &id).replace("{client_id}", "web").replace("{link_id}", &id);
         for (tenant, status, code) in [
             ("local", 404, "user_not_found"),
             ("ghost", 404, "tenant_not_found"),

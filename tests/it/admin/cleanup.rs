@@ -98,8 +98,10 @@ async fn the_job_revokes_what_a_deletion_had_to_leave_and_nothing_else() {
     assert_eq!(live(&db).await, 1);
     catalogue.revoke_orphans(stores).await.unwrap();
     assert_eq!(live(&db).await, 0, "a tenant that is suspended has no sessions");
-    let on = serde_json::from_value(json!({"status": "active"})).unwrap();
-    catalogue.put_tenant(&write_context(), &acme, on, &unreachable).await.unwrap();
+    let on = || serde_json::from_value(json!({"status": "active"})).unwrap();
+    let refused = catalogue.put_tenant(&write_context(), &acme, on(), &unreachable).await.unwrap_err();
+    assert_eq!(refused.code().as_str(), "storage_unavailable", "its sessions might come back");
+    catalogue.put_tenant(&write_context(), &acme, on(), stores).await.unwrap();
     session(&node, "new").await;
     let deleted = catalogue.delete_tenant(&write_context(), &acme, &unreachable).await.unwrap();
     assert_eq!(deleted.cleanup, TokenCleanup::Pending);

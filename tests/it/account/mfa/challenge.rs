@@ -223,7 +223,11 @@ async fn what_happened_between_the_halves_counts() {
         world.put_client("acme", "web", patch).await;
         assert_eq!(world.second_step(&token, &world.next_code(&ann.secret)).await.refusal(), off(code));
         world.put_client("acme", "web", web.clone()).await;
-        TokenPair::of(&world.second_step(&token, &world.code(&ann.secret)).await);
+        assert_eq!(
+            world.second_step(&token, &world.code(&ann.secret)).await.refusal(),
+            refused("invalid_mfa_token"),
+            "it stays ended"
+        );
     }
     let token = world.first_step(&ann).await;
     world.put_tenant("acme", json!({"status": "suspended"})).await;
@@ -232,6 +236,7 @@ async fn what_happened_between_the_halves_counts() {
         off("tenant_suspended")
     );
     world.put_tenant("acme", json!({"status": "active"})).await;
+    let token = world.first_step(&ann).await;
     for (statement, code) in [
         ("UPDATE users SET status = 'disabled'", "account_disabled"),
         ("UPDATE users SET status = 'locked'", "account_locked"),

@@ -153,6 +153,12 @@ async fn a_login_is_judged_again_when_it_is_collected() {
     world.put_client("acme", "app", json!({"providers": ["password"]})).await;
     assert_eq!(world.collect(&body, None).await.refusal(), (403, "provider_not_allowed".into()));
     world.put_client("acme", "app", json!({"providers": ["corp"]})).await;
+    assert_eq!(
+        world.collect(&body, None).await.refusal(),
+        (400, "invalid_login_code".into()),
+        "it stays ended"
+    );
+    let body = json!({"code": world.login_code(&provider).await, "code_verifier": VERIFIER});
     world.sql("UPDATE users SET status = 'disabled'").await;
     assert_eq!(world.collect(&body, None).await.refusal(), (403, "account_disabled".into()));
     world.end().await;

@@ -98,6 +98,8 @@ async fn a_session_ends_with_the_way_that_it_began() {
     }
     let on = json!({"settings": {"socialProviders": {"corp": {"allowedClients": null}}}});
     world.put_tenant("acme", on).await;
+    assert!(world.browser_session(&ann.jar["hj_session"]).await.is_none(), "it stays ended");
+    ann.through(&provider, START).await;
     assert!(world.browser_session(&ann.jar["hj_session"]).await.is_some());
     world.put_client("acme", "app", json!({"providers": ["password"]})).await;
     assert!(world.browser_session(&ann.jar["hj_session"]).await.is_none());

@@ -76,7 +76,7 @@ async fn an_application_changes_the_password_in_a_session_of_a_provider() {
     let change = json!({"current_password": PASSWORD, "new_password": NEW}).to_string();
     let change =
         async |bearer: &str| world.send(call("POST", "/v1/me/password", Some(bearer), &change)).await;
-    assert_eq!(change(&old.access).await.refusal(), (403, "provider_not_allowed".to_owned()));
+    assert_eq!(change(&old.access).await.refusal(), (401, "invalid_token".to_owned()));
     assert_eq!(TokenPair::of(&change(&tokens.access).await).claims().amr, ["corp"]);
     world.end().await;
 }

@@ -120,7 +120,8 @@ async fn every_declared_member_can_be_seen_and_changed() {
         for (path, schema) in members {
             match (api, pointer) {
                 ("", "") => {
-                    let settings = json!({"smtp": null, "sms": null, "passkeys": null, "saml": null});
+                    let settings =
+                        json!({"smtp": null, "sms": null, "passkeys": null, "saml": null, "budgets": null});
                     world.put_tenant("acme", json!({"settings": settings})).await;
                 }
                 ("", _) => {

@@ -35,7 +35,7 @@ impl World {
     }
 
     /// A browser that reaches the console of these services.
-    fn at_console(&self, services: &Services) -> PageBrowser<'_> {
+    pub(in crate::account) fn at_console(&self, services: &Services) -> PageBrowser<'_> {
         PageBrowser { console: Some(console_service(services).unwrap().router().clone()), ..self.visitor() }
     }
 
@@ -50,12 +50,12 @@ impl World {
 
 impl PageBrowser<'_> {
     /// Opens a page of the console and follows all redirects.
-    async fn visit(&mut self, path: &str) -> VisitedPage {
+    pub(in crate::account) async fn visit(&mut self, path: &str) -> VisitedPage {
         let page = self.open(&format!("{CONSOLE}{path}")).await;
         self.settle(page).await
     }
 
-    async fn settle(&mut self, mut page: VisitedPage) -> VisitedPage {
+    pub(in crate::account) async fn settle(&mut self, mut page: VisitedPage) -> VisitedPage {
         while page.answer.status == 303 {
             page = self.open(page.url.join(page.answer.header("location").unwrap()).unwrap().as_str()).await;
         }
