@@ -6,6 +6,7 @@ pub mod bad_disk;
 pub mod client;
 pub mod cluster;
 pub mod process;
+pub mod saml_provider;
 pub mod totp;
 
 use std::time::Duration;

@@ -16,7 +16,7 @@ const ADA: &str = "ada@corp.example";
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A company's system.
-struct Source<'a> {
+pub(super) struct Source<'a> {
     world: &'a World,
     tenant: &'static str,
     name: &'static str,
@@ -24,7 +24,7 @@ struct Source<'a> {
 }
 
 impl<'a> Source<'a> {
-    async fn new(world: &'a World, tenant: &'static str, name: &'static str) -> Self {
+    pub(super) async fn new(world: &'a World, tenant: &'static str, name: &'static str) -> Self {
         world.wait_for_newest_format().await;
         let token = format!("0123456789abcdef0123456789abcdef-{tenant}-{name}");
         let source = Self { world, tenant, name, token };
@@ -32,11 +32,11 @@ impl<'a> Source<'a> {
         source
     }
 
-    async fn set(&self, settings: Value) {
+    pub(super) async fn set(&self, settings: Value) {
         self.world.put_tenant(self.tenant, json!({"settings": {"scimSources": {self.name: settings}}})).await;
     }
 
-    async fn ask(&self, method: &str, path: &str, body: &Value) -> TestAnswer {
+    pub(super) async fn ask(&self, method: &str, path: &str, body: &Value) -> TestAnswer {
         let body = if body.is_null() { String::new() } else { body.to_string() };
         let mut request =
             call(method, &format!("/t/{}/scim/v2/{path}", self.tenant), Some(&self.token), &body);
@@ -45,7 +45,7 @@ impl<'a> Source<'a> {
     }
 
     /// The body of an answer with this status.
-    async fn expect(&self, status: u16, method: &str, path: &str, body: &Value) -> Value {
+    pub(super) async fn expect(&self, status: u16, method: &str, path: &str, body: &Value) -> Value {
         let answer = self.ask(method, path, body).await;
         assert_eq!(answer.status, status, "{method} {path}: {}", answer.text());
         if status == 204 {
@@ -55,16 +55,16 @@ impl<'a> Source<'a> {
         answer.json()
     }
 
-    async fn get(&self, path: &str) -> Value {
+    pub(super) async fn get(&self, path: &str) -> Value {
         self.expect(200, "GET", path, &Value::Null).await
     }
 
     /// The id of the new resource.
-    async fn create(&self, endpoint: &str, body: Value) -> String {
+    pub(super) async fn create(&self, endpoint: &str, body: Value) -> String {
         text_of(&self.expect(201, "POST", endpoint, &body).await, "id")
     }
 
-    async fn patch(&self, path: &str, operations: Value) -> Value {
+    pub(super) async fn patch(&self, path: &str, operations: Value) -> Value {
         self.expect(if path.starts_with("Groups") { 204 } else { 200 }, "PATCH", path, &patch(&operations))
             .await
     }
@@ -79,7 +79,7 @@ impl<'a> Source<'a> {
     }
 }
 
-fn patch(operations: &Value) -> Value {
+pub(super) fn patch(operations: &Value) -> Value {
     json!({"schemas": ["urn:ietf:params:scim:api:messages:2.0:PatchOp"], "Operations": operations})
 }
 

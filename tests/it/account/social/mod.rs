@@ -98,7 +98,7 @@ impl PageBrowser<'_> {
     }
 
     /// Presses the button of the first link on the page of links.
-    async fn change_link(&mut self, how: &str) -> VisitedPage {
+    pub(super) async fn change_link(&mut self, how: &str) -> VisitedPage {
         let page = self.open("/account/providers?tenant_id=acme").await;
         let hidden = page.hidden();
         let fields: Vec<_> =

@@ -11,7 +11,7 @@ use crate::account::world::PASSWORD;
 
 impl PageBrowser<'_> {
     /// Asks for a code, and returns the page that takes it.
-    async fn ask_for_code(&mut self, email: &str) -> VisitedPage {
+    pub(super) async fn ask_for_code(&mut self, email: &str) -> VisitedPage {
         let asked = self.use_page(LOGIN, &[("email", email), ("do", "mail_code")]).await;
         self.follow(&asked).await
     }

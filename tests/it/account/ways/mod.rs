@@ -1,5 +1,6 @@
 //! The ways to log in besides passwords and OpenID Connect, and the rules that choose among them.
 
+mod access;
 mod address;
 mod authenticator;
 mod directory;

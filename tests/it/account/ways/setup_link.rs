@@ -9,10 +9,10 @@ use crate::account::pages::VisitedPage;
 use crate::account::world::{TokenPair, World};
 use crate::harness::directory::{DIRECTORY_PASSWORD, OpenLdap};
 
-const TOKEN: &str = "9d27c4e1b85f4a60a3e7d1c58b02f649";
+pub(super) const TOKEN: &str = "9d27c4e1b85f4a60a3e7d1c58b02f649";
 
 impl World {
-    async fn set_up(&self, part: &str, action: &str, fields: &[(&str, &str)]) -> VisitedPage {
+    pub(super) async fn set_up(&self, part: &str, action: &str, fields: &[(&str, &str)]) -> VisitedPage {
         let mut it = self.visitor();
         let page = it.open(&format!("/t/acme/setup?token={TOKEN}")).await;
         it.post(&page.action(), &[], &[&[("token", TOKEN), ("part", part), ("do", action)], fields].concat())
