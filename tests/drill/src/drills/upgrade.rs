@@ -4,17 +4,17 @@
 use std::path::Path;
 use std::time::Duration;
 
+use hellojohn_harness::cluster::{SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY};
 use tokio::process::Command;
 use tokio::time::sleep;
 
+use super::setup;
 use crate::net::NODES;
 use crate::people::DrillPeople;
+use crate::people::company::DrillCompany;
 use crate::report::DrillFigures;
 use crate::run::{DrillContext, DrillRun};
 use crate::shell;
-use hellojohn_harness::cluster::{SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY};
-
-use super::setup;
 
 /// Name of the drill.
 pub const NAME: &str = "upgrade";
@@ -49,12 +49,16 @@ pub async fn run(context: &DrillContext, from: &Path, dsn: &str) -> DrillFigures
 async fn there_and_back(run: &mut DrillRun, to: &Path, from: &Path, dsn: &str) -> Result<(), String> {
     let leader = run.leader().await?;
     let people = DrillPeople::start(&run.cluster.clients, leader).await?;
+    let mut company = DrillCompany::start(&run.cluster.clients, leader).await?;
     let in_doubt = run.load.in_doubt();
     let replaced = async {
-        // As docs/operations.md says: the schema first, while the older release runs.
+        if let Some(company) = &mut company {
+            company.check([false; NODES]).await?;
+        }
+        // As docs/upgrade.md says: the schema first, while the older release runs.
         migrate(to, dsn).await?;
-        replace_all(run, &people, to, true).await?;
-        replace_all(run, &people, from, false).await
+        replace_all(run, (&people, &mut company), to, true).await?;
+        replace_all(run, (&people, &mut company), from, false).await
     };
     let replaced = replaced.await;
     let seen = people.stop().await;
@@ -63,6 +67,9 @@ async fn there_and_back(run: &mut DrillRun, to: &Path, from: &Path, dsn: &str) -
         "people: {} requests, {} logins, {} steps from one release to the other",
         seen.requests, seen.logins, seen.across
     ));
+    if let Some(company) = company {
+        run.note(format!("company: {} links, written and used by both releases", company.links()));
+    }
     run.expect(seen.across > 0, "steps that one release began and the other went on with");
     let in_doubt = run.load.in_doubt() - in_doubt;
     run.expect(in_doubt == 0, &format!("no administrator's write in doubt, not {in_doubt}"));
@@ -72,11 +79,12 @@ async fn there_and_back(run: &mut DrillRun, to: &Path, from: &Path, dsn: &str) -
 /// Replaces every node by this build, the leader last.
 async fn replace_all(
     run: &mut DrillRun,
-    people: &DrillPeople,
+    (people, company): (&DrillPeople, &mut Option<DrillCompany>),
     binary: &Path,
     upgraded: bool,
 ) -> Result<(), String> {
     let leader = run.leader().await?;
+    let mut releases = [!upgraded; NODES];
     for node in (1..=NODES).map(|step| (leader + step) % NODES) {
         people.take_out(node).await?;
         run.cluster.terminate(node).await?;
@@ -84,6 +92,10 @@ async fn replace_all(
         run.cluster.start_node(node)?;
         run.cluster.healthy().await?;
         people.bring_back(node, upgraded);
+        releases.get_mut(node).into_iter().for_each(|release| *release = upgraded);
+        if let Some(company) = company {
+            company.check(releases).await?;
+        }
         sleep(TOGETHER).await;
         run.load.flows(20).await?;
         people.flow().await?;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use hellojohn_harness::client::NodeAnswer;
 use reqwest::{Method, Url};
 
 use super::journeys::DrillVisitor;
 use super::{CALLBACK, CLIENT, TENANT};
-use hellojohn_harness::client::NodeAnswer;
 
 /// The public URL of the nodes, which the browser asks for wherever it is sent.
 const ISSUER: &str = "http://id.example.test";
@@ -101,25 +101,9 @@ impl ScriptlessBrowser {
             Some(query) => format!("{}?{query}", url.path()),
             None => url.path().to_owned(),
         };
-        let cookies: Vec<String> = self.jar.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        let mut headers = vec![
-            ("host", url.host_str().unwrap_or_default().to_owned()),
-            ("accept", "text/html".to_owned()),
-            ("cookie", cookies.join("; ")),
-        ];
-        if form.is_some() {
-            headers.push(("content-type", "application/x-www-form-urlencoded".to_owned()));
-        }
+        let headers = headers_of(&self.jar, form.is_some());
         let answer = visitor.send(method, &path, &headers, form, &[200, 303]).await?;
-        for set in answer.headers.get_all("set-cookie") {
-            let Some((name, rest)) = set.to_str().ok().and_then(|set| set.split_once('=')) else { continue };
-            if rest.contains("Max-Age=0") {
-                self.jar.remove(name);
-            } else {
-                let value = rest.split(';').next().unwrap_or_default();
-                self.jar.insert(name.to_owned(), value.to_owned());
-            }
-        }
+        keep_cookies(&mut self.jar, &answer);
         Ok(answer)
     }
 }
@@ -138,4 +122,31 @@ fn after(text: &str, mark: &str) -> Option<String> {
         [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&#x27;", "'"), ("&#x2f;", "/"), ("&amp;", "&")];
     let value = rest.split('"').next()?.to_owned();
     Some(escapes.iter().fold(value, |value, (escape, sign)| value.replace(escape, sign)))
+}
+
+/// What a browser with these cookies sends.
+pub(super) fn headers_of(jar: &BTreeMap<String, String>, has_form: bool) -> Vec<(&'static str, String)> {
+    let cookies: Vec<String> = jar.iter().map(|(name, value)| format!("{name}={value}")).collect();
+    let mut headers = vec![
+        ("host", ISSUER.trim_start_matches("http://").to_owned()),
+        ("accept", "text/html".to_owned()),
+        ("cookie", cookies.join("; ")),
+    ];
+    if has_form {
+        headers.push(("content-type", "application/x-www-form-urlencoded".to_owned()));
+    }
+    headers
+}
+
+/// Follows the `Set-Cookie` of an answer.
+pub(super) fn keep_cookies(jar: &mut BTreeMap<String, String>, answer: &NodeAnswer) {
+    for set in answer.headers.get_all("set-cookie") {
+        let Some((name, rest)) = set.to_str().ok().and_then(|set| set.split_once('=')) else { continue };
+        if rest.contains("Max-Age=0") {
+            jar.remove(name);
+        } else {
+            let value = rest.split(';').next().unwrap_or_default();
+            jar.insert(name.to_owned(), value.to_owned());
+        }
+    }
 }

@@ -1,6 +1,7 @@
 //! People who use the cluster during an upgrade. A load balancer sends each of their requests to another node.
 
 mod browser;
+pub mod company;
 mod journeys;
 mod load_balancer;
 
@@ -8,6 +9,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use hellojohn_harness::until;
+use journeys::DrillVisitor;
+use load_balancer::LoadBalancer;
 use reqwest::Method;
 use serde_json::json;
 use tokio::task::JoinSet;
@@ -16,9 +20,6 @@ use tokio_util::sync::CancellationToken;
 
 use crate::cluster::node_clients::NodeClients;
 use crate::net::NODES;
-use hellojohn_harness::until;
-use journeys::DrillVisitor;
-use load_balancer::LoadBalancer;
 
 /// How many people are there at the same time. Hashing their passwords takes most of a small machine.
 const VISITORS: usize = 3;
@@ -124,16 +125,30 @@ async fn visit(shared: Arc<VisitorState>, number: usize, stop: CancellationToken
 }
 
 async fn make_tenant(directory: &NodeClients, leader: usize) -> Result<(), String> {
-    let tenant = format!("/v1/admin/tenants/{TENANT}");
     let client = json!({
         "name": "Web", "client_type": "public", "redirect_uris": [CALLBACK],
         "scopes": ["openid", "profile", "email"],
     });
-    let mut index = 0;
-    for (path, document) in
-        [(tenant.clone(), json!({"name": "People"})), (format!("{tenant}/clients/{CLIENT}"), client)]
-    {
-        let answer = directory.send(leader, Method::PUT, &path, &[], Some(&document)).await;
+    put_documents(
+        directory,
+        leader,
+        TENANT,
+        &[("", json!({"name": "People"})), (&format!("/clients/{CLIENT}"), client)],
+    )
+    .await
+}
+
+/// Makes documents below a tenant, and waits until every node has them.
+async fn put_documents(
+    directory: &NodeClients,
+    leader: usize,
+    tenant: &str,
+    documents: &[(&str, serde_json::Value)],
+) -> Result<(), String> {
+    let (tenant, mut index) = (format!("/v1/admin/tenants/{tenant}"), 0);
+    for (below, document) in documents {
+        let path = format!("{tenant}{below}");
+        let answer = directory.send(leader, Method::PUT, &path, &[], Some(document)).await;
         let answer = answer.map_err(|silence| format!("{path}: {silence:?}"))?;
         if answer.status != 201 {
             return Err(format!("{path}: {} {}", answer.status, answer.code()));
