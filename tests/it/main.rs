@@ -12,6 +12,7 @@ mod gating;
 mod harness;
 mod layers;
 mod limits;
+mod manual;
 mod monitoring;
 mod openapi;
 mod store;

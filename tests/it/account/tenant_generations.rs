@@ -20,7 +20,8 @@ use crate::harness::postgres::TestDb;
 /// Tables whose rows stay on purpose when their tenant is deleted.
 const KEPT: [&str; 2] = ["audit_events", "tenant_lives"];
 /// Tables that are emptied by name. The rows of all others depend on one of these.
-const ROOTS: [&str; 12] = [
+const ROOTS: [&str; 13] = [
+    "client_revocations",
     "saml_metadata",
     "scim_groups",
     "sms_counters",
@@ -378,4 +379,42 @@ async fn many_people_are_removed_in_portions() {
         .await
         .unwrap();
     assert_eq!(left, [("other".to_owned(), 1203)]);
+}
+
+/// The statements of docs/operations.md, as an operator pastes them.
+#[tokio::test]
+async fn the_manuals_statements_remove_the_users_of_a_deleted_or_earlier_tenant() {
+    let blocks = include_str!("../../../docs/operations.md").split("```sql").skip(1);
+    let statement = |start: &str| {
+        blocks.clone().find(|block| block.trim().starts_with(start)).unwrap().split("```").next().unwrap()
+    };
+    let (erase, give_up) = (statement("DO $$"), statement("UPDATE tenant_lives"));
+    assert!(ROOTS.iter().all(|table| erase.contains(&format!("'{table}'"))), "{erase}");
+
+    let world = World::new().await;
+    world.session("acme", "ann@example.com").await;
+    let mut connection = world.db.connection().await;
+    assert!(sqlx::query(erase).execute(&mut connection).await.is_err(), "the tenant is not deleted");
+    world
+        .sql(
+            "UPDATE tenant_lives SET cluster_id = gen_random_uuid(), revision = 0, created_at = '2020-01-01'",
+        )
+        .await;
+    let cluster = world.plane.view().formation().unwrap().cluster_id.to_string();
+    sqlx::query(sqlx::AssertSqlSafe(give_up.replace("CLUSTER_ID", &cluster)))
+        .execute(&mut connection)
+        .await
+        .unwrap();
+    let (_, router) = world.twin(&Choice::default());
+    let ben =
+        json!({"tenant_id": "acme", "client_id": "web", "email": "ben@example.com", "password": PASSWORD});
+    let registered =
+        super::world::send(&router, super::world::call("POST", "/v1/auth/register", None, &ben.to_string()))
+            .await;
+    assert_eq!((registered.status.as_u16(), world.count(PEOPLE).await), (201, 1));
+
+    world.ask("DELETE", "/v1/admin/tenants/acme", &world.root(), json!({})).await;
+    world.sql(erase).await;
+    assert_eq!(world.count(PEOPLE).await, 0);
+    world.end().await;
 }
