@@ -37,10 +37,15 @@ pub struct LinkedUser {
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
     /// Id of the user, which is the claim sub
-    #[arg(long = "user", value_name = "ID")]
+    #[arg(long = "user", value_name = "ID", value_parser = user_id)]
     id: Uuid,
     #[command(flatten)]
     connection: ApiConnection,
+}
+
+fn user_id(text: &str) -> Result<Uuid, &'static str> {
+    Uuid::try_parse(text)
+        .map_err(|_| "must be the user's id, a UUID; GET /v1/admin/users?tenant_id=SLUG&q=EMAIL finds it")
 }
 
 impl LinkedUser {
@@ -55,6 +60,7 @@ impl LinksCommand {
         let api = user.connection.authorised(context).await?;
         if let Self::Remove { link, .. } = self {
             api.delete(&user.path(&format!("/{link}"))).await?;
+            context.terminal.note(&format!("link {link} is removed; these links are left:"));
         }
         let body = api.get(&user.path("")).await?.body;
         let links = body["items"].as_array().map(Vec::as_slice).unwrap_or_default();
