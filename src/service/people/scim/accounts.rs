@@ -211,23 +211,27 @@ pub(super) fn is_off(attributes: &ScimObject) -> bool {
     attributes.get("active") == Some(&Value::Bool(false))
 }
 
-/// A user who is switched off stays so unless `active` is sent (RFC 7644 §3.5.1), and stays the same user.
+/// Completes a user that is sent as a whole. One who is switched off stays so unless `active` is sent (RFC 7644 §3.5.1).
+pub(super) fn keep_status(before: Option<&ScimObject>, after: &mut ScimObject) {
+    let switched_off = before.filter(|before| is_off(before));
+    after.entry("active").or_insert(Value::Bool(switched_off.is_none()));
+    if let Some(holder) = switched_off.and_then(|before| before.get("externalId")) {
+        after.entry("externalId").or_insert_with(|| holder.clone());
+    }
+}
+
+/// A user who is switched off stays the same user.
 ///
 /// # Errors
 /// `email_taken` for another `externalId`: Entra ID finds a former holder by `userName`, and patches that resource for the successor.
-pub(super) fn keep_status_and_holder(before: Option<&ScimObject>, after: &mut ScimObject) -> Result<()> {
-    let Some(before) = before.filter(|before| is_off(before)) else {
-        after.entry("active").or_insert(Value::Bool(true));
-        return Ok(());
-    };
-    after.entry("active").or_insert(Value::Bool(false));
-    match before.get("externalId") {
-        Some(holder) if after.entry("externalId").or_insert_with(|| holder.clone()) != holder => {
-            let detail = "a user who is switched off keeps their externalId; delete this resource, and create one for the successor";
-            Err(Error::new(Code::EmailTaken).detail(detail))
-        }
-        _ => Ok(()),
+pub(super) fn check_holder(before: &ScimObject, after: &ScimObject) -> Result<()> {
+    if is_off(before)
+        && before.get("externalId").zip(after.get("externalId")).is_some_and(|(old, new)| old != new)
+    {
+        let detail = "a user who is switched off keeps their externalId; delete this resource, and create one for the successor";
+        return Err(Error::new(Code::EmailTaken).detail(detail));
     }
+    Ok(())
 }
 
 /// The primary address, else that of work, else any, else a `userName` that is one.

@@ -158,7 +158,10 @@ impl PeopleService {
         sent: &Value,
     ) -> Result<ScimResource> {
         check_tenant(&caller.entry.tenant)?;
-        let (attributes, now) = (kind.read(sent)?, self.0.clock.now());
+        let (mut attributes, now) = (kind.read(sent)?, self.0.clock.now());
+        if kind == ScimKind::User {
+            accounts::keep_status(None, &mut attributes);
+        }
         let new =
             ScimResource { id: rng::uuid(self.0.rng.as_ref()), attributes, created_at: now, updated_at: now };
         self.save_scim(self.begin_scim(caller, true).await?, caller, kind, None, new).await
@@ -189,6 +192,12 @@ impl PeopleService {
             }
             attributes.clone_from(&before.attributes);
             attributes.insert("active".to_owned(), false.into());
+        }
+        if kind == ScimKind::User {
+            if matches!(change, ScimChange::Replace(_)) {
+                accounts::keep_status(Some(&before.attributes), &mut attributes);
+            }
+            accounts::check_holder(&before.attributes, &attributes)?;
         }
         let after = ScimResource { attributes, updated_at: self.0.clock.now(), ..before };
         self.save_scim(work, caller, kind, Some(&before.attributes), after).await
@@ -223,9 +232,7 @@ impl PeopleService {
         if serde_json::to_vec(&resource.attributes).map_err(Error::internal)?.len() > MAX_RESOURCE {
             return Err(ScimFault::new("tooMany", "a resource may have 64 KiB, without its members").into());
         }
-        if kind == ScimKind::User {
-            accounts::keep_status_and_holder(before, &mut resource.attributes)?;
-        }
+
         check_unique(&mut work, caller, kind, &resource).await?;
         let action = match kind {
             ScimKind::User => self.save_account(&mut work, caller, before, &mut resource).await?,
