@@ -25,7 +25,7 @@ async fn a_link_sets_up_tries_and_switches_on_its_own_parts_and_nothing_else() {
     let Some(ldap) = OpenLdap::start() else { return };
     let rival = json!({"server": "ldaps://rival.example", "baseDn": "dc=rival", "domains": ["rival.example"], "enabled": false});
     let links = json!({"corp": {"token": TOKEN, "domains": ["corp.example"]}});
-    let mailing = Mailing::with_ways(json!({"setupLinks": links, "directories": {"rival": rival}})).await;
+    let mailing = Mailing::with_ways(json!({"budgets": {"directoryNetworks": ["127.0.0.1"]}, "setupLinks": links, "directories": {"rival": rival}})).await;
     let (world, settings) = (&mailing.world, ldap.settings());
     let open = async |path: &str| world.visitor().open(path).await;
     let page = open(&format!("/t/acme/setup?token={TOKEN}")).await;
