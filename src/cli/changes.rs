@@ -15,21 +15,23 @@ const CHANGES: &str = "/v1/admin/changes";
 /// The commands below `changes`.
 #[derive(Debug, Subcommand)]
 pub enum ChangesCommand {
-    /// List changes of tenants, clients, scopes, keys and members, the newest first
+    /// List changes to tenants, clients, scopes, keys and cluster members, newest first
     ///
-    /// One page; with --output json it has the `next_cursor` of the next one.
+    /// The command prints one page. With --output json, the field `next_cursor` holds the cursor of the next page.
     #[command(after_long_help = "Examples:
   hellojohn changes list
   hellojohn changes list --tenant acme --target grafana")]
     List(ListChanges),
-    /// Show the members that a change touched, before and after
+    /// Show the fields of a change, with their old and new values
     #[command(after_long_help = "Examples:
   hellojohn changes show 42-9f3ac1")]
     Show(OneChange),
-    /// Put back the members that a change touched
+    /// Restore the values that the fields had before a change
     ///
-    /// The revert is a new change. The exit code is 4 if a later change has touched one of the members, and for changes
-    /// that have no revert: new and deleted documents, secrets, keys and members of the cluster.
+    /// The revert is recorded as a new change. It is refused if one of the fields was changed again later.
+    ///
+    /// You cannot revert the creation or deletion of a document, or a change to secrets, keys or cluster members.
+    /// In all these cases, the exit code is 4.
     #[command(after_long_help = "Examples:
   hellojohn changes revert 42-9f3ac1")]
     Revert(OneChange),
@@ -37,16 +39,16 @@ pub enum ChangesCommand {
 
 #[derive(Debug, Args)]
 pub struct ListChanges {
-    /// Changes of this tenant
+    /// Only changes to this tenant
     #[arg(long, value_name = "SLUG")]
     tenant: Option<String>,
-    /// Changes of this client, key or node
+    /// Only changes to this client, key or node
     #[arg(long, value_name = "NAME")]
     target: Option<String>,
     /// Number of changes on a page
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=200))]
     limit: u32,
-    /// Continue after a page: its next_cursor
+    /// The next_cursor of the previous page
     #[arg(long, value_name = "CURSOR")]
     cursor: Option<String>,
     #[command(flatten)]
@@ -55,7 +57,7 @@ pub struct ListChanges {
 
 #[derive(Debug, Args)]
 pub struct OneChange {
-    /// The id of the change, as `changes list` shows it
+    /// Id of the change, as 'changes list' shows it
     #[arg(value_name = "ID")]
     id: ChangeId,
     #[command(flatten)]
@@ -114,7 +116,7 @@ fn listed(page: &Value) -> String {
         columns.iter().map(|column| cell(change, column)).chain([touched]).collect()
     };
     let rows: Vec<Vec<String>> = page["items"].as_array().into_iter().flatten().map(row).collect();
-    table(&["ID", "TIME", "TENANT", "ACTION", "TARGET", "ACTOR", "MEMBERS"], &rows, "no changes")
+    table(&["ID", "TIME", "TENANT", "ACTION", "TARGET", "ACTOR", "FIELDS"], &rows, "no changes")
 }
 
 fn facts(change: &Value) -> String {
@@ -125,7 +127,7 @@ fn facts(change: &Value) -> String {
         ("action", cell(change, "/action")),
         ("target", cell(change, "/target")),
         ("actor", cell(change, "/actor")),
-        ("address", cell(change, "/ip")),
+        ("IP address", cell(change, "/ip")),
         ("request", cell(change, "/request_id")),
         ("no revert", cell(change, "/no_revert")),
     ])

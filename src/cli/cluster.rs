@@ -29,36 +29,39 @@ use super::terminal::{cell, table};
 
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
-    /// Show role, term, applied index and readiness of one node or all nodes
+    /// Show the role, term, applied index and readiness of one node or all nodes
     ///
-    /// Asks GET /readyz, which needs no credentials. The exit code is 5 when a node is not ready or does not
-    /// answer.
+    /// The command calls GET /readyz, which needs no credentials. The exit code is 5 if a node is unreachable or
+    /// not ready.
     #[command(after_long_help = "Examples:
   hellojohn cluster status
   hellojohn cluster status --all --url http://localhost:8081
   hellojohn cluster status --output json | jq .nodes[0].readyz.cluster.raft")]
     Status(ClusterStatus),
     Wait(wait::Wait),
-    /// List, add, promote and remove members
+    /// List, add, promote and remove cluster members
     #[command(subcommand)]
     Members(MembersCommand),
-    /// Hand the leadership to another voter, for example before restarting the leader's machine
+    /// Transfer the leadership to another voter, for example before you restart the leader's machine
     ///
-    /// The leader finishes the current write, waits until its successor has the whole log, and lets it be
-    /// elected at once. Nothing is lost, and writes wait for some milliseconds. A node that is stopped by SIGTERM
-    /// does the same by itself.
+    /// The leader finishes the current write. It waits until its successor has the whole log, and then triggers the
+    /// election. Writes pause for some milliseconds, and none is lost.
+    ///
+    /// A leader that receives SIGTERM transfers the leadership automatically.
     #[command(after_long_help = "Examples:
   hellojohn cluster step-down
   hellojohn cluster step-down --to node2")]
     StepDown(StepDownCommand),
-    /// Raise the format that the cluster writes, at the end of an upgrade
+    /// Raise the cluster's data format to finish an upgrade
     #[command(subcommand)]
     Format(format::FormatCommand),
-    /// Make a development CA and a certificate for each node
+    /// Create a development CA and a certificate for each node
     ///
-    /// Each certificate has the node's name as its only DNS name, beside those of --san, and is good for both
-    /// ends of a connection. A CA that is in the directory already is used again, so that nodes can be added.
-    /// In production take certificates from your own CA.
+    /// The DNS names of a certificate are the node's name and the names from --san. Each certificate is valid for
+    /// both client and server authentication. If the directory already contains a CA, the command reuses it, so you
+    /// can add nodes later.
+    ///
+    /// In production, use certificates from your own CA.
     #[command(after_long_help = "Examples:
   hellojohn cluster certs --out .local/certs --node node1 --node node2 --node node3
   hellojohn cluster certs --out certs --node n4 --san raft.example.com")]
@@ -72,7 +75,10 @@ pub enum ClusterCommand {
 
 #[derive(Debug, Args)]
 pub struct ClusterStatus {
-    /// Ask every node of LEADER_REDIRECTS (from the environment, else as the node at --url knows them)
+    /// Show every node in LEADER_REDIRECTS
+    ///
+    /// The command reads LEADER_REDIRECTS from the environment. If it is unset there, the node at --url supplies
+    /// the list.
     #[arg(long)]
     all: bool,
     #[command(flatten)]
@@ -81,16 +87,16 @@ pub struct ClusterStatus {
 
 #[derive(Debug, Args)]
 pub struct Certs {
-    /// Directory for the files; made if absent
+    /// Directory for the files; created if missing
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
     /// Name of a node (its NODE_ID); repeatable
     #[arg(long = "node", value_name = "NAME", required = true)]
     nodes: Vec<String>,
-    /// Another DNS name for every certificate, such as RAFT_TLS_SERVER_NAME; repeatable
+    /// Additional DNS name for every certificate, such as RAFT_TLS_SERVER_NAME; repeatable
     #[arg(long = "san", value_name = "NAME")]
     sans: Vec<String>,
-    /// Replace certificates of these nodes that exist; the CA is never replaced
+    /// Replace existing certificates of these nodes. The CA is always kept
     #[arg(long)]
     overwrite: bool,
 }

@@ -14,7 +14,7 @@ use super::tree::Cli;
   hellojohn completions zsh > \"${fpath[1]}/_hellojohn\"
   hellojohn completions fish > ~/.config/fish/completions/hellojohn.fish")]
 pub struct Completions {
-    /// Shell
+    /// Shell that will load the script
     shell: Shell,
 }
 

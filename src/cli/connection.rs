@@ -30,8 +30,8 @@ const CERTIFICATE: &str = "SERVER_TLS_CERT_FILE";
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Connection")]
 pub struct NodeAddress {
-    /// Address of a node or of the load balancer [env: HELLOJOHN_ADMIN_URL] [default: SERVER_ADDR of these
-    /// settings, else http://localhost:8080]
+    /// URL of a node or of the load balancer [env: HELLOJOHN_ADMIN_URL] [default: the configured SERVER_ADDR, or
+    /// http://localhost:8080]
     #[arg(long, value_name = "URL", value_parser = url)]
     pub url: Option<BaseUrl>,
 }
@@ -43,15 +43,16 @@ pub struct ApiConnection {
     /// The address.
     #[command(flatten)]
     pub address: NodeAddress,
-    /// Access token; the variable is safer, because other users can see a command line [env: HELLOJOHN_BEARER]
+    /// Access token. Prefer the variable, because other users of the host can see a command line [env:
+    /// HELLOJOHN_BEARER]
     ///
-    /// Without a token the command logs in with HELLOJOHN_EMAIL, HELLOJOHN_PASSWORD, HELLOJOHN_TENANT_ID (local)
-    /// and HELLOJOHN_CLIENT_ID (local-web); where the account has a second factor also with HELLOJOHN_MFA_CODE, a code
-    /// of its app or a recovery code.
+    /// Without a token, the command logs in with HELLOJOHN_EMAIL and HELLOJOHN_PASSWORD. HELLOJOHN_TENANT_ID
+    /// (default: local) and HELLOJOHN_CLIENT_ID (default: local-web) select the tenant and the client. For a user
+    /// with MFA, set HELLOJOHN_MFA_CODE to a TOTP code or a recovery code.
     #[arg(long, value_name = "TOKEN", value_parser = secret)]
     pub bearer: Option<SecretString>,
-    /// Further host to which the command may follow the leader with its credentials; repeatable
-    /// [env: LEADER_REDIRECT_ALLOWED_HOSTS]
+    /// Additional host that may receive the credentials when the command follows the leader; repeatable [env:
+    /// LEADER_REDIRECT_ALLOWED_HOSTS]
     #[arg(long = "allow-host", value_name = "HOST[:PORT]", value_parser = host, value_delimiter = ',')]
     pub allow_hosts: Vec<HostPattern>,
 }
@@ -170,7 +171,7 @@ fn without_credentials(variables: &Variables) -> CommandError {
     failure.remedy(if on_a_node {
         format!(
             "this host holds SIGNING_MASTER_KEY, so an administrator's command can have a token of its own: export \
-             {BEARER}=$(hellojohn admin mint-token), with the options that this command was given; to speak for a person: \
+             {BEARER}=$(hellojohn admin mint-token), with the options that this command was given; to log in as a user: \
              export {EMAIL} and {PASSWORD}"
         )
     } else {

@@ -11,15 +11,17 @@ use super::terminal::{cell, pairs, table};
 
 /// Explain a token, a request id or an authorization request
 ///
-/// Tells what it is, why it was refused and what to do. Each node remembers its last 10,000 refusals, and all nodes
-/// are asked. Nothing is stored. Give a token on standard input, so that it stays out of the shell's history.
+/// The command shows what the input is, why it was refused and what to do. Each node remembers its last 10,000
+/// refusals, and all nodes are searched. The input is not stored.
+///
+/// Pass a token on standard input to keep it out of the shell's history.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn explain 0f9c6a3e5b0d4c7f8a1b2c3d4e5f6071
   hellojohn explain 'https://id.example.com/oauth2/authorize?client_id=grafana&response_type=code'
   echo \"$TOKEN\" | hellojohn explain -")]
 pub struct Explain {
-    /// The token, request id or address; - for standard input
+    /// Token, request id or URL, or - for standard input
     #[arg(value_name = "TEXT")]
     text: String,
     #[command(flatten)]

@@ -18,14 +18,14 @@ const ANSWER: Duration = Duration::from_secs(3);
 
 /// Check that the node on this host is alive
 ///
-/// Asks GET /livez at SERVER_ADDR, never the load balancer. Give the command the options of the node (--config,
-/// --env, --env-file); it needs no master keys. The exit code is 0 or 1, as container engines expect.
+/// The command calls GET /livez directly at SERVER_ADDR. Run it with the node's options (--config, --env,
+/// --env-file). It needs no master keys. The exit code is 0 or 1, as container engines expect.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn healthcheck
   hellojohn --env-file /etc/hellojohn/node.env healthcheck --ready")]
 pub struct Healthcheck {
-    /// Ask GET /readyz instead: whether the node can serve people
+    /// Call GET /readyz instead, to check that the node can serve users
     #[arg(long)]
     ready: bool,
 }

@@ -16,35 +16,36 @@ use super::terminal::{cell, pairs, table};
 
 #[derive(Debug, Subcommand)]
 pub enum KeysCommand {
-    /// List the keys with their states
+    /// List the signing keys and their states
     ///
-    /// next: published, not signing yet. active: signs. retiring: signs no more, published until its time.
-    /// retired: no longer published.
+    /// A 'next' key is published and will sign later. An 'active' key signs tokens. A 'retiring' key has stopped
+    /// signing, and stays published until its grace period expires. A 'retired' key is unpublished.
     #[command(after_long_help = "Examples:
   hellojohn keys list
   hellojohn keys list --tenant acme --output json")]
     List(ListKeys),
     /// Replace the signing key
     ///
-    /// The old key stays published for the grace, so that tokens signed with it verify until they expire.
-    /// Without --activate now, the new key signs once every node that answers has it.
+    /// The old key stays published for the grace period, so that applications can verify its tokens until they
+    /// expire. By default, the new key starts to sign when every reachable node has it.
     #[command(after_long_help = "Examples:
   hellojohn keys rotate --grace-seconds 3600
   hellojohn keys rotate --tenant acme
   hellojohn keys rotate --alg RS256 --prepublish-seconds 86400
   hellojohn keys rotate --activate now --grace-seconds 0     # after a compromise")]
     Rotate(Rotate),
-    /// Replace the signing key, and keep the old one published for a time
+    /// Replace the signing key, and keep the old one published for a given time
     ///
-    /// The same as 'keys rotate' with the time as grace: a new key signs from now on, and the leader retires the
-    /// old one when the time is over. Keys whose grace is over are retired without any command.
+    /// This is 'keys rotate' with --retire-after as the grace period. The leader retires the old key automatically
+    /// when the grace period expires.
     #[command(after_long_help = "Examples:
   hellojohn keys retire --retire-after 168h
   hellojohn keys retire --retire-after 1h --tenant acme")]
     Retire(Retire),
-    /// List the keys and change none; this is what 'keys -retire' of older systems does here
+    /// List the signing keys, for scripts that call 'keys -retire'
     ///
-    /// There the command removed old keys. Here the leader does so by itself when their grace is over.
+    /// In older systems, 'keys -retire' removed old keys. This command changes no key. The leader retires each key
+    /// automatically when its grace period expires.
     #[command(after_long_help = "Examples:
   hellojohn keys retire-due --retire-after 168h")]
     RetireDue(RetireDue),
@@ -52,7 +53,7 @@ pub enum KeysCommand {
 
 #[derive(Debug, Args)]
 pub struct RetireDue {
-    /// Has no effect: each key got its time when it was replaced
+    /// Ignored, because a key's grace period is set when the key is replaced
     #[arg(long, value_name = "DURATION", value_parser = whole_seconds)]
     retire_after: Option<u32>,
     #[command(flatten)]
@@ -71,7 +72,7 @@ pub struct ListKeys {
 /// When a new key starts to sign.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum ActivationChoice {
-    /// At once.
+    /// Immediately.
     Now,
 }
 
@@ -104,13 +105,13 @@ pub struct Rotate {
     /// Tenant that has its own keys [default: the global keys]
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Option<Slug>,
-    /// Seconds that the old key stays published [default: as long as its tokens live]
+    /// Seconds that the old key stays published [default: until its tokens expire]
     #[arg(long, value_name = "N")]
     grace_seconds: Option<u32>,
     /// Seconds that the new key is published before it signs
     #[arg(long, value_name = "N")]
     prepublish_seconds: Option<u32>,
-    /// Sign at once, without waiting until every node has the key
+    /// Sign with the new key immediately, even before every node has it
     #[arg(long, value_name = "WHEN", conflicts_with = "prepublish_seconds")]
     activate: Option<ActivationChoice>,
     /// Algorithm of the key [default: all]
@@ -122,7 +123,7 @@ pub struct Rotate {
 
 #[derive(Debug, Args)]
 pub struct Retire {
-    /// How long the old key stays published: 168h, 7d, 30m
+    /// How long the old key stays published, such as 168h, 7d or 30m
     #[arg(long, value_name = "DURATION", value_parser = whole_seconds)]
     retire_after: u32,
     /// Tenant that has its own keys [default: the global keys]

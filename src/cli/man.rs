@@ -14,7 +14,7 @@ use super::tree::Cli;
   hellojohn man /usr/local/share/man/man1
   hellojohn man pages && man -l pages/hellojohn-seed.1")]
 pub struct Man {
-    /// Directory for the pages; made if absent
+    /// Directory for the pages; created if missing
     #[arg(value_name = "DIR")]
     out: PathBuf,
 }

@@ -9,16 +9,19 @@ use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use crate::boot::{self, BootError, ConfigReader};
 
-/// Run a node until SIGTERM or Ctrl-C; the default command
+/// Run a node until SIGTERM or Ctrl-C (the default command)
 ///
-/// The configuration comes from defaults, config.yaml, .env, the environment and --set, later ones winning.
-/// The first signal drains requests that are in work, a second one stops at once.
+/// The node reads its settings from the defaults, config.yaml, .env, the environment and --set. A later source
+/// overrides an earlier one.
+///
+/// After the first signal, the node finishes its running requests and stops. A second signal skips to the next step
+/// of the shutdown.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn serve
   hellojohn --config /etc/hellojohn/config.yaml
   hellojohn --env-file .local/node1.env serve --set server.addr=:8081
-  hellojohn -env                              # nothing but the environment")]
+  hellojohn -env                              # read only the environment")]
 pub struct Serve {}
 
 impl Serve {

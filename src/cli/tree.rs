@@ -29,17 +29,17 @@ static VERSION: LazyLock<String> = LazyLock::new(|| crate::BUILD.to_string());
 
 /// hellojohn: a multi-tenant identity provider with a replicated control plane
 ///
-/// Without a command it serves. Client commands talk to the HTTP API of a node and follow the leader by
-/// themselves; they take their address and credentials from HELLOJOHN_* variables.
+/// Without a command, hellojohn runs a node. Administration commands call the HTTP API of a node and follow the
+/// leader automatically. They read the URL and the credentials from the HELLOJOHN_* variables.
 #[derive(Debug, Parser)]
 #[command(
     name = "hellojohn",
     version = VERSION.as_str(),
     after_long_help = "Examples:
-  hellojohn dev                               # everything for one machine, nothing to set up
+  hellojohn dev                               # run a node and PostgreSQL for development
   hellojohn --config config.yaml              # run a node
-  hellojohn config check                      # is the configuration valid?
-  hellojohn cluster status --all              # how are the nodes doing?
+  hellojohn config check                      # validate the configuration
+  hellojohn cluster status --all              # show the state of every node
   export HELLOJOHN_BEARER=$(hellojohn admin mint-token)
   hellojohn admin tenants put acme --name Acme
 
@@ -62,16 +62,16 @@ pub struct Globals {
     /// Configuration file instead of config.yaml or configs/config.yaml
     #[arg(long, global = true, value_name = "FILE")]
     pub config: Option<PathBuf>,
-    /// Read no configuration file, only the environment (also -env)
+    /// Read the environment and skip the configuration file (also -env)
     #[arg(long = "env", global = true)]
     pub env_only: bool,
-    /// File of NAME=value lines instead of .env; the environment wins over it (also -env-file)
+    /// File of NAME=value lines to read instead of .env (also -env-file). The environment overrides it
     #[arg(long, global = true, value_name = "FILE")]
     pub env_file: Option<PathBuf>,
-    /// Set one setting, over everything else; repeatable
+    /// Override one setting, whatever its other sources say; repeatable
     #[arg(long = "set", global = true, value_name = "SECTION.KEY=VALUE", value_parser = flag)]
     pub set: Vec<Flag>,
-    /// Form of the output
+    /// Output format
     #[arg(long, global = true, value_enum, default_value_t = Output::Human, value_name = "FORM")]
     pub output: Output,
 }
@@ -90,10 +90,10 @@ pub enum TopCommand {
     /// Administer tenants, clients and scopes
     #[command(subcommand)]
     Admin(AdminCommand),
-    /// Import people, and reset second factors
+    /// Import users, and reset a user's MFA
     #[command(subcommand)]
     Users(UsersCommand),
-    /// See who changed what, and revert it
+    /// List, show and revert configuration changes
     #[command(subcommand)]
     Changes(ChangesCommand),
     Explain(Explain),

@@ -7,9 +7,9 @@ use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::{cell, pairs};
 
-/// Show the account that the credentials belong to
+/// Show the user that the credentials belong to
 ///
-/// Asks GET /v1/me with the token, so it also tells whether the token still works.
+/// The command calls GET /v1/me, so it also checks that the token is still valid.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   HELLOJOHN_EMAIL=admin@example.com HELLOJOHN_PASSWORD=… hellojohn whoami

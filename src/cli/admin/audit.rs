@@ -12,46 +12,46 @@ use crate::cli::terminal::{cell, table};
 /// How an event ended.
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum OutcomeChoice {
-    /// Done.
+    /// The action succeeded.
     Ok,
-    /// Refused.
+    /// The action was refused.
     Refused,
 }
 
-/// List security events, the newest first
+/// List audit events, newest first
 ///
-/// One page; with --output json it has the `next_cursor` of the next one.
+/// The command prints one page. With --output json, the field `next_cursor` holds the cursor of the next page.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn admin audit --tenant acme --action user.login --outcome refused
   hellojohn admin audit --actor local/$ID --from 2026-01-01T00:00:00Z
   hellojohn admin audit --tenant acme --limit 200 --output json --cursor \"$NEXT\"")]
 pub struct ShowAudit {
-    /// Events of this tenant; _system for the cluster. Without it, all events in the global database
+    /// Only events of this tenant, or _system for the cluster [default: all events in the global database]
     #[arg(long, value_name = "SLUG")]
     tenant: Option<String>,
-    /// Events by this actor: tenant/subject
+    /// Only events by this actor, written as tenant/subject
     #[arg(long, value_name = "ACTOR")]
     actor: Option<String>,
-    /// Events of this kind, such as user.login
+    /// Only events with this action, such as user.login
     #[arg(long, value_name = "ACTION")]
     action: Option<String>,
-    /// Events about this account or client, by its id
+    /// Only events about the user or client with this id
     #[arg(long, value_name = "TARGET")]
     target: Option<String>,
-    /// Events with this outcome
+    /// Only events with this outcome
     #[arg(long, value_name = "OUTCOME")]
     outcome: Option<OutcomeChoice>,
-    /// Not before this time (RFC 3339)
+    /// Only events at or after this time (RFC 3339)
     #[arg(long, value_name = "TIME")]
     from: Option<String>,
-    /// Before this time (RFC 3339)
+    /// Only events before this time (RFC 3339)
     #[arg(long, value_name = "TIME")]
     to: Option<String>,
     /// Number of events on a page
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=200))]
     limit: u32,
-    /// Continue after a page: its next_cursor
+    /// The next_cursor of the previous page
     #[arg(long, value_name = "CURSOR")]
     cursor: Option<String>,
     #[command(flatten)]
@@ -77,7 +77,7 @@ impl ShowAudit {
             let row = |item: &Value| columns.iter().map(|column| cell(item, column)).collect();
             let rows: Vec<Vec<String>> = items.map(row).collect();
             let headings =
-                ["TIME", "TENANT", "ACTION", "OUTCOME", "REASON", "ACTOR", "TARGET", "CLIENT", "ADDRESS"];
+                ["TIME", "TENANT", "ACTION", "OUTCOME", "REASON", "ACTOR", "TARGET", "CLIENT", "IP ADDRESS"];
             table(&headings, &rows, "no events")
         })?;
         Ok(ExitKind::Ok)

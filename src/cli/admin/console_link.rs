@@ -12,15 +12,18 @@ use crate::boot::node_name;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
 
-/// Print an address that opens the console's cluster page without a login
+/// Print a URL that opens the console's cluster page without a login
 ///
-/// Works while PostgreSQL is down. Run it on the host of a node, with the node's options (--config, --env, --env-file).
-/// The address works once, within five minutes, at that node. The session lasts an hour, at every node.
+/// Run the command on the host of a node, with the node's options (--config, --env, --env-file). It also works
+/// while PostgreSQL is down.
+///
+/// The URL works once, and only at that node. It expires after five minutes. The session that it opens is valid at
+/// every node for one hour.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn --env-file .local/node1.env admin console-link --sub alice")]
 pub struct ConsoleLink {
-    /// Name in the audit log for everything that is done in the session
+    /// Name that the audit log records for the session's actions
     #[arg(long, value_name = "NAME", default_value = "console-link")]
     sub: String,
 }

@@ -16,14 +16,15 @@ pub enum LinksCommand {
     #[command(after_long_help = "Examples:
   hellojohn admin links list --tenant acme --user 6f1c2a54-0000-4000-8000-000000000001")]
     List(LinkedUser),
-    /// Remove a link of a user, with the roles that its source has mapped
+    /// Remove a link of a user, and the roles that were mapped from its source
     ///
-    /// If the link is a login method, the user's sessions end. A later login can link the account again by its email address.
+    /// If the link is a login method, the user's sessions are revoked. A later login can link the user again by
+    /// email address.
     #[command(after_long_help = "Examples:
   hellojohn admin links remove --tenant acme --user 6f1c2a54-0000-4000-8000-000000000001 \\
       0b9e41d7-5c3a-8f12-d6e0-7a4c19b2f835")]
     Remove {
-        /// Id of the link in the list
+        /// Id of the link, as 'admin links list' shows it
         #[arg(value_name = "LINK")]
         link: Uuid,
         #[command(flatten)]
@@ -36,7 +37,7 @@ pub struct LinkedUser {
     /// Tenant of the user
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
-    /// Id of the user, which is the claim sub
+    /// Id of the user (the claim sub)
     #[arg(long = "user", value_name = "ID", value_parser = user_id)]
     id: Uuid,
     #[command(flatten)]

@@ -25,20 +25,21 @@ use crate::cli::terminal::Output;
 /// Most key files that are read.
 const MAX_KEYS: usize = 1_000;
 
-/// Make a short-lived administrator token on the host of a node
+/// Create a short-lived administrator token on the host of a node
 ///
-/// Works without a server and without a database. The user must be able to read SIGNING_MASTER_KEY and the files
-/// under CONTROL_PLANE_FS_ROOT. Prints only the token. Give the command the options of the node (--config, --env,
-/// --env-file), so that it finds the same configuration.
+/// Run the command with the node's options (--config, --env, --env-file), so that it finds the same configuration.
+/// It must be able to read SIGNING_MASTER_KEY and the files under CONTROL_PLANE_FS_ROOT.
+///
+/// The command prints only the token. It also works while the node or the database is down.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   export HELLOJOHN_BEARER=$(hellojohn admin mint-token)
   hellojohn --env-file .local/env admin mint-token --sub alice --ttl 10m")]
 pub struct MintToken {
-    /// Name in the audit log for everything that is done with the token
+    /// Name that the audit log records for the token's actions
     #[arg(long, value_name = "NAME", default_value = "break-glass")]
     sub: String,
-    /// Lifetime, 1s to 10m
+    /// Lifetime of the token, from 1s to 10m
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_ttl)]
     ttl: Duration,
 }

@@ -37,10 +37,10 @@ pub enum AdminCommand {
     /// List, show, create, change and delete the clients of a tenant
     #[command(subcommand)]
     Clients(ClientsCommand),
-    /// Show and change the scope catalogue of a tenant
+    /// Show and change the scopes of a tenant
     #[command(subcommand)]
     Scopes(ScopesCommand),
-    /// List and remove the links of a user to providers, directories and SCIM sources
+    /// List and remove a user's links to identity providers, directories and SCIM sources
     #[command(subcommand)]
     Links(LinksCommand),
 }

@@ -7,7 +7,7 @@ use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
 use crate::cli::terminal::{cell, pairs};
 
-/// Check whether the credentials are an administrator's
+/// Check that the credentials belong to an administrator
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   HELLOJOHN_BEARER=$(hellojohn admin mint-token) hellojohn admin ping

@@ -23,9 +23,11 @@ pub enum ScopesCommand {
     Get(GetScopes),
     /// Replace the scopes of a tenant, or add to them
     ///
-    /// With a name it adds or changes this scope and leaves the others. The file is
-    /// {"scopes": [{"name", "description", "claims"}]} or the bare list; - reads standard input. A scope that a client
-    /// or a consent uses cannot be removed.
+    /// With SCOPE, the command adds or changes that scope and keeps the others. With --file, it replaces all
+    /// scopes, unless you add --merge.
+    ///
+    /// The file contains {"scopes": [{"name", "description", "claims"}]}, or only the list. You cannot remove a
+    /// scope that a client or a consent uses.
     #[command(after_long_help = "Examples:
   hellojohn admin scopes put --tenant acme orders:read --description 'See your orders'
   hellojohn admin scopes put --tenant acme groups --claim-source groups=roles
@@ -48,22 +50,22 @@ pub struct PutScopes {
     /// Tenant of the scopes
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
-    /// The scopes; - for standard input
+    /// JSON file with the scopes, or - for standard input
     #[arg(long, value_name = "JSON", required_unless_present = "name", conflicts_with = "name")]
     file: Option<PathBuf>,
-    /// Add or change these and leave the others, instead of replacing the catalogue
+    /// Add or change the scopes of the file, and keep the tenant's other scopes
     #[arg(long)]
     merge: bool,
     /// Scope to add or change
     #[arg(value_name = "SCOPE", value_parser = ScopeName::parse)]
     name: Option<ScopeName>,
-    /// What it allows, for people
+    /// Text that tells users what the scope allows
     #[arg(long, value_name = "TEXT", requires = "name")]
     description: Option<String>,
-    /// Claim that it adds to ID tokens and to userinfo; repeatable
+    /// Claim that the scope adds to ID tokens and userinfo; repeatable
     #[arg(long = "claim", value_name = "CLAIM", requires = "name")]
     claims: Vec<String>,
-    /// Claim that tells roles, permissions or custom.NAME, also in access tokens; repeatable
+    /// Claim whose value comes from roles, permissions or custom.NAME. Access tokens also contain it; repeatable
     #[arg(long = "claim-source", value_name = "CLAIM=SOURCE", requires = "name", value_parser = claim_source)]
     claim_sources: Vec<(String, ClaimSource)>,
     #[command(flatten)]

@@ -31,8 +31,8 @@ pub enum TenantsCommand {
     Get(GetTenant),
     /// Create or change a tenant
     ///
-    /// Merges the given members into the document. The file is a JSON object with name, status
-    /// and settings, where null removes a member; - reads standard input.
+    /// The command merges the given fields into the tenant. The file contains a JSON object with name, status and
+    /// settings. In the file, null removes a field.
     #[command(after_long_help = "Examples:
   hellojohn admin tenants put acme --name 'Acme Ltd.'
   hellojohn admin tenants put acme --status suspended
@@ -40,18 +40,19 @@ pub enum TenantsCommand {
     Put(PutTenant),
     /// Choose the issuer of a tenant's tokens
     ///
-    /// path: the tenant has its own keys and the issuer {JWT_ISSUER}/t/{slug}. global: it shares both.
+    /// In the mode path, the tenant has its own keys and the issuer {JWT_ISSUER}/t/{slug}. In the mode global, it
+    /// uses the global keys and the global issuer.
     #[command(after_long_help = "Examples:
   hellojohn admin tenants set-issuer-mode --slug acme --mode path")]
     SetIssuerMode(SetIssuerMode),
-    /// Make a new signing key for a tenant that has its own keys
+    /// Rotate the signing keys of a tenant that has its own keys
     #[command(after_long_help = "Examples:
   hellojohn admin tenants rotate-keys --slug acme --grace-seconds 3600")]
     RotateKeys(RotateKeys),
     /// Migrate the tenants' own user databases
     ///
-    /// Migrates the databases of all tenants that have one, or of the named tenants, to the version of the node that is
-    /// asked. If one cannot be migrated, the others still are.
+    /// The node that receives the request migrates each database to its own version. If one database fails, the
+    /// command continues with the others.
     #[command(after_long_help = "Examples:
   hellojohn admin tenants migrate
   hellojohn admin tenants migrate acme globex")]
@@ -70,37 +71,37 @@ pub struct ListTenants {
 
 #[derive(Debug, Args)]
 pub struct GetTenant {
-    /// Tenant
+    /// Slug of the tenant
     #[arg(value_parser = Slug::parse)]
     slug: Slug,
     #[command(flatten)]
     connection: ApiConnection,
 }
 
-/// Whether people may log in.
+/// Whether users can log in.
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum TenantStatusChoice {
-    /// Everything works.
+    /// Users can log in.
     Active,
-    /// Nobody logs in or refreshes.
+    /// Logins and token refreshes are refused.
     Suspended,
 }
 
 #[derive(Debug, Args)]
 pub struct PutTenant {
-    /// Tenant
+    /// Slug of the tenant
     #[arg(value_parser = Slug::parse)]
     slug: Slug,
-    /// Name for people
+    /// Display name
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
-    /// Whether people may log in
+    /// Whether users can log in
     #[arg(long, value_name = "STATUS")]
     status: Option<TenantStatusChoice>,
-    /// JSON object to merge into the document; - for standard input
+    /// File with a JSON object to merge into the tenant, or - for standard input
     #[arg(long, value_name = "JSON")]
     file: Option<PathBuf>,
-    /// Set a new settings.userStore.dsn although its database does not answer
+    /// Save a new settings.userStore.dsn even if its database is unreachable
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -110,7 +111,7 @@ pub struct PutTenant {
 /// Who issues a tenant's tokens.
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum IssuerModeChoice {
-    /// {JWT_ISSUER}/t/{slug}, with keys of its own.
+    /// {JWT_ISSUER}/t/{slug}, with the tenant's own keys.
     Path,
     /// {JWT_ISSUER}, with the global keys.
     Global,
@@ -118,10 +119,10 @@ enum IssuerModeChoice {
 
 #[derive(Debug, Args)]
 pub struct SetIssuerMode {
-    /// Tenant
+    /// Slug of the tenant
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     slug: Slug,
-    /// Issuer of its tokens
+    /// Issuer of the tenant's tokens
     #[arg(long, value_name = "MODE")]
     mode: IssuerModeChoice,
     #[command(flatten)]
@@ -130,10 +131,10 @@ pub struct SetIssuerMode {
 
 #[derive(Debug, Args)]
 pub struct RotateKeys {
-    /// Tenant
+    /// Slug of the tenant
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     slug: Slug,
-    /// Seconds that the old key stays published [default: as long as its tokens live]
+    /// Seconds that the old key stays published [default: until its tokens expire]
     #[arg(long, value_name = "N")]
     grace_seconds: Option<u32>,
     #[command(flatten)]
@@ -142,7 +143,7 @@ pub struct RotateKeys {
 
 #[derive(Debug, Args)]
 pub struct DeleteTenant {
-    /// Tenant
+    /// Slug of the tenant
     #[arg(value_parser = Slug::parse)]
     slug: Slug,
     #[command(flatten)]
@@ -231,7 +232,7 @@ fn show(answer: &ApiAnswer, context: &mut CommandContext<'_>) -> Result<(), Comm
             ("shown as", cell(body, "/settings/branding/displayName")),
             ("logo", cell(body, "/settings/branding/logoUrl")),
             ("colour", cell(body, "/settings/branding/primaryColor")),
-            ("people register themselves", cell(body, "/settings/selfRegistration")),
+            ("self-registration", cell(body, "/settings/selfRegistration")),
             ("revision", cell(body, "/revision")),
             ("updated", cell(body, "/updated_at")),
         ]);

@@ -192,7 +192,7 @@ impl From<CallError> for CommandError {
                 );
                 match host.as_str() {
                     "" => {
-                        failure.remedy("that address is http while --url is https: use https for every node")
+                        failure.remedy("the leader's URL is http while --url is https: use https for every node")
                     }
                     host => failure.remedy(format!(
                         "repeat with --allow-host {host}, or list it in LEADER_REDIRECT_ALLOWED_HOSTS"
@@ -210,7 +210,7 @@ impl From<CallError> for CommandError {
             )
             .remedy("look at 'hellojohn cluster status --all' and at LEADER_REDIRECTS of the nodes"),
             CallError::Strange(what) => CommandError::failed(format!("the answer is not hellojohn's: {what}"))
-                .remedy("is --url the address of a node or of its load balancer?"),
+                .remedy("does --url point to a node or to its load balancer?"),
             CallError::Bearer => CommandError::new(ExitKind::NotAuthorised, "the bearer token has characters that no token has")
                 .remedy("give it without the word Bearer, without quotes and line breaks"),
             CallError::SecondFactor => {
@@ -220,7 +220,7 @@ impl From<CallError> for CommandError {
                 )
             }
             CallError::Client(reason) => CommandError::failed("the HTTP client cannot be set up").because(reason),
-            CallError::NoAuthorities => CommandError::failed("this machine has no CA certificates to verify an https address")
+            CallError::NoAuthorities => CommandError::failed("this machine has no CA certificates to verify an https URL")
                 .remedy("install the package ca-certificates, or name a file of them in SSL_CERT_FILE"),
         }
     }
@@ -252,7 +252,7 @@ fn refused(refusal: ApiRefusal) -> CommandError {
 /// What to do about the errors that have one remedy.
 fn remedy(code: &str) -> Option<&'static str> {
     match code {
-        "" => Some("is --url the address of a node or of its load balancer?"),
+        "" => Some("does --url point to a node or to its load balancer?"),
         "invalid_token" => Some(
             "log in again (HELLOJOHN_EMAIL and HELLOJOHN_PASSWORD); or, for an administrator's command, on the host of a \
              node: HELLOJOHN_BEARER=$(hellojohn admin mint-token), which works for administrators' commands only",

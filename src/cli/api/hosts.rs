@@ -28,7 +28,7 @@ impl AllowedHosts {
             });
         };
         let url = BaseUrl::parse(text)
-            .map_err(|_| CallError::Strange(format!("{asked} names no address of the leader")))?;
+            .map_err(|_| CallError::Strange(format!("{asked} did not send the leader's URL")))?;
         // The first address counts too, or a chain of nodes could lead from https to http in two steps.
         if !url.is_https() && (asked.is_https() || self.own.is_https()) {
             return Err(CallError::LeaderNotAllowed { url: url.as_str().to_owned(), host: String::new() });

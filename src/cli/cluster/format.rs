@@ -9,12 +9,15 @@ use crate::cli::error::{CommandError, ExitKind};
 
 #[derive(Debug, Subcommand)]
 pub enum FormatCommand {
-    /// Let the cluster write the new release's format, at the end of an upgrade
+    /// Switch the cluster to the new version's data format to finish an upgrade
     ///
-    /// Requests that need the new format are refused as upgrade_pending until then. The leader raises it by itself
-    /// a day after the last node was upgraded. There is no way back: a node of an older release does not start or
-    /// join any more, and only a snapshot from before can be restored there. Without --no-way-back it tells what
-    /// would change and changes nothing.
+    /// Until the format is raised, requests that need it are refused with upgrade_pending. The leader raises it
+    /// automatically one day after the last node was upgraded.
+    ///
+    /// You cannot undo this step. Afterwards, a node of an older version cannot start or join. An older version can
+    /// only restore a snapshot that was saved before.
+    ///
+    /// Without --no-way-back, the command only shows what would change.
     #[command(after_long_help = "Examples:
   hellojohn cluster snapshot save before-upgrade.snap
   hellojohn cluster format raise                  # what would change?
@@ -24,7 +27,7 @@ pub enum FormatCommand {
 
 #[derive(Debug, Args)]
 pub struct Raise {
-    /// Really do it; without this flag the command only explains what it would do
+    /// Raise the format. Without this flag, the command only shows what it would do
     #[arg(long)]
     no_way_back: bool,
     #[command(flatten)]

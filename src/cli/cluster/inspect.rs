@@ -13,11 +13,12 @@ use crate::cli::error::{CommandError, ExitKind};
 /// Entries that are shown to people one by one.
 const SHOWN: usize = 20;
 
-/// Check an archive or the disk of a stopped node, and show what is in it
+/// Verify an archive or the disk of a stopped node, and show its contents
 ///
-/// Reads every byte and changes nothing. The exit code is 1 if anything is damaged. To choose the survivor after a
-/// loss of quorum, compare the last entries of the disks: the higher term wins, and with the same term the higher
-/// index.
+/// The command reads all data and changes nothing. The exit code is 1 if it finds damage.
+///
+/// To choose the survivor after a loss of quorum, compare the last log entries of the disks. Choose the highest
+/// term. If the terms are equal, choose the highest index.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn cluster snapshot inspect today.snap

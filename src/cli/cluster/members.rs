@@ -13,34 +13,38 @@ const MEMBERS: &str = "/v1/admin/cluster/members";
 
 #[derive(Debug, Subcommand)]
 pub enum MembersCommand {
-    /// List the members, as the node that is asked knows them
+    /// List the cluster members and their states
     ///
-    /// expected: added, and has not come yet. joining: receives the log. learner: has the log and no vote.
-    /// voter: takes part in every decision. leaving: removed, and not everybody has agreed yet.
+    /// The list comes from the node that receives the request.
+    ///
+    /// An 'expected' node was added and has not connected yet. A 'joining' node is receiving the log. A 'learner'
+    /// has the log but no vote. A 'voter' takes part in every decision. A 'leaving' node waits for the cluster to
+    /// agree on its removal.
     #[command(after_long_help = "Examples:
   hellojohn cluster members list
   hellojohn cluster members list --output json | jq .members")]
     List(ListMembers),
-    /// Let a new node join
+    /// Allow a new node to join the cluster
     ///
-    /// First add the node to CLUSTER_NODES on every node, and restart them one after the other. After this
-    /// command start the new node with an empty disk: it becomes a learner by itself. Then promote it.
+    /// First add the node to CLUSTER_NODES on every node, and restart the nodes one at a time. Then run this
+    /// command, and start the new node with an empty disk. The node becomes a learner automatically. Finally,
+    /// promote it.
     #[command(after_long_help = "Examples:
   hellojohn cluster members add node4
   hellojohn cluster members list      # until node4 is a learner
   hellojohn cluster members promote node4")]
     Add(MemberArgs),
-    /// Give a learner a vote
+    /// Promote a learner to a voter
     ///
-    /// Refused while the node still lacks much of the log. Have an odd number of voters in the end: an even one
-    /// survives no more failures than the odd one below it.
+    /// The command is refused while the learner's log is far behind. Aim for an odd number of voters. Four voters
+    /// tolerate only as many failures as three.
     #[command(after_long_help = "Examples:
   hellojohn cluster members promote node4")]
     Promote(MemberArgs),
-    /// Take a node out of the cluster
+    /// Remove a node from the cluster
     ///
-    /// Its process ends and says why. Refused for the leader (see 'cluster step-down') and where a majority of
-    /// the voters that would remain does not answer.
+    /// The node's process reports the reason and exits. A majority of the remaining voters must be reachable. To
+    /// remove the leader, run 'cluster step-down' first.
     #[command(after_long_help = "Examples:
   hellojohn cluster members remove node2")]
     Remove(MemberArgs),
@@ -88,7 +92,7 @@ impl ListMembers {
         let answer = api
             .get("/v1/admin/cluster")
             .await
-            .map_err(|error| CommandError::from(error).while_doing("cannot list the members"))?;
+            .map_err(|error| CommandError::from(error).while_doing("cannot list the cluster members"))?;
         context.terminal.show(&answer.body, || members(&answer.body))?;
         if let Some(note) = upgrading(&answer.body) {
             context.terminal.note(&note);
@@ -104,7 +108,7 @@ fn upgrading(cluster: &Value) -> Option<String> {
     (format < known).then(|| {
         format!(
             "the cluster writes format {format}, the node that was asked knows {known}: going back is possible until it is \
-             raised, a day after the last member was upgraded or by `hellojohn cluster format raise`"
+             raised, a day after the last node was upgraded or by `hellojohn cluster format raise`"
         )
     })
 }
@@ -144,7 +148,7 @@ impl MemberArgs {
         })?;
         self.show(context, &answer.body)?;
         if cell(&answer.body, "/state") != "voter" {
-            context.terminal.note("the members have not agreed yet; the leader keeps trying");
+            context.terminal.note("the cluster members have not agreed yet; the leader keeps trying");
         }
         Ok(ExitKind::Ok)
     }
@@ -160,7 +164,7 @@ impl MemberArgs {
             if left {
                 format!("{} has left the cluster\n", self.name)
             } else {
-                format!("{} is leaving; the other members have not agreed yet\n", self.name)
+                format!("{} is leaving; the other nodes have not agreed yet\n", self.name)
             }
         })?;
         Ok(ExitKind::Ok)

@@ -13,15 +13,18 @@ use super::lost_writes::LostWrites;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
 
-/// Make a new cluster of one surviving member, after a majority is lost for good
+/// Create a new cluster from one surviving node, after a permanent loss of quorum
 ///
-/// Run it on the host of the stopped survivor, as the node's user. Choose the survivor with the newest log (see
-/// 'cluster snapshot inspect'). It becomes the only member of a new cluster, and its old raft/ is moved aside. Writes
-/// that the lost members acknowledged after its last entry are lost; with STORAGE_DSN set, the command lists those
-/// that the database has records of. Make sure that the lost members cannot come back: together they would go on as
-/// the old cluster.
+/// Choose the survivor with the newest log (see 'cluster snapshot inspect'), and stop it. Run the command on its
+/// host, as the node's system user. The survivor becomes the only member of a new cluster. Its old raft/ is moved
+/// aside.
 ///
-/// Without --i-accept-data-loss it explains all this and changes nothing.
+/// Writes that the lost nodes acknowledged after the survivor's last entry are lost. If STORAGE_DSN is set, the
+/// command lists the lost writes that the database has recorded.
+///
+/// Make sure that the lost nodes cannot start again. Together they would continue as the old cluster.
+///
+/// Without --i-accept-data-loss, the command only shows what it would do.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn cluster snapshot inspect /var/lib/hellojohn    # on each disk that is left
@@ -31,10 +34,10 @@ pub struct Recover {
     /// CONTROL_PLANE_FS_ROOT of the survivor
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// Id of the cluster that lost its quorum, typed to be sure of the disk
+    /// Id of the cluster that lost its quorum. It confirms that you chose the right disk
     #[arg(long, value_name = "ID")]
     cluster_id: String,
-    /// Really do it; without this flag the command only explains what it would do
+    /// Recover the cluster. Without this flag, the command only shows what it would do
     #[arg(long)]
     i_accept_data_loss: bool,
 }
@@ -62,7 +65,7 @@ impl Recover {
             return Ok(ExitKind::Ok);
         }
         Err(CommandError::usage("nothing was changed: --i-accept-data-loss is not given")
-            .remedy("make sure that the other members can never come back, then repeat it with the flag"))
+            .remedy("make sure that the other nodes can never come back, then repeat it with the flag"))
     }
 }
 

@@ -10,11 +10,14 @@ use super::disk::{refused, scratch};
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
 
-/// Free a node that waits for a cluster which will never form
+/// Reset a node that waits for a cluster that will never form
 ///
-/// For a stopped node that has promised to join a new cluster, if the node that was forming it is lost for good. Run
-/// it on every node that has promised, as the node's user. Refused on a member, and if the cluster has written
-/// anything: then it exists, and goes on without the lost node. The old raft/ is moved aside.
+/// While a cluster forms, each node promises to join it. Use this command if the node that was forming the cluster
+/// is permanently lost. Stop every node that has promised, and run the command there as the node's system user. The
+/// old raft/ is moved aside.
+///
+/// The command is refused on a cluster member. It is also refused if the cluster has written anything. Such a
+/// cluster exists, and continues without the lost node.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn cluster reset-promise --data /var/lib/hellojohn")]

@@ -16,27 +16,30 @@ use crate::cli::error::{CommandError, ExitKind};
 /// Name of a node that runs alone and was given none.
 const ALONE: &str = "single";
 
-/// Make a new cluster of one member from an archive
+/// Restore an archive as a new cluster of one node
 ///
-/// Checks everything before it writes anything. The new cluster has the tenants, clients, scopes and keys of the
-/// archive and a cluster id of its own. Start its member with CLUSTER_MODE=off or embedded and the master keys of the
-/// old cluster; further nodes start with empty disks. Stop the old cluster, because nothing synchronises the two.
-/// With STORAGE_DSN set, the command lists the writes since the archive that the database has records of.
+/// The command verifies all data before it writes. The new cluster has the archive's tenants, clients, scopes and
+/// keys. It gets a new cluster id.
+///
+/// Stop the old cluster, because the two are not synchronised. Start the restored node with the old master keys and
+/// with CLUSTER_MODE=off or embedded. Start additional nodes with empty disks.
+///
+/// If STORAGE_DSN is set, the command lists the writes that the database has recorded since the archive was saved.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn cluster snapshot restore today.snap --data /var/lib/hellojohn --node node1
   hellojohn cluster snapshot restore --from-dir /mnt/old-disk/raft --data /var/lib/new")]
 pub struct Restore {
-    /// The archive
+    /// Archive to restore
     #[arg(value_name = "FILE", required_unless_present = "from_dir", conflicts_with = "from_dir")]
     file: Option<PathBuf>,
-    /// A copy of a node's raft/ instead: its newest snapshot and the committed log after it
+    /// Restore from a copy of a node's raft/, using its newest snapshot and the committed log after it
     #[arg(long, value_name = "DIR")]
     from_dir: Option<PathBuf>,
-    /// CONTROL_PLANE_FS_ROOT of the new member; made if absent
+    /// CONTROL_PLANE_FS_ROOT of the new node; created if missing
     #[arg(long, value_name = "NEW")]
     data: PathBuf,
-    /// NODE_ID of the new member [default: NODE_ID of these settings, else single]
+    /// NODE_ID of the new node [default: the configured NODE_ID, or single]
     #[arg(long, value_name = "NAME", value_parser = node_name)]
     node: Option<NodeName>,
 }

@@ -24,22 +24,25 @@ pub enum SnapshotCommand {
     Restore(Restore),
 }
 
-/// Save tenants, clients, scopes and sealed keys to a file
+/// Back up tenants, clients, scopes and encrypted keys to a file
 ///
-/// Asks the node at --url for its state, or reads the disk of a stopped node, on its host and as the node's user. A
-/// node without a quorum may lack newer writes, so its state is refused (exit code 5). The file is checked before it
-/// gets its name, and an existing file is not replaced. It holds no people. Keep it apart from the master keys:
-/// together they open its secrets.
+/// The command downloads the state of the node at --url. A node without a quorum may lack recent writes, so the
+/// command refuses its state with exit code 5. To read the disk of a stopped node instead, run the command with
+/// --data on its host, as the node's system user.
+///
+/// The file is verified before it gets its final name. An existing file is never replaced.
+///
+/// The file contains no users. Store it separately from the master keys, because they decrypt its secrets.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   HELLOJOHN_BEARER=$(hellojohn admin mint-token) hellojohn cluster snapshot save today.snap
   hellojohn cluster snapshot save today.snap --data /var/lib/hellojohn    # a stopped node
   hellojohn cluster snapshot save copy.snap --from-dir /mnt/old-disk/raft")]
 pub struct Save {
-    /// The file; must not exist
+    /// File to create; must not exist
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Save what the node has, although it has no quorum and may lack newer writes
+    /// Save the state even if the node has no quorum and may lack recent writes
     #[arg(long, conflicts_with = "DiskSource")]
     without_quorum: bool,
     #[command(flatten)]
@@ -114,7 +117,7 @@ impl Save {
                 api.base()
             );
             return Err(
-                CommandError::failed(what).remedy("is --url the address of a node or of its load balancer?")
+                CommandError::failed(what).remedy("does --url point to a node or to its load balancer?")
             );
         }
         if newest.is_some_and(|newest| archive.index() < newest) {

@@ -23,12 +23,14 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// How long a node may take to answer a look.
 const LOOK: Duration = Duration::from_secs(5);
 
-/// Wait until a node is a full member: ready, voting, and up to date
+/// Wait until a node is ready, up to date and voting
 ///
-/// Run it after a node was restarted, replaced or promoted, and before you stop the next one. The node must have
-/// everything that the leader had when the command began, and agree with the others on it. Asks GET /readyz of the
-/// nodes in LEADER_REDIRECTS, which needs no credentials. The exit code is 5 if the node is not a full member in
-/// time.
+/// Run the command after you restart, replace or promote a node, and before you stop the next one. The node must
+/// have applied every entry that the leader had committed when the command started. Its state must match that of
+/// the other nodes.
+///
+/// The command calls GET /readyz on the nodes in LEADER_REDIRECTS, which needs no credentials. The exit code is 5
+/// if the timeout expires.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn cluster wait node2

@@ -60,14 +60,14 @@ hellojohn is ready at {url}     Ctrl-C stops it
 
 Things to try:
 
-{trust}  # who is there, and with which keys
+{trust}  # show the discovery document and the signing keys
   curl -s {url}/.well-known/openid-configuration
   curl -s {url}/.well-known/jwks.json
 
   # log in
   curl -s {url}/v1/auth/login -d '{{\"tenant_id\":\"{TENANT}\",\"client_id\":\"{CLIENT}\",\"email\":\"{EMAIL}\",\"password\":\"{password}\"}}'
 
-  # register somebody
+  # register a user
   curl -s {url}/v1/auth/register -d '{{\"tenant_id\":\"{TENANT}\",\"client_id\":\"{CLIENT}\",\"email\":\"ann@example.com\",\"password\":\"correct horse battery staple\"}}'
 
   # administer

@@ -43,14 +43,18 @@ const END: Duration = Duration::from_secs(5);
 
 /// Run one node and a private PostgreSQL for development
 ///
-/// Makes what it needs under the data directory at the first start and keeps it: master keys, the
-/// administrator's password and other variables in the file env (mode 0600), the databases beside it. Listens on
-/// this machine only. PostgreSQL's programs must be installed (package postgresql); nothing else is needed.
+/// The only requirement is an installed PostgreSQL (package postgresql). If root runs the command, PostgreSQL runs
+/// as the user postgres. The node listens on this machine only. Do not use it in production.
 ///
-/// Reads no configuration file unless --config or --env-file name one. Settings of the environment and of --set
-/// count, except those of the cluster, the databases and the two listeners. For https give SERVER_TLS_CERT_FILE and
-/// SERVER_TLS_KEY_FILE, and SERVER_PUBLIC_URL for another name than localhost. Remove the data directory to start
-/// afresh. When root starts it, PostgreSQL runs as the user postgres. Not for production.
+/// The first start creates the databases and the file env (mode 0600) in the data directory. That file holds the
+/// master keys, the administrator's password and other variables. Later starts reuse this data. Remove the
+/// directory to start afresh.
+///
+/// The command reads a configuration file only if --config or --env-file names one. Settings from the environment
+/// and --set apply, except those of the cluster, the databases and the two listeners.
+///
+/// For https, set SERVER_TLS_CERT_FILE and SERVER_TLS_KEY_FILE. For a host name other than localhost, set
+/// SERVER_PUBLIC_URL.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn dev
@@ -59,13 +63,14 @@ const END: Duration = Duration::from_secs(5);
   SERVER_TLS_CERT_FILE=cert.pem SERVER_TLS_KEY_FILE=key.pem hellojohn dev --port 8443
   hellojohn --env-file data/dev/env whoami        # meanwhile, in another terminal")]
 pub struct Dev {
-    /// Directory of everything that is kept
+    /// Data directory
     #[arg(long, value_name = "DIR", default_value = "data/dev")]
     data: PathBuf,
     /// Port of the API on this machine
     #[arg(long, value_name = "N", default_value_t = PORT, value_parser = clap::value_parser!(u16).range(1..))]
     port: u16,
-    /// Port of the console on this machine [default: 9080 beside the API's default, else any that is free]
+    /// Port of the console on this machine [default: 9080 if it is free and the API uses its default port,
+    /// otherwise any free port]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     console_port: Option<u16>,
 }

@@ -24,20 +24,24 @@ const OF_TENANT: &str = "settings.userStore.dsn";
 
 /// Migrate the user databases to this version
 ///
-/// Runs the migrations that the database at STORAGE_DSN lacks. On the host of a node, with the node's options, it
-/// also migrates every tenant's own database: it finds them in CONTROL_PLANE_FS_ROOT. Users can log in meanwhile, and
-/// several hosts may run it at once. Migrations only add to the schema, so nodes of the previous release keep working.
-/// FLAGS_MIGRATE=true migrates the database at STORAGE_DSN at each start.
+/// The command runs the pending migrations of the global database (STORAGE_DSN). To migrate the tenants' own
+/// databases too, run it on the host of a node, with the node's options. It finds those databases in
+/// CONTROL_PLANE_FS_ROOT.
+///
+/// Users can log in during a migration. Several hosts can run the command at the same time. Migrations only add to
+/// the schema, so nodes of the previous version keep working.
+///
+/// With FLAGS_MIGRATE=true, a node migrates the global database at each start.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn --env-file .local/node1.env migrate --dry-run
   STORAGE_DSN=postgres://hj:…@db/hellojohn hellojohn --env migrate
   hellojohn --env-file .local/env migrate --output json")]
 pub struct Migrate {
-    /// List the migrations that each database lacks, and change nothing
+    /// Only list the pending migrations of each database
     #[arg(long)]
     dry_run: bool,
-    /// Leave out the tenants' own databases
+    /// Skip the tenants' own databases
     #[arg(long)]
     global_only: bool,
 }

@@ -42,23 +42,27 @@ const TOKEN_LIFE: Duration = Duration::from_secs(5 * 60);
 /// How long the end of the connections may take.
 const CLOSE: Duration = Duration::from_secs(5);
 
-/// Create the tenants, clients and people of a seed file that are missing
+/// Create the missing tenants, clients and users of a seed file
 ///
-/// The file is checked first, and what exists is not changed, so the command may run again at any time. Tenants,
-/// scopes and clients go through the HTTP API of the leader. People go into PostgreSQL: the tenant's own database if
-/// settings.userStore.dsn names one, else STORAGE_DSN. A person is known by sub (or id), else by the address.
-/// Generated passwords and the secrets of new clients are shown once.
+/// Run the command on the host of a node, with the node's options. Without a bearer token, it creates its own
+/// break-glass token with SIGNING_MASTER_KEY.
 ///
-/// Run it on the host of a node, with the node's options: without a bearer token it makes a break-glass token for
-/// itself with SIGNING_MASTER_KEY. The default file makes tenant local, client local-web and the administrator
-/// admin@example.com, with the password in HELLOJOHN_PASSWORD or a generated one.
+/// The command validates the file first. It keeps existing items unchanged, so you can run it again at any time. It
+/// identifies a user by sub (or id), and otherwise by email address. Generated passwords and the secrets of new
+/// clients are shown only once.
+///
+/// Tenants, scopes and clients are created through the leader's HTTP API. Users are written directly to PostgreSQL.
+/// The database is the tenant's settings.userStore.dsn, or STORAGE_DSN if that is unset.
+///
+/// The default file creates the tenant local, the client local-web and the administrator admin@example.com. The
+/// password comes from HELLOJOHN_PASSWORD, or is generated.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn seed
   HELLOJOHN_PASSWORD='correct horse battery staple' hellojohn --env-file .local/env seed
   hellojohn seed tenants.yaml --url http://localhost:8081 --output json")]
 pub struct Seed {
-    /// Seed file; configs/seed.example.yaml without it
+    /// Seed file [default: configs/seed.example.yaml]
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
     #[command(flatten)]

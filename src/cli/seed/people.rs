@@ -123,7 +123,7 @@ fn describe_differences(name: &str, user: &SeedUser, found: &User) -> Vec<String
         notes.push(format!("{name} was there already, with the id {}", found.id));
     }
     if user.email != found.email {
-        notes.push(format!("{name} was there already by its id, with another address"));
+        notes.push(format!("{name} already exists under its id, with another email address"));
     }
     if user.sys_admin && !found.sys_admin {
         notes.push(format!(
@@ -221,7 +221,7 @@ mod tests {
         let same = wanted(&format!(r#"{{"email":"a@example.com","sub":"{id}"}}"#));
         assert!(notes(&same, &found("a@example.com", false)).is_empty());
         let [note] = notes(&same, &found("b@example.com", false)).try_into().unwrap();
-        assert!(note.contains("another address"), "{note}");
+        assert!(note.contains("another email address"), "{note}");
     }
 
     #[test]

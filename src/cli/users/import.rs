@@ -25,20 +25,22 @@ const MAX_BYTES: usize = 512 * 1024;
 /// How much of the file is read at once.
 const BUFFER: usize = 256 * 1024;
 
-/// Import people from another system, with their password hashes
+/// Import users from another system, with their password hashes
 ///
-/// FILE is JSON Lines, a JSON array, or CSV with a header; - reads standard input. Members: email, and optionally id (or
-/// sub, a UUID), email_verified, password_hash, given_name, family_name, picture, locale, custom (an object), status
-/// (active, disabled, locked) and created_at. The exports of Keycloak, Auth0, Firebase, Supabase, WordPress, Okta and
-/// Cognito are read as they are. The next login replaces the password hash. A record has at most 64 KiB.
+/// FILE contains JSON Lines, a JSON array, or CSV with a header. The command reads exports of Keycloak, Auth0,
+/// Firebase, Supabase, WordPress, Okta and Cognito without conversion. A record can have up to 64 KiB.
 ///
-/// Existing accounts are not changed: a line that was imported before counts as unchanged, and one that belongs to
-/// another account is refused. So the command may run again at any time, also after an interruption. Refused lines go
-/// to standard error or to --report, and the exit code is then 1.
+/// The field email is required. The optional fields are id (or sub, a UUID), email_verified, password_hash,
+/// given_name, family_name, picture, locale, custom (an object), status (active, disabled, locked) and created_at.
+/// The user's next login replaces the imported password hash.
 ///
-/// The command repeats a request after a restart, a rate limit or a database outage. With HELLOJOHN_EMAIL and
-/// HELLOJOHN_PASSWORD it logs in again when its token expires; a token in HELLOJOHN_BEARER must last for the whole
-/// run.
+/// Existing users stay unchanged, so you can run the command again, for example after an interruption. A line that
+/// was imported before counts as unchanged. A line that conflicts with another user is refused. Refused lines go to
+/// standard error or to --report. The exit code is then 1.
+///
+/// The command retries a request after a restart, a rate limit or a database outage. With HELLOJOHN_EMAIL and
+/// HELLOJOHN_PASSWORD, it logs in again when its token expires. A token in HELLOJOHN_BEARER must stay valid for the
+/// whole import.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn users import users.jsonl --tenant acme --dry-run
@@ -47,25 +49,25 @@ const BUFFER: usize = 256 * 1024;
   hellojohn users import firebase.json --tenant acme --firebase-config hash_config.txt
   zcat users.jsonl.gz | hellojohn users import - --tenant acme --output json")]
 pub struct Import {
-    /// JSON Lines, JSON or CSV; - for standard input
+    /// File with JSON Lines, JSON or CSV, or - for standard input
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Tenant that gets the people
+    /// Tenant to import the users into
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
-    /// Most users in one request
+    /// Maximum number of users in one request
     #[arg(long, value_name = "N", default_value_t = most(), value_parser = clap::value_parser!(u16).range(1..=i64::from(most())))]
     batch: u16,
-    /// Only check the lines, and import nothing
+    /// Validate the lines without importing them
     #[arg(long)]
     dry_run: bool,
-    /// Write refused lines here, a JSON object for each reason: line, field, code, message
+    /// File for refused lines. Each reason is a JSON object with line, field, code and message
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
-    /// Take a member from a column of another name; may be repeated
-    #[arg(long, value_name = "MEMBER=COLUMN", value_parser = ColumnChoice::parse)]
+    /// Read a field from a column with a different name; repeatable
+    #[arg(long, value_name = "FIELD=COLUMN", value_parser = ColumnChoice::parse)]
     map: Vec<ColumnChoice>,
-    /// File with the password hash parameters from Firebase's console; its signer key is neither sent nor stored
+    /// File with the password hash parameters from Firebase's console. Its signer key is neither sent nor stored
     #[arg(long, value_name = "FILE")]
     firebase_config: Option<PathBuf>,
     #[command(flatten)]

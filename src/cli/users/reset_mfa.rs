@@ -9,18 +9,20 @@ use crate::cli::connection::ApiConnection;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
 
-/// Remove the second factor of somebody who lost it
+/// Reset the MFA of a user who has lost the second factor
 ///
-/// Identify the person first: afterwards the password alone is enough to log in. The recovery codes are removed too,
-/// every session of the account ends, and no device is trusted any more.
+/// Verify the user's identity first. After the reset, the password alone is enough to log in.
+///
+/// The command removes TOTP, all passkeys, the phone number and the recovery codes. It also revokes the user's
+/// sessions and trusted devices.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn users reset-mfa 6f1c2a54-0000-4000-8000-000000000001 --tenant acme")]
 pub struct ResetMfa {
-    /// Id of the account
+    /// Id of the user
     #[arg(value_name = "USER_ID")]
     user: UserId,
-    /// Tenant of the account
+    /// Tenant of the user
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
     #[command(flatten)]

@@ -89,7 +89,7 @@ impl MemberOption {
             .action(action)
             .help(self.help.as_str())
             .long_help(self.description.as_str())
-            .help_heading("Members of the client")
+            .help_heading("Fields of the client")
     }
 }
 

@@ -33,8 +33,10 @@ pub enum ClientsCommand {
     Get(ClientArgs),
     /// Create or change a client
     ///
-    /// Merges the given members into the document; a list replaces the whole list. The secret
-    /// of a new confidential client is shown only now. In a file null gives a member its default.
+    /// The command merges the given fields into the client. A list replaces the stored list. In a file, null resets
+    /// a field to its default.
+    ///
+    /// The secret of a new confidential client is shown only once.
     #[command(after_long_help = "Examples:
   hellojohn admin clients put --tenant acme web --type public --scope openid --scope email \\
       --redirect-uri https://app.example.com/cb
@@ -43,10 +45,10 @@ pub enum ClientsCommand {
       --grant-type client_credentials
   hellojohn admin clients put --tenant acme web --file web.json")]
     Put(Box<PutClientArgs>),
-    /// Delete a client, or only end its sessions
+    /// Delete a client, or only revoke its sessions
     #[command(after_long_help = "Examples:
   hellojohn admin clients delete --tenant acme web
-  hellojohn admin clients delete --tenant acme web --soft     # only end its sessions")]
+  hellojohn admin clients delete --tenant acme web --soft     # only revoke its sessions")]
     Delete(DeleteClient),
     /// Give a confidential client a new secret, and show it once
     #[command(after_long_help = "Examples:
@@ -78,13 +80,14 @@ pub struct ClientArgs {
 
 #[derive(Debug, Args)]
 pub struct PutClientArgs {
-    /// JSON object to merge into the document; - for standard input. Other options win over it
+    /// File with a JSON object to merge into the client, or - for standard input. Other options override it
     #[arg(long, value_name = "JSON")]
     file: Option<PathBuf>,
-    /// Write the document for this application, and print what to enter there; --url is then its address
+    /// Use the preset of this application, and print the settings to enter there. --url is then the application's
+    /// URL
     ///
-    /// The address of the node is then HELLOJOHN_ADMIN_URL. Other options and --file win over what the application
-    /// usually has. Scopes that the tenant lacks are added to its catalogue.
+    /// The command then takes the node's URL from HELLOJOHN_ADMIN_URL. Other options and --file override the
+    /// preset. Missing scopes are added to the tenant.
     #[arg(long = "for", value_name = "APPLICATION", value_parser = application::known_application())]
     application: Option<&'static Application>,
     #[command(flatten)]
@@ -95,7 +98,7 @@ pub struct PutClientArgs {
 
 #[derive(Debug, Args)]
 pub struct DeleteClient {
-    /// Keep the client and only end its sessions
+    /// Keep the client, and only revoke its sessions
     #[arg(long)]
     soft: bool,
     #[command(flatten)]
@@ -104,7 +107,7 @@ pub struct DeleteClient {
 
 #[derive(Debug, Args)]
 pub struct RotateSecret {
-    /// Seconds that the old secrets still work
+    /// Seconds until the old secrets expire
     #[arg(long, value_name = "N", default_value_t = 0)]
     overlap_seconds: u32,
     #[command(flatten)]
@@ -164,7 +167,7 @@ impl PutClientArgs {
         let mut connection = self.client.connection.clone();
         let url = connection.address.url.take();
         if url.is_none() && application.needs_url() {
-            let missing = format!("--for {} needs the address of {}", application.name, application.title);
+            let missing = format!("--for {} needs the URL of {}", application.name, application.title);
             return Err(CommandError::usage(missing).remedy(format!("add --url {}", application.url)));
         }
         let url = url.as_ref().map_or("", BaseUrl::as_str);
@@ -192,7 +195,7 @@ impl PutClientArgs {
         }
         if wanted.contains(&"profile") && !provider.tells_usernames {
             context.terminal.note(&format!(
-                "tenant {} tells applications no usernames; if {} needs them, set its clientDefaults to compatible: \
+                "tenant {} sends no usernames to applications; if {} needs them, set its clientDefaults to compatible: \
                  see \"Defaults of new applications\" in docs/http-api.md first",
                 self.client.tenant, application.title
             ));

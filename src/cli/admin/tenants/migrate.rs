@@ -13,7 +13,7 @@ use crate::cli::terminal::{cell, table};
 
 #[derive(Debug, Args)]
 pub struct MigrateTenants {
-    /// Tenants [default: all that have their own database]
+    /// Tenants to migrate [default: all that have their own database]
     #[arg(value_name = "SLUG", value_parser = Slug::parse)]
     slugs: Vec<Slug>,
     #[command(flatten)]
