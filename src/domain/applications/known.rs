@@ -41,7 +41,7 @@ ACTUAL_OPENID_CLIENT_SECRET=<secret>
 ACTUAL_OPENID_SERVER_HOSTNAME=<url>
 ACTUAL_USER_CREATION_MODE=login",
         }],
-        note: "The first person who logs in becomes its administrator.",
+        note: "The first user who logs in becomes the administrator of Actual Budget.",
         ..WEB
     },
     &Application {
@@ -51,10 +51,10 @@ ACTUAL_USER_CREATION_MODE=login",
         url: "https://git.example.com",
         redirect_uris: &["<url>/user/oauth2/hellojohn/callback"],
         knows_addresses: true,
-        rights: "`admins` administer it; `--group-team-map` makes members of teams",
+        rights: "the role `admins` grants administrator rights; `--group-team-map` maps roles to teams",
         steps: &[
             Step {
-                place: "a shell on its host, as its user",
+                place: "a shell on Gitea's host, as Gitea's system user",
                 language: "sh",
                 lines: "gitea admin auth add-oauth --name hellojohn --provider openidConnect \\
   --key '<client>' --secret '<secret>' \\
@@ -69,9 +69,10 @@ ENABLE_AUTO_REGISTRATION = true
 ACCOUNT_LINKING = auto",
             },
         ],
-        note: "The name `hellojohn` is part of the redirect URI. With `ACCOUNT_LINKING = auto` an account that has the \
-               person's address is theirs; leave the line out, and Gitea asks for its password first. The rights of such an \
-               account follow at its second login. Restart Gitea after `update-oauth`.",
+        note: "The name `hellojohn` is part of the redirect URI. With `ACCOUNT_LINKING = auto`, Gitea links \
+               a user to the existing account with the same email address. Without that line, Gitea first \
+               asks for the account's password. Roles apply to a linked account from its second login. \
+               Restart Gitea after `update-oauth`.",
         ..WEB
     },
     &Application {
@@ -82,7 +83,7 @@ ACCOUNT_LINKING = auto",
         redirect_uris: &["http://localhost:8000", "http://localhost:18000"],
         scopes: &["openid", "profile", "email", "roles", "offline_access"],
         knows_addresses: true,
-        rights: "groups in role bindings",
+        rights: "roles are groups in role bindings",
         steps: &[
             Step {
                 place: "the options of kube-apiserver",
@@ -94,7 +95,7 @@ ACCOUNT_LINKING = auto",
 --oidc-groups-prefix=hellojohn:",
             },
             Step {
-                place: "a shell with kubectl, for each person",
+                place: "a shell with kubectl, for each user",
                 language: "sh",
                 lines: "kubectl config set-credentials hellojohn --auth-provider=oidc \\
   --auth-provider-arg=idp-issuer-url='<issuer>' --auth-provider-arg=client-id='<client>' \\
@@ -102,8 +103,8 @@ ACCOUNT_LINKING = auto",
 kubectl create clusterrolebinding admins --clusterrole=cluster-admin --group=hellojohn:admins",
             },
         ],
-        note: "The issuer must be https; a certificate of your own CA needs `--oidc-ca-file`. A program such as kubelogin \
-               logs in at the redirect URI and gets the tokens.",
+        note: "The issuer must use https. If your own CA signed its certificate, set `--oidc-ca-file`. A \
+               program such as kubelogin performs the login and gets the tokens through the redirect URI.",
         ..WEB
     },
     &Application {
@@ -112,7 +113,7 @@ kubectl create clusterrolebinding admins --clusterrole=cluster-admin --group=hel
         run: Some("2025-01-20"),
         url: "https://minio.example.com",
         redirect_uris: &["<url>/oauth_callback"],
-        rights: "each role is the name of a policy, such as `consoleAdmin`; nobody gets in without one",
+        rights: "each role names a policy, such as `consoleAdmin`; a user needs one to log in",
         steps: &[Step {
             place: "the environment of the server",
             language: "sh",
@@ -151,7 +152,7 @@ SOCIAL_AUTH_OIDC_SECRET = '<secret>'",
         run: Some("1.11.3"),
         url: "https://nomad.example.com",
         redirect_uris: &["http://localhost:4649/oidc/callback", "<url>/ui/settings/tokens"],
-        rights: "binding rules",
+        rights: "binding rules select users by role",
         steps: &[
             Step {
                 place: "auth.json",
@@ -176,7 +177,7 @@ nomad acl binding-rule create -auth-method hellojohn -bind-type management \
   -selector '"admins" in list.roles'"#,
             },
         ],
-        note: "`nomad login` opens the browser. Nobody gets in whom no binding rule names.",
+        note: "`nomad login` opens the browser. A user must match a binding rule to log in.",
         ..WEB
     },
     &Application {
@@ -187,7 +188,7 @@ nomad acl binding-rule create -auth-method hellojohn -bind-type management \
         redirect_uris: &["<url>/oauth2/callback"],
         logout_uris: &["<url>/"],
         knows_addresses: true,
-        rights: "`allowed_groups` lets in; the application reads `X-Forwarded-Groups`",
+        rights: "`allowed_groups` lists the roles with access; the application reads `X-Forwarded-Groups`",
         steps: &[Step {
             place: "oauth2-proxy.cfg",
             language: "toml",
@@ -204,9 +205,10 @@ email_domains = ["*"]
 cookie_refresh = "10m"
 whitelist_domains = ["<issuer-host>"]"#,
         }],
-        note: "Without `allowed_groups` everybody gets in who has an account. `cookie_refresh` must be shorter than the \
-               life of access tokens, 15 minutes. To log out of both, send people to `/oauth2/sign_out?rd=` and the \
-               address of hellojohn's logout, percent-encoded.",
+        note: "Without `allowed_groups`, every user of the tenant has access. `cookie_refresh` must be \
+               shorter than the lifetime of access tokens, which is 15 minutes by default. To log users out \
+               of both the proxy and hellojohn, send them to `/oauth2/sign_out?rd=` followed by hellojohn's \
+               percent-encoded logout URL.",
         ..WEB
     },
     &Application {
@@ -217,7 +219,7 @@ whitelist_domains = ["<issuer-host>"]"#,
         redirect_uris: &["<url>/oauth2/authorize"],
         logout_uris: &["<url>/"],
         knows_addresses: true,
-        rights: "nobody gets in without `admins`",
+        rights: "a user needs the role `admins` to log in",
         steps: &[Step {
             place: "config_local.py",
             language: "python",
@@ -241,7 +243,7 @@ OAUTH2_CONFIG = [{
         '<logout>?post_logout_redirect_uri={redirect_uri}&id_token_hint={id_token}',
 }]",
         }],
-        note: "Without `OAUTH2_ADDITIONAL_CLAIMS` everybody gets in who has an account.",
+        note: "Without `OAUTH2_ADDITIONAL_CLAIMS`, every user of the tenant can log in.",
         ..WEB
     },
     &Application {
@@ -253,7 +255,8 @@ OAUTH2_CONFIG = [{
         redirect_uris: &["<url>/js/oidc-oauth/login-callback.html"],
         logout_uris: &["<url>/"],
         calls_from_browser: true,
-        rights: "`rabbitmq.tag:administrator`, `rabbitmq.read:*/*` and others, as its documentation has them",
+        rights: "roles such as `rabbitmq.tag:administrator` and `rabbitmq.read:*/*` grant permissions; see \
+               RabbitMQ's documentation",
         steps: &[Step {
             place: "rabbitmq.conf",
             language: "ini",
@@ -267,8 +270,8 @@ management.oauth_enabled = true
 management.oauth_client_id = <client>
 management.oauth_scopes = <scopes>",
         }],
-        note: "The issuer must be https; a certificate of your own CA needs `auth_oauth2.https.cacertfile`. People are shown by \
-               their id.",
+        note: "The issuer must use https. If your own CA signed its certificate, set \
+               `auth_oauth2.https.cacertfile`. RabbitMQ shows users by their id.",
         ..WEB
     },
     &Application {
@@ -313,8 +316,9 @@ active_attribute = email_verified
 active_value = true",
             },
         ],
-        note: "Whoever has the confirmed address has the mailbox. Dovecot takes the tokens of every application that may see \
-               the address, so let only Roundcube reach it with these mechanisms. A certificate of your own CA needs \
+        note: "A user's verified email address selects the mailbox. Dovecot accepts the tokens of every \
+               application that receives the email address. Therefore, allow only Roundcube to reach \
+               Dovecot with these mechanisms. If your own CA signed hellojohn's certificate, set \
                `tls_ca_cert_file` in `dovecot-oauth2.conf.ext`.",
         ..WEB
     },
@@ -325,7 +329,7 @@ active_value = true",
         url: "https://superset.example.com",
         redirect_uris: &["<url>/oauth-authorized/hellojohn"],
         knows_addresses: true,
-        rights: "`AUTH_ROLES_MAPPING`",
+        rights: "`AUTH_ROLES_MAPPING` maps them to Superset roles",
         steps: &[Step {
             place: "superset_config.py",
             language: "python",
@@ -392,7 +396,7 @@ CUSTOM_SECURITY_MANAGER = HellojohnManager",
         localpart_template: "{{ user.preferred_username }}"
         display_name_template: "{{ user.name }}""#,
         }],
-        note: "A logout at hellojohn ends the session here, too.",
+        note: "A logout at hellojohn also logs the user out of Synapse.",
         ..WEB
     },
     &Application {
@@ -401,9 +405,9 @@ CUSTOM_SECURITY_MANAGER = HellojohnManager",
         run: Some("2.0.1"),
         url: "https://vault.example.com",
         redirect_uris: &["http://localhost:8250/oidc/callback", "<url>/ui/vault/auth/oidc/oidc/callback"],
-        rights: "policies of external groups whose alias is the role",
+        rights: "a role grants the policies of the external group that has the role as its alias",
         steps: &[Step {
-            place: "a shell with a token that may",
+            place: "a shell with a token that can manage auth methods",
             language: "sh",
             lines: "vault auth enable oidc
 vault write auth/oidc/config oidc_discovery_url='<issuer>' \\
@@ -486,7 +490,7 @@ gitlab_rails['omniauth_providers'] = [{
   }
 }]",
         }],
-        note: "`gitlab-ctl reconfigure` makes it count.",
+        note: "Run `gitlab-ctl reconfigure` to apply the settings.",
         ..WEB
     },
     &Application {
@@ -495,7 +499,7 @@ gitlab_rails['omniauth_providers'] = [{
         url: "https://grafana.example.com",
         redirect_uris: &["<url>/login/generic_oauth"],
         knows_addresses: true,
-        rights: "`role_attribute_path`",
+        rights: "`role_attribute_path` maps them to Grafana roles",
         steps: &[Step {
             place: "grafana.ini",
             language: "ini",
@@ -540,7 +544,7 @@ Scope: <scopes>",
         url: "https://jenkins.example.com",
         redirect_uris: &["<url>/securityRealm/finishLogin"],
         logout_uris: &["<url>/OicLogout"],
-        rights: "groups in its authorization strategy",
+        rights: "roles are groups in the authorization strategy",
         steps: &[Step {
             place: "the configuration as code, with the plugin oic-auth",
             language: "yaml",
@@ -558,7 +562,7 @@ Scope: <scopes>",
       emailFieldName: email
       groupsFieldName: roles"#,
         }],
-        note: "Without `scopesOverride` the plugin asks for every scope of the tenant.",
+        note: "Without `scopesOverride`, the plugin requests every scope of the tenant.",
         ..WEB
     },
     &Application {
@@ -567,9 +571,9 @@ Scope: <scopes>",
         url: "https://cloud.example.com",
         redirect_uris: &["<url>/apps/user_oidc/code"],
         backchannel_logout_uri: Some("<url>/apps/user_oidc/backchannel-logout/hellojohn"),
-        rights: "groups of the same names",
+        rights: "roles map to groups with the same names",
         steps: &[Step {
-            place: "a shell on its host, as the user of the web server",
+            place: "a shell on Nextcloud's host, as the user of the web server",
             language: "sh",
             lines: "php occ app:install user_oidc
 php occ user_oidc:provider hellojohn --clientid='<client>' --clientsecret='<secret>' \\
@@ -577,7 +581,8 @@ php occ user_oidc:provider hellojohn --clientid='<client>' --clientsecret='<secr
   --unique-uid=0 --mapping-uid=preferred_username \\
   --group-provisioning=1 --mapping-groups=roles",
         }],
-        note: "With `--unique-uid=0` an account that has the person's username is theirs.",
+        note: "With `--unique-uid=0`, Nextcloud links a user to the existing account with the same \
+               username.",
         ..WEB
     },
     &Application {
@@ -585,7 +590,7 @@ php occ user_oidc:provider hellojohn --clientid='<client>' --clientsecret='<secr
         title: "Paperless-ngx",
         url: "https://paperless.example.com",
         redirect_uris: &["<url>/accounts/oidc/hellojohn/login/callback/"],
-        rights: "groups of the same names, which must exist",
+        rights: "roles map to existing groups with the same names",
         steps: &[Step {
             place: "paperless.conf, or its environment",
             language: "sh",
@@ -605,7 +610,7 @@ PAPERLESS_SOCIAL_ACCOUNT_SYNC_GROUPS_CLAIM=roles"#,
         url: "https://app.example.com",
         redirect_uris: &["<url>/login/oauth2/code/hellojohn"],
         logout_uris: &["<url>/"],
-        rights: "a `GrantedAuthoritiesMapper` of yours reads the claim `roles`",
+        rights: "your `GrantedAuthoritiesMapper` reads the claim `roles`",
         steps: &[Step {
             place: "application.yml",
             language: "yaml",

@@ -281,7 +281,7 @@ mod tests {
             let Application { name, title, run, rights, note, .. } = application;
             let anchor = title.to_lowercase().replace(' ', "-").replace(['(', ')', ','], "");
             let (run, knows) =
-                (run.unwrap_or("not run"), if application.knows_addresses { "yes" } else { "" });
+                (run.unwrap_or("untested"), if application.knows_addresses { "yes" } else { "" });
             rows.push_str(&format!("| [{title}](#{anchor}) | `{name}` | {run} | {knows} | {rights} |\n"));
             let url = if application.url.is_empty() {
                 String::new()
@@ -299,7 +299,8 @@ mod tests {
                 application.scopes.join(" ")
             ));
             if application.run.is_none() {
-                sections.push_str("These lines follow its documentation and were not run.\n");
+                sections
+                    .push_str("These settings follow the application's documentation and are untested.\n");
             }
             let values = values(application, &provider);
             for Step { place, language, lines } in application.steps {
@@ -309,7 +310,7 @@ mod tests {
                 sections.push_str(&format!("\n{note}\n"));
             }
         }
-        let head = "| application | `--for` | run with | knows people by their address | what roles do there |\n|---|---|---|---|---|\n";
+        let head = "| application | `--for` | tested with | identifies users by email address | use of roles |\n|---|---|---|---|---|\n";
         [("overview", format!("{head}{rows}")), ("applications", sections)]
     }
 
