@@ -76,8 +76,9 @@ impl Migrate {
         let (mut json, mut text) = (MigrationSummary::default().to_json(), String::new());
         // An installation may have databases of tenants only.
         if config.storage.dsn.is_some() || tenants.is_empty() {
-            let summary = self.migrate(global_pool(&config)?, GLOBAL, "", &mut context.terminal).await?;
-            (json, text) = (summary.to_json(), summary.to_text());
+            let label = "global database: ";
+            let summary = self.migrate(global_pool(&config)?, GLOBAL, label, &mut context.terminal).await?;
+            (json, text) = (summary.to_json(), format!("{label}{}", summary.to_text()));
         }
         let (mut items, mut failed) = (Vec::new(), Vec::new());
         for TenantDatabase { slug, dsn } in tenants {

@@ -28,13 +28,14 @@ async fn migrate_covers_the_databases_of_tenants_and_goes_on_after_a_dead_one() 
     let (code, plan, _) = migrate(&cluster, &["--dry-run"]);
     assert_eq!(code, Some(0));
     let current = "the schema is up to date\n";
-    assert!(plan.starts_with(&format!("{current}tenant acme: {current}tenant beta: would run ")), "{plan}");
+    let global = format!("global database: {current}");
+    assert!(plan.starts_with(&format!("{global}tenant acme: {current}tenant beta: would run ")), "{plan}");
     assert!(plan.contains("\n  20261226130000_index_audit_targets\n") && !plan.contains("shared"), "{plan}");
     let pending = empty.database().pending_migrations().await.unwrap().len();
     assert_eq!(plan.lines().count(), 3 + pending);
 
     dead.refuse_connections().await;
-    assert_eq!(migrate(&cluster, &["--global-only"]), (Some(0), current.to_owned(), String::new()));
+    assert_eq!(migrate(&cluster, &["--global-only"]), (Some(0), global, String::new()));
     let (code, report, errors) = migrate(&cluster, &["--output", "json"]);
     assert!(code == Some(1) && errors.contains("these tenants failed: acme"), "{code:?} {errors}");
     let report: Value = serde_json::from_str(&report).unwrap();
