@@ -13,6 +13,7 @@ mod wait;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use clap::{Args, Subcommand};
 use hellojohn_config::cluster::parse_leader_redirects;
@@ -78,7 +79,7 @@ pub struct ClusterStatus {
     /// Show every node in LEADER_REDIRECTS
     ///
     /// The command reads LEADER_REDIRECTS from the environment. If it is unset there, the node at --url supplies
-    /// the list.
+    /// the list. A single node (CLUSTER_MODE=off) lists only itself.
     #[arg(long)]
     all: bool,
     #[command(flatten)]
@@ -126,8 +127,12 @@ struct NodeReadiness {
 
 impl ClusterStatus {
     async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let api = self.address.open(context)?;
-        let said = if self.all { ask_all_nodes(&api, context).await? } else { vec![ask(&api, None).await] };
+        let said = if self.all {
+            let nodes = open_nodes(&self.address, RetryLimits::default(), context).await?;
+            futures::future::join_all(nodes.iter().map(|(name, api)| ask(api, Some(name.clone())))).await
+        } else {
+            vec![ask(&self.address.open(context)?, None).await]
+        };
         let ready = said.iter().all(|said| matches!(said.answer, Ok((200, _))));
         let nodes: Vec<Value> = said.iter().map(NodeReadiness::to_json).collect();
         context.terminal.show(&json!({ "nodes": nodes }), || {
@@ -140,28 +145,37 @@ impl ClusterStatus {
     }
 }
 
-/// Asks every known node at the same time.
-async fn ask_all_nodes(
-    api: &ApiClient,
+/// A client for each node, by name. Fails as unavailable if the list must come from a node that does not answer.
+async fn open_nodes(
+    address: &NodeAddress,
+    limits: RetryLimits,
     context: &CommandContext<'_>,
-) -> Result<Vec<NodeReadiness>, CommandError> {
-    let asked = addresses(api, context).await?.into_iter().map(|(name, url)| async move {
+) -> Result<BTreeMap<String, ApiClient>, CommandError> {
+    let variables = context.variables()?;
+    // A single node ignores a `LEADER_REDIRECTS` that is left in its settings.
+    let is_single = matches!(variables.get("CLUSTER_MODE"), Some("off" | "0" | "false"));
+    let urls = if let Some(text) = variables.get("LEADER_REDIRECTS").filter(|_| !is_single) {
+        parse_node_urls(text)?
+    } else {
+        let api = address.open(context)?;
+        let (_, body) = api.look("/readyz").await.map_err(|error| {
+            // Includes the error page of a reverse proxy whose node is down.
+            let mut failure = CommandError::from(error);
+            failure.exit = ExitKind::Unavailable;
+            failure
+        })?;
+        if cell(&body, "/cluster/mode") == "off" {
+            // Unlike a new client, this one trusts the local node's own certificate.
+            return Ok(BTreeMap::from([(cell(&body, "/cluster/node_id"), api)]));
+        }
+        read_node_urls(&body, api.base())?
+    };
+    let open = |(name, url): (String, BaseUrl)| {
         let hosts = AllowedHosts::new(url.clone(), Vec::new());
-        let api = ApiClient::new(url, hosts, RetryLimits::default(), context.rng.clone())?;
-        Ok(ask(&api, Some(name)).await)
-    });
-    futures::future::join_all(asked).await.into_iter().collect()
-}
-
-/// The addresses of the nodes by name.
-async fn addresses(
-    api: &ApiClient,
-    context: &CommandContext<'_>,
-) -> Result<BTreeMap<String, BaseUrl>, CommandError> {
-    match context.variables()?.get("LEADER_REDIRECTS") {
-        Some(text) => parse_node_urls(text),
-        None => fetch_node_urls(api).await,
-    }
+        let api = ApiClient::new(url, hosts, limits, Arc::clone(&context.rng))?;
+        Ok((name, api))
+    };
+    urls.into_iter().map(open).collect()
 }
 
 fn parse_node_urls(text: &str) -> Result<BTreeMap<String, BaseUrl>, CommandError> {
@@ -171,9 +185,8 @@ fn parse_node_urls(text: &str) -> Result<BTreeMap<String, BaseUrl>, CommandError
     Ok(nodes.into_iter().map(|(name, url)| (name.as_str().to_owned(), url)).collect())
 }
 
-/// The nodes as the node at `api` knows them.
-async fn fetch_node_urls(api: &ApiClient) -> Result<BTreeMap<String, BaseUrl>, CommandError> {
-    let (_, body) = api.look("/readyz").await?;
+/// The nodes that the `/readyz` response of `source` lists.
+fn read_node_urls(body: &Value, source: &BaseUrl) -> Result<BTreeMap<String, BaseUrl>, CommandError> {
     let known = body.pointer("/cluster/leader_redirects").and_then(Value::as_object);
     let nodes: BTreeMap<String, BaseUrl> = known
         .into_iter()
@@ -181,7 +194,7 @@ async fn fetch_node_urls(api: &ApiClient) -> Result<BTreeMap<String, BaseUrl>, C
         .filter_map(|(name, url)| Some((name.clone(), BaseUrl::parse(url.as_str()?).ok()?)))
         .collect();
     if nodes.is_empty() {
-        return Err(CommandError::usage(format!("{} knows no addresses of the other nodes", api.base()))
+        return Err(CommandError::usage(format!("{source} does not know the URLs of the other nodes"))
             .remedy(
                 "set LEADER_REDIRECTS=node1=http://host:8081,… here or on the nodes, or leave --all out",
             ));
@@ -190,11 +203,12 @@ async fn fetch_node_urls(api: &ApiClient) -> Result<BTreeMap<String, BaseUrl>, C
 }
 
 async fn ask(api: &ApiClient, name: Option<String>) -> NodeReadiness {
-    let answer = api.look("/readyz").await.map_err(|error| {
-        let failure = CommandError::from(error);
-        failure.particulars.first().cloned().unwrap_or(failure.what)
-    });
+    let answer = api.look("/readyz").await.map_err(|error| extract_reason(error.into()));
     NodeReadiness { url: api.base().clone(), name, answer }
+}
+
+fn extract_reason(failure: CommandError) -> String {
+    failure.particulars.first().cloned().unwrap_or(failure.what)
 }
 
 impl NodeReadiness {

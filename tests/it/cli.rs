@@ -172,6 +172,35 @@ async fn dev_serves_seeds_stops_and_starts_again() {
     dev.end(Signal::SIGINT);
 }
 
+#[test]
+fn cluster_status_and_wait_work_on_a_single_node() {
+    let mut machine = DevMachine::new();
+    let url = format!("http://127.0.0.1:{}", machine.port);
+    let env = BTreeMap::from([("HELLOJOHN_ADMIN_URL".to_owned(), url)]);
+    let down = run(&["--env", "cluster", "wait", "--timeout", "1s"], &env);
+    assert_eq!(down.status.code(), Some(5), "{down:?}");
+    assert!(String::from_utf8_lossy(&down.stderr).contains("no answer"), "{down:?}");
+
+    // The wait begins before the node listens.
+    let log = machine.directory.path().join("wait.log");
+    let mut waiting = start_process(BINARY, &["--env", "cluster", "wait"], &env, &log);
+    let dev = machine.start();
+    assert!(waiting.wait(PATIENCE).unwrap().success(), "{}", waiting.log_text());
+
+    let status = machine.json(&["cluster", "status", "--all"]);
+    assert_eq!(status["nodes"].as_array().unwrap().len(), 1, "{status}");
+    let name = status["nodes"][0]["readyz"]["cluster"]["node_id"].as_str().unwrap();
+    assert_eq!(machine.json(&["cluster", "wait", name])["node"]["status"], 200);
+    assert_eq!(machine.command(&["cluster", "wait", "node9"]).status.code(), Some(2));
+
+    let mut leftover = env;
+    leftover.insert("CLUSTER_MODE".to_owned(), "off".to_owned());
+    leftover.insert("LEADER_REDIRECTS".to_owned(), "node2=http://127.0.0.1:1".to_owned());
+    let ignored = run(&["--env", "cluster", "status", "--all"], &leftover);
+    assert!(ignored.status.success(), "{ignored:?}");
+    dev.end(Signal::SIGTERM);
+}
+
 fn control_plane_commands(machine: &DevMachine) {
     assert!(machine.says(&["admin", "tenants", "put", "acme", "--name", "Acme"]).starts_with("created\n"));
     let mode = ["admin", "tenants", "set-issuer-mode", "--slug", "acme", "--mode", "path"];

@@ -2,17 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::io::IsTerminal as _;
-use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
 use hellojohn_config::value::duration;
-use hellojohn_config::value::url::BaseUrl;
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 
-use super::{NodeReadiness, addresses, ask, failing};
-use crate::cli::api::{AllowedHosts, ApiClient, RetryLimits};
+use super::{NodeReadiness, ask, extract_reason, failing, open_nodes};
+use crate::cli::api::{ApiClient, RetryLimits};
 use crate::cli::connection::NodeAddress;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
@@ -31,14 +29,17 @@ const LOOK: Duration = Duration::from_secs(5);
 ///
 /// The command calls GET /readyz on the nodes in LEADER_REDIRECTS, which needs no credentials. The exit code is 5
 /// if the timeout expires.
+///
+/// On a single node (CLUSTER_MODE=off), the command waits until the node at --url is ready.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn cluster wait node2
+  hellojohn cluster wait          # on a single node
   hellojohn cluster wait node2 --timeout 10m && echo 'node3 may be restarted'")]
 pub struct Wait {
-    /// NODE_ID of the node
+    /// NODE_ID of the node; optional on a single node
     #[arg(value_name = "NAME")]
-    name: String,
+    name: Option<String>,
     /// How long to wait
     #[arg(long, value_name = "DURATION", default_value = "2m", value_parser = timeout)]
     timeout: Duration,
@@ -60,46 +61,59 @@ struct CatchUpGoal {
 
 impl Wait {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let nodes = self.nodes(context).await?;
-        let node = nodes.get(&self.name).ok_or_else(|| {
-            let known: Vec<&str> = nodes.keys().map(String::as_str).collect();
-            CommandError::usage(format!("LEADER_REDIRECTS has no {}, only {}", self.name, known.join(", ")))
-                .remedy("name one of these, or add the node to LEADER_REDIRECTS")
-        })?;
         let terminal = context.terminal.output() == Output::Human && std::io::stderr().is_terminal();
         let progress = if terminal { ProgressBar::new_spinner() } else { ProgressBar::hidden() };
         let mut lacking = "no answer yet".to_owned();
         let waiting = async {
+            let limits = RetryLimits { connect: LOOK, answer: LOOK, ..RetryLimits::default() };
+            // The node that supplies the list may be the one that is starting.
+            let nodes = loop {
+                match open_nodes(&self.address, limits, context).await {
+                    Ok(nodes) => break nodes,
+                    Err(error) if error.exit == ExitKind::Unavailable => {
+                        lacking = format!("no answer: {}", extract_reason(error));
+                    }
+                    Err(error) => return Err(error),
+                }
+                progress.set_message(lacking.clone());
+                progress.tick();
+                tokio::time::sleep(PAUSE).await;
+            };
+            let (name, node) = self.select_node(&nodes)?;
             let mut goal = None;
             loop {
                 if goal.is_none() {
                     goal = leader(&nodes).await;
                 }
-                let said = ask(node, Some(self.name.clone())).await;
+                let said = ask(node, Some(name.clone())).await;
                 match missing_condition(&said, goal.as_ref()) {
                     Some(why) => lacking = why,
-                    None => return said,
+                    None => return Ok::<_, CommandError>((name.clone(), said)),
                 }
-                progress.set_message(format!("{}: {lacking}", self.name));
+                progress.set_message(format!("{name}: {lacking}"));
                 progress.tick();
                 tokio::time::sleep(PAUSE).await;
             }
         };
         let waited = tokio::time::timeout(self.timeout, waiting).await;
         progress.finish_and_clear();
-        let Ok(said) = waited else {
+        let Ok(outcome) = waited else {
             let waited = duration::show(self.timeout);
             return Err(CommandError::new(
                 ExitKind::Unavailable,
-                format!("{} is no full member after {waited}", self.name),
+                format!(
+                    "{} is not ready and voting after {waited}",
+                    self.name.as_deref().unwrap_or("the node")
+                ),
             )
             .because(lacking)
-            .remedy("stop no other node before it is; `hellojohn cluster status --all` shows all of them"));
+            .remedy("keep any other nodes running; `hellojohn cluster status --all` shows all of them"));
         };
+        let (name, said) = outcome?;
         let node = said.to_json();
         context.terminal.show(&json!({ "node": node }), || {
             pairs(&[
-                ("node", self.name.clone()),
+                ("node", name),
                 ("role", cell(&node, "/readyz/cluster/role")),
                 ("leader", cell(&node, "/readyz/cluster/leader_id")),
                 ("applied", cell(&node, "/readyz/raft/applied_index")),
@@ -108,15 +122,24 @@ impl Wait {
         Ok(ExitKind::Ok)
     }
 
-    async fn nodes(&self, context: &CommandContext<'_>) -> Result<BTreeMap<String, ApiClient>, CommandError> {
-        let patience = RetryLimits { connect: LOOK, answer: LOOK, ..RetryLimits::default() };
-        let api = self.address.open(context)?;
-        let open = |(name, url): (String, BaseUrl)| {
-            let hosts = AllowedHosts::new(url.clone(), Vec::new());
-            let api = ApiClient::new(url, hosts, patience, Arc::clone(&context.rng))?;
-            Ok((name, api))
+    /// The node that the command line names, or the only one.
+    fn select_node<'a>(
+        &self,
+        nodes: &'a BTreeMap<String, ApiClient>,
+    ) -> Result<(&'a String, &'a ApiClient), CommandError> {
+        let (node, problem) = match &self.name {
+            Some(name) => (nodes.get_key_value(name), format!("the node {name} is unknown")),
+            None => (
+                nodes.first_key_value().filter(|_| nodes.len() == 1),
+                "NAME is required in a cluster".to_owned(),
+            ),
         };
-        addresses(&api, context).await?.into_iter().map(open).collect()
+        node.ok_or_else(|| {
+            let known: Vec<&str> = nodes.keys().map(String::as_str).collect();
+            CommandError::usage(problem)
+                .because(format!("known nodes: {}", known.join(", ")))
+                .remedy("name a known node; in a cluster, LEADER_REDIRECTS must list it")
+        })
     }
 }
 
@@ -124,8 +147,10 @@ impl Wait {
 async fn leader(nodes: &BTreeMap<String, ApiClient>) -> Option<CatchUpGoal> {
     let said = futures::future::join_all(nodes.values().map(|api| ask(api, None))).await;
     let leaders = said.iter().filter_map(|said| {
-        let (_, body) = said.answer.as_ref().ok()?;
-        let leads = cell(body, "/cluster/role") == "leader";
+        let (status, body) = said.answer.as_ref().ok()?;
+        let role = cell(body, "/cluster/role");
+        // A single node has its role from the start, possibly before it has a cluster id.
+        let leads = role == "leader" || (role == "single" && *status == 200);
         leads.then(|| (body.pointer("/cluster/term").and_then(Value::as_u64), body))
     });
     // A leader that was just replaced may not know it yet.
@@ -159,7 +184,10 @@ fn missing_condition(said: &NodeReadiness, goal: Option<&CatchUpGoal>) -> Option
     } else if applied.and_then(Value::as_u64) < Some(goal.index) {
         Some(format!("has entry {} of {}", cell(body, "/raft/applied_index"), goal.index))
     } else if !is("/cluster/voter") {
-        Some("has no vote: a change of the members is under way, or `hellojohn cluster members promote` is due".to_owned())
+        Some(
+            "has no vote: a membership change is under way, or `hellojohn cluster members promote` is due"
+                .to_owned(),
+        )
     } else if !is("/raft/quorum_ok") {
         Some("not in touch with a leader and a quorum".to_owned())
     } else {
@@ -169,6 +197,8 @@ fn missing_condition(said: &NodeReadiness, goal: Option<&CatchUpGoal>) -> Option
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_config::value::url::BaseUrl;
+
     use super::*;
 
     fn said(answer: Result<(u16, Value), String>) -> NodeReadiness {

@@ -25,6 +25,8 @@ async fn cluster_wait_ends_when_a_node_is_a_full_member_and_reports_what_is_miss
     let follower = cluster.followers().await[0];
     let unknown = command(&cluster, leader, &token, &["wait", "node9"]);
     assert_eq!(unknown.status.code(), Some(2), "{}", error_output(&unknown));
+    let unnamed = command(&cluster, leader, &token, &["wait"]);
+    assert_eq!(unnamed.status.code(), Some(2), "{}", error_output(&unnamed));
 
     // The machine is replaced by one with an empty disk.
     cluster.kill9(follower);
