@@ -103,9 +103,10 @@ document! {
             client_id: ClientId,
         }
         members show_identity {
-            /// Name for people; the `client_id` unless set.
+            /// The name that users see. Default: the `client_id`.
             name: String [TextRule::Short("Web")] = String::new();
-            /// Whether it can keep a secret; `public` unless set. A client that becomes `confidential` gets a secret.
+            /// Whether the client can keep a secret. A client that becomes `confidential` gets a secret.
+            /// Default: `public`.
             client_type / "clientType": ClientType = ClientType::Public;
         }
         stored {
@@ -115,93 +116,99 @@ document! {
             secrets: Vec<ClientSecret> = Vec::new(),
         }
         members show_settings {
-            /// Where an authorization response may go: https, http on a loopback address, or a private-use scheme in
-            /// reverse domain form. It is compared byte for byte; only a public client on a loopback address may use
-            /// another port.
+            /// The redirect URIs that may receive an authorization response. Each uses https, http on a loopback host,
+            /// or a private-use scheme in reverse domain form. The URI in a request must match byte for byte. Only a
+            /// public client on a loopback host may use another port.
             redirect_uris / "redirectUris": Vec<String>
                 [TextRule::RedirectUri("https://app.example.com/callback")] = Vec::new();
-            /// Where a logout may return to, under the rules of `redirect_uris`.
+            /// The redirect URIs to which a user may return after a logout. The rules of `redirect_uris` apply.
             post_logout_redirect_uris / "postLogoutRedirectUris": Vec<String>
                 [TextRule::RedirectUri("https://app.example.com/")] = Vec::new();
-            /// Origins of browser pages that may call the API for this client, also of an application with its own scheme:
-            /// `capacitor://localhost`.
+            /// The origins of browser pages that may call the API for this client (CORS). An origin may have an
+            /// application's own scheme, such as `capacitor://localhost`.
             allowed_origins / "allowedOrigins": Vec<String>
                 [TextRule::Origin("https://app.example.com")] = Vec::new();
-            /// Ways to log in: `password`, `passkey`, `mail_code`, and names of providers and directories; `[password]` unless
-            /// set. `password` includes the tenant's passkeys, codes by mail and directories.
+            /// The login methods that the client accepts. The values are `password`, `passkey`, `mail_code`, and the
+            /// names of identity providers and directories. `password` includes the tenant's passkeys, email codes and
+            /// directories. Default: `[password]`.
             providers: Vec<String> [TextRule::Short("password")] = vec!["password".to_owned()];
-            /// Scopes that the client may ask for. Without `openid` it cannot use OpenID Connect.
+            /// The scopes that the client may request. OpenID Connect needs `openid`.
             scopes: Vec<ScopeName> = Vec::new();
-            /// Grants that the client may use; `[authorization_code, refresh_token]` unless set. Only a confidential client
-            /// may use `client_credentials`.
+            /// The grants that the client may use. Only a confidential client may use `client_credentials`.
+            /// Default: `[authorization_code, refresh_token]`.
             grant_types / "grantTypes": Vec<GrantType>
                 = vec![GrantType::AuthorizationCode, GrantType::RefreshToken];
-            /// How it authenticates at the token endpoint: `none` exactly for a public client. Unless set, a confidential
-            /// client uses `client_secret_basic`.
+            /// How the client authenticates at the token endpoint. A public client must use `none`. A confidential
+            /// client must use another method, by default `client_secret_basic`.
             token_endpoint_auth_method / "tokenEndpointAuthMethod": AuthMethod = AuthMethod::None;
-            /// Algorithm of its ID tokens; the first of the tenant's `signingAlgs` unless set.
+            /// The algorithm that signs the client's ID tokens. Default: the first of the tenant's `signingAlgs`.
             id_token_signed_response_alg / "idTokenSignedResponseAlg": Option<Alg> = None;
-            /// Seconds that its access tokens live; the tenant's value unless set.
+            /// The lifetime of the client's access tokens, in seconds. Default: the tenant's value.
             access_ttl_seconds / "accessTtlSeconds": Option<u32> [1..=limits::ACCESS_TTL_SECONDS] = None;
-            /// Seconds that its refresh token families live; the tenant's value unless set.
+            /// The lifetime of the client's refresh token families, in seconds. Default: the tenant's value.
             refresh_ttl_seconds / "refreshTtlSeconds": Option<u32> [1..=limits::REFRESH_TTL_SECONDS] = None;
-            /// Whether it may be used; true unless set. The sessions of a disabled client end.
+            /// Whether the client can be used. Disabling a client ends its sessions. Default: true.
             enabled: bool = true;
-            /// Whether people are always asked for consent. Unless set, they are not asked for `CONSENT_AUTO_SCOPES`.
+            /// Whether users must consent to every scope. By default, the scopes in `CONSENT_AUTO_SCOPES` are granted
+            /// without asking.
             require_consent / "requireConsent": bool = false;
-            /// Whether an authorization code needs a PKCE challenge; true unless set. Only a confidential client may turn
-            /// it off.
+            /// Whether an authorization request must have a PKCE challenge. Only a confidential client may turn this
+            /// off. Default: true, but false for a new confidential client if the tenant's `clientDefaults` is
+            /// `compatible`.
             require_pkce / "requirePkce": bool = true;
-            /// Public keys of a client that authenticates with `private_key_jwt`. Only such a client has them, and it
-            /// needs them.
+            /// The public keys of a client that authenticates with `private_key_jwt`. That method requires this field.
+            /// Other methods do not allow it.
             jwks: Option<ClientJwks> = None, since OIDC_FORMAT;
-            /// Algorithm of its access tokens. Unless set, it is EdDSA, or the first of the tenant's `signingAlgs` if these
-            /// do not include EdDSA.
+            /// The algorithm that signs the client's access tokens. Default: EdDSA if the tenant's `signingAlgs`
+            /// include it, otherwise the first of them.
             access_token_signed_response_alg / "accessTokenSignedResponseAlg": Option<Alg>
                 = None, since OIDC_FORMAT;
-            /// How an authorization response may reach it: at least one mode; all unless set.
+            /// The response modes that the client may use. At least one is required. Default: all.
             response_modes / "responseModes": Vec<ResponseMode>
                 = vec![ResponseMode::Query, ResponseMode::FormPost], since OIDC_FORMAT;
-            /// Where it is told that a session is over (OIDC Back-Channel Logout 1.0 §2.2): https, or http on a loopback
-            /// address.
+            /// The URL that receives a logout token when a session ends (OIDC Back-Channel Logout 1.0 §2.2). It uses
+            /// https, or http on a loopback host.
             backchannel_logout_uri / "backchannelLogoutUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com/logout")] = None, since OIDC_FORMAT;
-            /// Whether its logout tokens must name the session, which they always do; false unless set.
+            /// Whether the client requires the session ID in logout tokens. Logout tokens include it in either case.
+            /// Default: false.
             backchannel_logout_session_required / "backchannelLogoutSessionRequired": bool
                 = false, since OIDC_FORMAT;
-            /// Resource indicators that it may ask for (RFC 8707): absolute URIs without fragment.
+            /// The resource indicators that the client may request (RFC 8707). Each is an absolute URI without a
+            /// fragment.
             resources: Vec<String> [TextRule::Resource("https://api.example.com")] = Vec::new(), since OIDC_FORMAT;
-            /// Its logo, for the consent page.
+            /// The URL of the application's logo. The consent page shows it.
             logo_uri / "logoUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com/logo.png")] = None, since OIDC_FORMAT;
-            /// Its home page.
+            /// The URL of the application's home page.
             client_uri / "clientUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com")] = None, since OIDC_FORMAT;
-            /// What it does with people's data.
+            /// The URL of the application's privacy policy.
             policy_uri / "policyUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com/privacy")] = None, since OIDC_FORMAT;
-            /// Its terms of service.
+            /// The URL of the application's terms of service.
             tos_uri / "tosUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com/terms")] = None, since OIDC_FORMAT;
-            /// Seconds after which a login is too old for it (OIDC Dynamic Client Registration 1.0 §2); no limit unless set.
+            /// The maximum age of a login, in seconds (OIDC Dynamic Client Registration 1.0 §2). A user with an older
+            /// login must log in again. Default: no limit.
             default_max_age / "defaultMaxAge": Option<u32>
                 [0..=limits::DEFAULT_MAX_AGE_SECONDS] = None, since OIDC_FORMAT;
-            /// Whether it is one of your own applications, which asks nobody for consent; false unless set. For the scopes
-            /// `account` and `sys:admin`, and with `prompt=consent`, people are asked anyway.
+            /// Whether this is one of your own applications, which skips the consent page. Users are still asked for
+            /// the scopes `account` and `sys:admin`, and with `prompt=consent`. Default: false.
             first_party / "firstParty": bool = false, since APPLICATIONS_FORMAT;
-            /// Whether people get in only once they have confirmed their address; false unless set. Set it for every
-            /// application that knows people by their address.
+            /// Whether users need a verified email address to log in. Set this for every application that identifies
+            /// users by their email address. Default: false.
             require_verified_email / "requireVerifiedEmail": bool = false, since APPLICATIONS_FORMAT;
-            /// For a scope, the claims that it adds for this client, instead of those in the scope's own `claim_sources`.
+            /// The claims that each scope adds for this client. An entry replaces the scope's own `claim_sources`.
             claim_sources / "claimSources": BTreeMap<String, BTreeMap<String, ClaimSource>>
                 = BTreeMap::new(), since APPLICATIONS_FORMAT;
-            /// Makes it a service account: its own tokens administer its tenant with this role. It needs the grant
-            /// `client_credentials`.
+            /// The role with which the client's own tokens administer its tenant. This makes the client a service
+            /// account. The client needs the grant `client_credentials`.
             admin_role / "adminRole": Option<TenantRole> = None, since APPLICATIONS_FORMAT;
-            /// Roles whose holders need two factors here, besides those that the tenant names.
+            /// The roles whose users need MFA at this application. The tenant's `logins.twoFactorRoles` apply as well.
             two_factor_roles / "twoFactorRoles": Vec<String>
                 [TextRule::Short("finance")] = Vec::new(), since APPLICATIONS_FORMAT;
-            /// Makes it a SAML application.
+            /// The settings that make the client a SAML service provider (SP).
             saml: Option<SamlApplication> = None, since APPLICATIONS_FORMAT;
         }
         stored_last {

@@ -1,4 +1,4 @@
-//! Where a company keeps its people: an LDAP directory that is asked, or a SCIM source that tells.
+//! The user sources of a company: LDAP directories, SCIM sources, and the links that set them up.
 
 use std::collections::BTreeMap;
 
@@ -11,57 +11,61 @@ use crate::format::ACCESS_FORMAT;
 object! {
     /// An LDAP directory or an Active Directory domain.
     pub struct Directory in "camelCase", patch DirectoryPatch<S> {
-        /// Whether its people may log in; true unless set.
+        /// Whether the directory's users can log in. Default: true.
         enabled: bool = true;
-        /// `ldaps://host`, or `ldap://host` for StartTLS; needed. It must lie in `SERVER_DIRECTORY_NETWORKS`.
+        /// The URL of the server: `ldaps://host`, or `ldap://host` for StartTLS. Its IP address must be in
+        /// `SERVER_DIRECTORY_NETWORKS`. Required.
         server: String [TextRule::Short("ldaps://dc1.corp.example")] = String::new();
-        /// The certificates in PEM that its own is checked against; those of the machine unless set.
+        /// The CA certificates that verify the server's certificate, in PEM. Default: the system's CA certificates.
         ca: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
-        /// The root of all searches; needed.
+        /// The DN at which all searches start. Required.
         base_dn / "baseDn": String [TextRule::Short("dc=corp,dc=example")] = String::new();
-        /// The account that searches; nobody unless set.
+        /// The DN of the account that runs the searches. By default, searches are anonymous.
         bind_dn / "bindDn": Option<String> [TextRule::Short("cn=reader,dc=corp,dc=example")] = None;
-        /// Its password.
+        /// The password of the account in `bindDn`.
         bind_password / "bindPassword": Option<Sealed>
             [(|name| SecretField::DirectoryPassword(name), "secret")] = None, shown "bindPasswordSet";
-        /// Where people are, as a whole DN or below `baseDn`.
+        /// The DN below which users are searched. Give a full DN, or one relative to `baseDn`.
         user_search_base / "userSearchBase": Option<String> [TextRule::Short("ou=people")] = None;
-        /// Finds the person who typed `{username}`. Unless set, it compares `sAMAccountName`, `uid`, `userPrincipalName`
-        /// and `mail`.
+        /// The LDAP filter that finds a user. `{username}` stands for the name that the user entered. The default
+        /// filter compares `sAMAccountName`, `uid`, `userPrincipalName` and `mail`.
         user_search_filter / "userSearchFilter": Option<String> [TextRule::Long("(uid={username})")] = None;
-        /// Where groups are, as a whole DN or below `baseDn`.
+        /// The DN below which groups are searched. Give a full DN, or one relative to `baseDn`.
         group_search_base / "groupSearchBase": Option<String> [TextRule::Short("ou=groups")] = None;
-        /// Finds the groups that have the person or group `{dn}`, or `{username}`. Unless set, it compares `member`,
-        /// `uniqueMember` and `memberUid`.
+        /// The LDAP filter that finds the groups of a user or of a nested group. It can use `{dn}` and `{username}`.
+        /// The default filter compares `member`, `uniqueMember` and `memberUid`.
         group_search_filter / "groupSearchFilter": Option<String> [TextRule::Long("(member={dn})")] = None;
-        /// The domains of its people's addresses, and its NetBIOS name if that is not the first label of one.
+        /// The domains of the users' email addresses. Add the NetBIOS name if it is not the first label of one of these
+        /// domains.
         domains: Vec<String> [TextRule::Short("corp.example")] = Vec::new();
-        /// Whether it is asked about names without a domain; true unless set. It then gets the passwords that go with them.
+        /// Whether usernames without a domain are tried at this directory. The directory then receives the passwords
+        /// that are entered with those names. Default: true.
         bare_names / "bareNames": bool = true;
-        /// Whether you vouch for its addresses in `domains`, so that it takes over local accounts that have them; false
-        /// unless set.
+        /// Whether you trust the directory's email addresses in `domains`. The directory then takes over local accounts
+        /// with the same email address. Default: false.
         link_by_email / "linkByEmail": bool = false;
-        /// For a group, by its name or DN, the role that its members get: `{"Finance": "finance"}`.
+        /// Maps a group to the role that its users get, such as `{"Finance": "finance"}`. Give the group's name or DN.
         group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
-        /// Whether `server` must lie in `budgets.directoryNetworks` also while that is empty; false unless set. It becomes true
-        /// when the tenant's own administrator or a setup link chooses the server.
+        /// Whether `server` must be in `budgets.directoryNetworks` even if that list is empty. This becomes true when
+        /// the tenant's own administrator or a setup link chooses the server. Default: false.
         check_address / "checkAddress": bool = false, since ACCESS_FORMAT;
     }
 }
 
 object! {
-    /// A system that creates, changes and disables people by SCIM.
+    /// A system that creates, changes and disables users through SCIM.
     pub struct ScimSource in "camelCase", patch ScimSourcePatch<S> {
-        /// Whether its token is accepted; true unless set.
+        /// Whether the source's token is accepted. Default: true.
         enabled: bool = true;
-        /// Its bearer token: at least 32 random characters.
+        /// The bearer token of the source. Use at least 32 random characters.
         token: Option<Sealed>
             [(|name| SecretField::ScimToken(name), "4f1c9be27a6d4c03b8e5d2a7f90c61e3")] = None, shown "tokenSet";
-        /// The domains in which its people's addresses must lie; all unless set.
+        /// The domains that the users' email addresses must belong to. Default: any domain.
         domains: Vec<String> [TextRule::Domain("corp.example")] = Vec::new();
-        /// Whether it takes over accounts that have an address in `domains` already; false unless set.
+        /// Whether the source takes over existing accounts whose email address is in `domains`. Default: false.
         link_by_email / "linkByEmail": bool = false;
-        /// For a group, by its name or external id, the role that its members get: `{"Finance": "finance"}`.
+        /// Maps a group to the role that its users get, such as `{"Finance": "finance"}`. Give the group's name or
+        /// external ID.
         group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
     }
 }
@@ -69,13 +73,14 @@ object! {
 object! {
     /// A link, `/t/{slug}/setup?token=…`, with which a company's IT sets up its own SAML provider, directory and SCIM source.
     pub struct SetupLink in "camelCase", patch SetupLinkPatch<S> {
-        /// The token in the link: at least 32 random characters.
+        /// The token in the link. Use at least 32 random characters.
         token: Option<Sealed>
             [(|name| SecretField::SetupToken(name), "9d27c4e1b85f4a60a3e7d1c58b02f649")] = None, shown "tokenSet";
-        /// The company's domains; needed. Whoever has the link can open the accounts that are linked to its parts, and
-        /// all others with such an address, except those of administrators.
+        /// The company's domains. Anyone with the link can log in as any user of these domains, except administrators.
+        /// They can also log in as any user who is linked to the link's identity provider, directory or SCIM source.
+        /// Required.
         domains: Vec<String> [TextRule::Domain("corp.example")] = Vec::new();
-        /// When the link stops working; seven days after its token is set, unless set.
+        /// When the link expires. Default: seven days after its token is set.
         expires_at / "expiresAt": Option<String> [TextRule::Short("2030-01-31T12:00:00Z")] = None;
     }
 }

@@ -1,4 +1,4 @@
-//! Which ways to log in a tenant has, besides its providers and directories.
+//! The login methods of a tenant, besides its providers and directories.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,13 +9,13 @@ use crate::Sealed;
 use crate::validate::DocumentErrors;
 
 object! {
-    /// Which ways to log in count, and for whom one is not enough.
+    /// The tenant's login methods, and the roles that need MFA.
     pub struct LoginRules in "camelCase", patch LoginRulesPatch {
-        /// Whether passwords that are stored here open accounts; true unless set.
+        /// Whether users can log in with a password that is stored in hellojohn. Default: true.
         password: bool = true;
-        /// Whether a code by mail opens an account; false unless set.
+        /// Whether users can log in with a code that they receive by email. Default: false.
         mail_code / "mailCode": bool = false;
-        /// Roles whose holders need two factors at every application and at the console.
+        /// The roles whose users need MFA at every application and in the console.
         two_factor_roles / "twoFactorRoles": Vec<String> [TextRule::Short("finance")] = Vec::new();
     }
 }
@@ -23,10 +23,10 @@ object! {
 object! {
     /// Passkeys (WebAuthn).
     pub struct PasskeySettings in "camelCase", patch PasskeySettingsPatch {
-        /// Whether people can add and use them; true unless set.
+        /// Whether users can add and use passkeys. Default: true.
         enabled: bool = true;
-        /// The domain that they are made for: the host of the public URL unless set, or a domain above it. It cannot
-        /// change while passkeys exist.
+        /// The domain that passkeys are bound to (the WebAuthn relying party ID). It is the host of the public URL or a
+        /// parent domain. It cannot change while passkeys exist. Default: the host of the public URL.
         rp_id / "rpId": Option<String> [TextRule::Short("login.acme.example")] = None;
     }
 }
@@ -48,27 +48,30 @@ choices! { SmsKind { Http, Twilio, Vonage } }
 object! {
     /// The gateway for codes by SMS, and the limits on what it may cost.
     pub struct SmsSettings in "camelCase", patch SmsSettingsPatch<S> {
-        /// The gateway's API; `http` unless set.
+        /// The API of the SMS gateway. Default: `http`.
         kind: SmsKind = SmsKind::Http;
-        /// Where messages are posted; needed for `http`.
+        /// The URL to which messages are posted. Required for the kind `http`.
         url: Option<String> [TextRule::WebUrl("https://sms.acme.example/send")] = None;
         /// Twilio's account SID, Vonage's API key, or the user name for Basic authentication.
         account: Option<String> [TextRule::Short("AC0123456789")] = None;
-        /// The auth token, API secret or password. Without `account` it is sent as a bearer token.
+        /// The auth token, API secret or password. Without `account`, it is sent as a bearer token.
         secret: Option<Sealed> [(|_| SecretField::SmsSecret, "secret")] = None, shown "secretSet";
-        /// The sender: a number, a name, or Twilio's messaging service.
+        /// The sender: a phone number, a name, or a Twilio messaging service.
         from: Option<String> [TextRule::Short("+15005550006")] = None;
-        /// For `http`: JSON or a form, in which `{to}`, `{from}` and `{text}` are filled in; JSON with these three unless set.
+        /// The request body for the kind `http`, as JSON or as a form. The placeholders `{to}`, `{from}` and `{text}`
+        /// are filled in. Default: JSON with these three fields.
         body: Option<String> [TextRule::Long("number={to}&message={text}")] = None;
-        /// How the numbers begin that may get messages: calling codes of countries. None unless set.
+        /// The calling codes of the countries that may receive messages. By default, no country is allowed.
         countries: Vec<String> [TextRule::Short("+34")] = Vec::new();
-        /// Messages a day to one number; 10 unless set.
+        /// The maximum number of messages per day to one phone number. Default: 10.
         per_number / "perNumber": u32 [1..=1_000] = 10;
-        /// Messages a day to numbers that differ only in the last four digits; 100 unless set.
+        /// The maximum number of messages per day to phone numbers that differ only in the last four digits.
+        /// Default: 100.
         per_prefix / "perPrefix": u32 [1..=1_000_000] = 100;
-        /// Messages a day in all; 1,000 unless set.
+        /// The maximum number of messages per day for the whole tenant. Default: 1,000.
         per_day / "perDay": u32 [1..=10_000_000] = 1_000;
-        /// The price of a message in millionths of your currency, for the metrics, where the gateway tells none.
+        /// The price of one message, in millionths of your currency. The metrics use it when the gateway reports no
+        /// price.
         price_micros / "priceMicros": u32 [0..=100_000_000] = 0;
     }
 }

@@ -26,22 +26,22 @@ choices! { SmtpTls { Starttls, Implicit, None } }
 object! {
     /// Settings of a mail server.
     pub struct TenantSmtp in "camelCase", patch SmtpPatch<S> {
-        /// Host name; needed for a new server.
+        /// The host name of the mail server. Required for a new server.
         host: String [TextRule::Short("smtp.acme.example")] = String::new();
-        /// TCP port; 587 unless set.
+        /// The TCP port of the mail server. Default: 587.
         port: u16 [1..=65_535] = 587;
-        /// User name, if the server needs one.
+        /// The username, if the mail server requires a login.
         username: Option<String> [TextRule::Short("acme")] = None;
-        /// Password.
+        /// The password for `username`.
         password: Option<Sealed> [(|_| SecretField::SmtpPassword, "secret")] = None, shown "passwordSet";
-        /// Sender address; needed for a new server.
+        /// The email address of the sender. Required for a new server.
         from: String [TextRule::Short("no-reply@acme.example")] = String::new();
-        /// Protection of the connection; `starttls` unless set.
+        /// How the connection is encrypted. Default: `starttls`.
         tls: SmtpTls = SmtpTls::Starttls;
-        /// Where the access token for a login by XOAUTH2 comes from; the password is used unless set.
+        /// The OAuth client that gets the access token for a login with XOAUTH2. By default, the login uses `password`.
         oauth: Option<SmtpOAuth> = None, since APPLICATIONS_FORMAT;
-        /// Whether the server must have a public address, or one in `SERVER_OUTBOUND_NETWORKS`; false unless set. It becomes
-        /// true when the tenant's own admin chooses the server.
+        /// Whether the server's IP address must be public or in `SERVER_OUTBOUND_NETWORKS`. This becomes true when the
+        /// tenant's own administrator chooses the server. Default: false.
         check_address / "checkAddress": bool = false, since APPLICATIONS_FORMAT;
     }
 }
@@ -49,17 +49,17 @@ object! {
 object! {
     /// An OAuth client that may send mail as `username`.
     pub struct SmtpOAuth in "camelCase", patch SmtpOAuthPatch<S> {
-        /// The token endpoint; needed.
+        /// The URL of the token endpoint. Required.
         token_url / "tokenUrl": String [TextRule::WebUrl("https://login.example/token")] = String::new();
-        /// The client id; needed.
+        /// The client ID. Required.
         client_id / "clientId": String [TextRule::Short("mailer")] = String::new();
         /// The client secret.
         client_secret / "clientSecret": Option<Sealed>
             [(|_| SecretField::SmtpClientSecret, "secret")] = None, shown "clientSecretSet";
-        /// A refresh token of the mailbox's owner; the grant `client_credentials` is used unless set.
+        /// A refresh token of the mailbox's owner. Without it, the grant `client_credentials` is used.
         refresh_token / "refreshToken": Option<Sealed>
             [(|_| SecretField::SmtpRefreshToken, "secret")] = None, shown "refreshTokenSet";
-        /// The scope to ask for.
+        /// The scope to request.
         scope: Option<String> [TextRule::Short("https://outlook.office365.com/.default")] = None;
     }
 }

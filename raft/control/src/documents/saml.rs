@@ -11,20 +11,21 @@ use crate::Sealed;
 use crate::validate::DocumentErrors;
 
 object! {
-    /// A key for SAML. It is in no JWKS, and never rotates by itself, because the other side pins its certificate.
+    /// A key for SAML. It is not published in a JWKS. It is never rotated automatically, because the other side pins
+    /// its certificate.
     pub struct SamlKey in "camelCase", patch SamlKeyPatch<S> {
-        /// Its certificate in PEM. A new key without one is made here.
+        /// The key's certificate, in PEM. If a new key has none, hellojohn generates the key and its certificate.
         certificate: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
-        /// The RSA key of the certificate, in PEM.
+        /// The RSA private key of the certificate, in PEM.
         private_key / "privateKey": Option<Sealed>
             [(|name| SecretField::SamlKey(name), "-----BEGIN PRIVATE KEY-----")] = None, shown "privateKeySet";
     }
 }
 
 object! {
-    /// The tenant's part in SAML.
+    /// The tenant's SAML keys.
     pub struct SamlSettings in "camelCase", patch SamlSettingsPatch<S> {
-        /// Keys by name. All are in the metadata; `{"next": {}}` makes another one.
+        /// The SAML keys, by name. The metadata lists all of them. `{"next": {}}` generates a key with the name `next`.
         keys: BTreeMap<String, SamlKey> = BTreeMap::new();
         /// The name of the key that signs.
         active_key / "activeKey": Option<String> [TextRule::Short("first")] = None;
@@ -32,42 +33,44 @@ object! {
 }
 
 object! {
-    /// An identity provider that speaks SAML.
+    /// A SAML identity provider (IdP).
     pub struct SamlProvider in "camelCase", patch SamlProviderPatch {
-        /// Its metadata as XML. It sets `entityId`, `ssoUrl`, `sloUrl` and `certificate`, and is not kept.
+        /// The identity provider's metadata, as XML. It sets `entityId`, `ssoUrl`, `sloUrl` and `certificate`. The XML
+        /// itself is not stored.
         metadata: Option<String> [TextRule::File("<EntityDescriptor …>")] = None;
-        /// Where its metadata is fetched every hour, for the four members that follow.
+        /// The URL of the identity provider's metadata. It is fetched every hour. It supplies `entityId`, `ssoUrl`,
+        /// `sloUrl` and `certificate`.
         metadata_url / "metadataUrl": Option<String> [TextRule::WebUrl("https://idp.example/metadata")] = None;
-        /// Its name in messages.
+        /// The entity ID of the identity provider.
         entity_id / "entityId": Option<String> [TextRule::Short("https://idp.example")] = None;
-        /// Where people log in, by the redirect binding.
+        /// The identity provider's single sign-on (SSO) URL, for the redirect binding.
         sso_url / "ssoUrl": Option<String> [TextRule::WebUrl("https://idp.example/sso")] = None;
-        /// Where people log out, by the redirect binding.
+        /// The identity provider's single logout URL, for the redirect binding.
         slo_url / "sloUrl": Option<String> [TextRule::WebUrl("https://idp.example/slo")] = None;
-        /// The certificates in PEM that it signs with.
+        /// The identity provider's signing certificates, in PEM.
         certificate: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
-        /// The attribute with the person's permanent id; the NameID unless set.
+        /// The attribute that holds the user's permanent ID. Default: the NameID.
         subject_attribute / "subjectAttribute": Option<String> [TextRule::Short("objectGUID")] = None;
-        /// The attribute with the address; the usual names unless set.
+        /// The attribute that holds the email address. By default, the common attribute names are tried.
         email_attribute / "emailAttribute": Option<String> [TextRule::Short("mail")] = None;
-        /// The attribute with the given name; the usual names unless set.
+        /// The attribute that holds the given name. By default, the common attribute names are tried.
         given_name_attribute / "givenNameAttribute": Option<String> [TextRule::Short("givenName")] = None;
-        /// The attribute with the family name; the usual names unless set.
+        /// The attribute that holds the family name. By default, the common attribute names are tried.
         family_name_attribute / "familyNameAttribute": Option<String> [TextRule::Short("sn")] = None;
-        /// The attribute with the groups; the usual names unless set.
+        /// The attribute that holds the groups. By default, the common attribute names are tried.
         groups_attribute / "groupsAttribute": Option<String> [TextRule::Short("groups")] = None;
-        /// For a group, the role that its members get: `{"Finance": "finance"}`.
+        /// Maps a group to the role that its users get, such as `{"Finance": "finance"}`.
         group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
     }
 }
 
-/// What an application is told of a person.
+/// A value of the user that a service provider receives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SamlValue {
     /// The id of the account.
     Id,
-    /// The address.
+    /// The email address.
     Email,
     /// The username.
     Username,
@@ -101,25 +104,30 @@ choices! {
 }
 
 object! {
-    /// An application that speaks SAML.
+    /// A SAML service provider (SP).
     pub struct SamlApplication in "snake_case", patch SamlApplicationPatch {
-        /// Its metadata as XML. It sets `entity_id`, `acs_urls`, `slo_url` and `certificate`, and is not kept.
+        /// The service provider's metadata, as XML. It sets `entity_id`, `acs_urls`, `slo_url` and `certificate`. The
+        /// XML itself is not stored.
         metadata: Option<String> [TextRule::File("<EntityDescriptor …>")] = None;
-        /// Its name in messages; needed.
+        /// The entity ID of the service provider. Required.
         entity_id / "entityId": String [TextRule::Short("https://app.example.com/saml")] = String::new();
-        /// Where its metadata is fetched every hour, for the three members that follow.
+        /// The URL of the service provider's metadata. It is fetched every hour. It supplies `acs_urls`, `slo_url` and
+        /// `certificate`.
         metadata_url / "metadataUrl": Option<String> [TextRule::WebUrl("https://app.example.com/saml/metadata")] = None;
-        /// Where assertions may be posted; the first unless a request names another.
+        /// The assertion consumer service (ACS) URLs, to which assertions may be posted. The first is used unless a
+        /// request names another.
         acs_urls / "acsUrls": Vec<String> [TextRule::WebUrl("https://app.example.com/saml/acs")] = Vec::new();
-        /// Where it is told of a logout, by the redirect binding. It counts beside metadata that has no such address.
+        /// The service provider's single logout URL, for the redirect binding. It also applies when the metadata has no
+        /// such URL.
         slo_url / "sloUrl": Option<String> [TextRule::WebUrl("https://app.example.com/saml/slo")] = None;
-        /// The certificates in PEM that it signs with. With them, its logout requests must be signed.
+        /// The service provider's signing certificates, in PEM. If they are set, its logout requests must be signed.
         certificate: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
-        /// What names the person: `id` unless set, `email`, `username` or `transient`.
+        /// The value that identifies the user in the NameID: `id`, `email`, `username` or `transient`. Default: `id`.
         name_id / "nameId": SamlValue = SamlValue::Id;
-        /// What is signed; `both` unless set.
+        /// Whether the assertion, the response or both are signed. Default: `both`.
         sign: SamlSigning = SamlSigning::Both;
-        /// Attributes by name; `email`, `firstName`, `lastName`, `displayName` and `roles` unless set.
+        /// The attributes that the service provider receives, by name. Default: `email`, `firstName`, `lastName`,
+        /// `displayName` and `roles`.
         attributes: BTreeMap<String, SamlValue> = BTreeMap::new();
     }
 }

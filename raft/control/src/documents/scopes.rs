@@ -17,7 +17,7 @@ use crate::{ScopeName, limits};
 pub struct Scope {
     /// Name, as in the `scope` parameter.
     pub name: ScopeName,
-    /// What it allows, for people.
+    /// What the scope allows, as the consent page shows it.
     #[serde(default)]
     pub description: String,
     /// Claims that it adds to ID tokens and to the userinfo response.

@@ -59,8 +59,8 @@ choices! {
 object! {
     /// A tenant's own user database.
     pub struct UserStore in "camelCase", patch UserStorePatch<S> {
-        /// PostgreSQL connection string. A new one must lead to a database that answers (`tenant_db_error`), unless the
-        /// request has `?force=1`.
+        /// The PostgreSQL connection string. A new value is refused with `tenant_db_error` if the database does not
+        /// answer. A request with `?force=1` skips this check.
         dsn: Option<Sealed>
             [(|_| SecretField::UserStoreDsn, "postgres://app:secret@db.acme.example/people")] = None, shown "dsnSet";
     }
@@ -69,27 +69,27 @@ object! {
 object! {
     /// Lifetimes of tokens that differ from the node's configuration.
     pub struct TokenTtls in "camelCase", patch TokenTtlsPatch {
-        /// Seconds that an access token lives.
+        /// The lifetime of an access token, in seconds.
         access_ttl_seconds / "accessTtlSeconds": Option<u32> [1..=limits::ACCESS_TTL_SECONDS] = None;
-        /// Seconds that a refresh token family lives.
+        /// The lifetime of a refresh token family, in seconds.
         refresh_ttl_seconds / "refreshTtlSeconds": Option<u32> [1..=limits::REFRESH_TTL_SECONDS] = None;
     }
 }
 
 object! {
-    /// Password rules that differ from the node's configuration.
+    /// The parts of the password policy that differ from the node's configuration.
     pub struct PasswordRules in "camelCase", patch PasswordRulesPatch {
-        /// Fewest characters.
+        /// The minimum number of characters in a password.
         min_length / "minLength": Option<u16> [8..=128] = None;
-        /// Most characters.
+        /// The maximum number of characters in a password.
         max_length / "maxLength": Option<u16> [64..=256] = None;
-        /// Whether an upper-case letter is needed.
+        /// Whether a password must contain an upper-case letter.
         require_upper / "requireUpper": Option<bool> = None;
-        /// Whether a lower-case letter is needed.
+        /// Whether a password must contain a lower-case letter.
         require_lower / "requireLower": Option<bool> = None;
-        /// Whether a digit is needed.
+        /// Whether a password must contain a digit.
         require_digit / "requireDigit": Option<bool> = None;
-        /// Whether a symbol is needed.
+        /// Whether a password must contain a symbol.
         require_symbol / "requireSymbol": Option<bool> = None;
     }
 }
@@ -97,13 +97,13 @@ object! {
 object! {
     /// How hosted pages and mails of a tenant look.
     pub struct Branding in "camelCase", patch BrandingPatch {
-        /// Name shown to people.
+        /// The name that users see on pages and in emails.
         display_name / "displayName": Option<String> [TextRule::Short("Acme")] = None;
-        /// Address of the logo; https.
+        /// The https URL of the logo.
         logo_url / "logoUrl": Option<String> [TextRule::WebUrl("https://acme.example/logo.svg")] = None;
-        /// Main colour.
+        /// The main colour of pages and emails.
         primary_color / "primaryColor": Option<String> [TextRule::Color("#1a2b3c")] = None;
-        /// Where people get help; linked at the foot of pages and mails.
+        /// The URL of your help page. The footer of pages and emails links to it.
         support_url / "supportUrl": Option<String>
             [TextRule::WebUrl("https://acme.example/help")] = None, since APPLICATIONS_FORMAT;
     }
@@ -112,48 +112,55 @@ object! {
 object! {
     /// The settings of a tenant.
     pub struct TenantSettings in "camelCase", patch SettingsPatch<S> {
-        /// `path`: the tenant has its own issuer and keys, at `/t/{slug}`. `global` unless set.
+        /// Which issuer signs the tenant's tokens. With `path`, the tenant has its own issuer and keys at `/t/{slug}`.
+        /// Default: `global`.
         issuer_mode / "issuerMode": IssuerMode = IssuerMode::Global;
-        /// Another issuer for a tenant in path mode; https.
+        /// An https URL that replaces the issuer of a tenant in path mode.
         issuer_override / "issuerOverride": Option<String> [TextRule::WebUrl("https://login.acme.example")] = None;
-        /// `tenant`: discovery in path mode names the tenant's own endpoints, so that another tenant may have a client of
-        /// the same name. `global` unless set.
+        /// Which endpoints the discovery document lists in path mode. With `tenant`, it lists the tenant's own
+        /// endpoints. Another tenant can then have a client with the same client ID. Default: `global`.
         discovery_endpoints / "discoveryEndpoints": DiscoveryEndpoints = DiscoveryEndpoints::Global;
-        /// The tenant's own user database; the node's unless set.
+        /// The tenant's own user database. Default: the global database.
         user_store / "userStore": Option<UserStore> = None;
-        /// Algorithms that the tenant's tokens may be signed with: at least one, the default first; `[EdDSA]` unless set.
+        /// The algorithms that may sign the tenant's tokens. At least one is required. Clients use the first for ID
+        /// tokens unless they choose another. Default: `[EdDSA]`, but `[RS256, EdDSA]` for a new tenant whose
+        /// `clientDefaults` is `compatible`.
         signing_algs / "signingAlgs": Vec<Alg> = vec![Alg::EdDsa];
-        /// Lifetimes of tokens; the node's unless set.
+        /// The lifetimes of tokens. Default: the node's settings.
         tokens: Option<TokenTtls> = None;
-        /// Password rules; the node's unless set.
+        /// The password policy. Default: the node's settings.
         password_policy / "passwordPolicy": Option<PasswordRules> = None;
-        /// Look of pages and mails.
+        /// The branding of pages and emails.
         branding: Option<Branding> = None;
-        /// The tenant's own mail server; the node's unless set.
+        /// The tenant's own mail server. Default: the node's mail server.
         smtp: Option<TenantSmtp> = None;
-        /// Upstream identity providers by name. The name must not be `password` or another value of `amr` (RFC 8176);
-        /// `null` removes one.
+        /// The upstream identity providers, by name. A name must not be `password` or another value of `amr` (RFC
+        /// 8176). Set an entry to `null` to remove it.
         social_providers / "socialProviders": BTreeMap<String, SocialProvider> = BTreeMap::new();
-        /// Whether people may register; true unless set. If not, administrators create the accounts.
+        /// Whether users can create their own accounts. If this is false, administrators create them. Default: true.
         self_registration / "selfRegistration": bool = true, since REGISTRATION_FORMAT;
-        /// Which defaults new clients have. `compatible`: a confidential client may leave PKCE out, and a client without
-        /// `scopes` gets the usual ones. `strict`: neither. A new tenant gets `CLIENT_DEFAULTS`.
+        /// The defaults of new clients. With `compatible`, PKCE is optional for a confidential client, and a client
+        /// without `scopes` gets the usual scopes. With `strict`, a new client requires PKCE and has no scopes. A new
+        /// tenant gets the value of `CLIENT_DEFAULTS`.
         client_defaults / "clientDefaults": ClientDefaults = ClientDefaults::Strict, since APPLICATIONS_FORMAT;
-        /// Which ways to log in count.
+        /// The tenant's login methods, and the roles that need MFA.
         logins: Option<LoginRules> = None, since APPLICATIONS_FORMAT;
-        /// Passkeys; off unless set, and `{}` switches them on.
+        /// The settings for passkeys (WebAuthn). Set `{}` to switch passkeys on. Default: off.
         passkeys: Option<PasskeySettings> = None, since APPLICATIONS_FORMAT;
-        /// Codes by SMS as a second factor; off unless set.
+        /// The settings for SMS codes as a second factor. Default: off.
         sms: Option<SmsSettings> = None, since APPLICATIONS_FORMAT;
-        /// LDAP directories by name, which no provider may have; `null` removes one.
+        /// The LDAP directories, by name. A directory cannot have the name of an identity provider. Set an entry to
+        /// `null` to remove it.
         directories: BTreeMap<String, Directory> = BTreeMap::new(), since APPLICATIONS_FORMAT;
-        /// Systems that provision people by SCIM, by name; `null` removes one.
+        /// The systems that provision users through SCIM, by name. Set an entry to `null` to remove it.
         scim_sources / "scimSources": BTreeMap<String, ScimSource> = BTreeMap::new(), since APPLICATIONS_FORMAT;
-        /// Links for the IT of companies, by the name that their provider and SCIM source get; `null` ends one.
+        /// The links with which companies set up their own single sign-on (SSO), by name. The company's identity
+        /// provider and SCIM source get the name of the link. Set an entry to `null` to revoke it.
         setup_links / "setupLinks": BTreeMap<String, SetupLink> = BTreeMap::new(), since APPLICATIONS_FORMAT;
-        /// Keys for SAML; `{}` makes the first, and so does a provider of that kind.
+        /// The tenant's SAML keys. Set `{}` to generate the first key. Adding a SAML identity provider also generates
+        /// it.
         saml: Option<SamlSettings> = None, since APPLICATIONS_FORMAT;
-        /// What the tenant may use of the installation. Only `sys:admin` changes it.
+        /// Limits on the shared resources that the tenant may use. Only `sys:admin` can change them.
         budgets: Option<Budgets> = None, since ACCESS_FORMAT;
     }
 }

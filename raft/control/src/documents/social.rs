@@ -39,63 +39,70 @@ choices! {
 object! {
     /// An upstream identity provider.
     pub struct SocialProvider in "camelCase", patch SocialProviderPatch<S> {
-        /// Protocol; needed for a new provider.
+        /// The protocol of the identity provider. Required for a new provider.
         kind: SocialKind = SocialKind::Google;
-        /// Whether people may use it; true unless set.
+        /// Whether users can log in with this provider. Default: true.
         enabled: bool = true;
-        /// The client id that the provider gave us. For `saml` our entity id: the address of our metadata unless set.
+        /// The client ID that the provider has issued. For `saml`, this is hellojohn's entity ID, by default the URL of
+        /// its metadata.
         client_id / "clientId": String [TextRule::Short("123.apps.example")] = String::new();
-        /// The client secret that the provider gave us; for Apple the private key in PEM.
+        /// The client secret that the provider has issued. For Apple, this is the private key in PEM.
         client_secret / "clientSecret": Option<Sealed>
             [(|name| SecretField::SocialClientSecret(name), "secret")] = None, shown "clientSecretSet";
-        /// Issuer URL of an `oidc` provider, or the address of a GitHub Enterprise Server or Cloud.
+        /// The issuer URL of an `oidc` provider, or the URL of GitHub Enterprise Server or Cloud.
         issuer: Option<String> [TextRule::WebUrl("https://login.example")] = None;
-        /// Scopes to ask for.
+        /// The scopes to request from the provider.
         scopes: Vec<String> [TextRule::Short("openid")] = Vec::new(), since FIRST_FORMAT;
-        /// Clients that offer it; all unless set.
+        /// The clients that may offer this provider. Default: all.
         allowed_clients / "allowedClients": Vec<ClientId> = Vec::new(), since OIDC_FORMAT;
-        /// Domains that an account at the provider must belong to (Google's `hd`, else the domain of the verified
-        /// address); all unless set.
+        /// The domains that an account at the provider must belong to. Google reports the domain in `hd`. For other
+        /// providers, the domain of the verified email address counts. Default: any domain.
         hosted_domains / "hostedDomains": Vec<String>
             [TextRule::Domain("acme.example")] = Vec::new(), since OIDC_FORMAT;
-        /// Whether a login is linked to an existing account when both have the same verified address; true unless set.
+        /// Whether a login is linked to an existing account that has the same verified email address. Default: true.
         link_by_email / "linkByEmail": bool = true, since OIDC_FORMAT;
-        /// The name on its button and in mails; unless set, the name under which it is listed here.
+        /// The name on the login button and in emails. Default: the provider's name in `socialProviders`.
         display_name / "displayName": Option<String> [TextRule::Short("Acme Login")] = None, since APPLICATIONS_FORMAT;
-        /// Domains for whose addresses you vouch, whatever the provider says in `email_verified`. If there are any, all
-        /// other addresses of this provider count as unconfirmed.
+        /// The domains for which you trust this provider. Their email addresses count as verified, whatever
+        /// `email_verified` says. If the list has an entry, all other email addresses from this provider count as
+        /// unverified.
         trusted_email_domains / "trustedEmailDomains": Vec<String>
             [TextRule::Domain("acme.example")] = Vec::new(), since APPLICATIONS_FORMAT;
-        /// The organisations whose people may log in, for an issuer with `{tenantid}` in its name (Microsoft Entra ID).
-        /// Their addresses count as unconfirmed.
+        /// The organisations whose users may log in. This applies to an issuer that contains `{tenantid}` (Microsoft
+        /// Entra ID). The users' email addresses count as unverified.
         organizations: Vec<String>
             [TextRule::Short("9188040d-6c67-4c5b-b112-36a304b66dad")] = Vec::new(), since APPLICATIONS_FORMAT;
-        /// Whether confirmed address, name and picture follow the provider at each login; true unless set.
+        /// Whether each login copies the verified email address, the name and the picture from the provider.
+        /// Default: true.
         sync_profile / "syncProfile": bool = true, since APPLICATIONS_FORMAT;
-        /// Whether an ID token must repeat our `nonce`; true unless set. A wrong one is always refused.
+        /// Whether an ID token must contain the `nonce` of the request. A wrong nonce is always refused. Default: true.
         require_nonce / "requireNonce": bool = true, since APPLICATIONS_FORMAT;
-        /// Whether PKCE is sent; true unless set.
+        /// Whether logins at the provider use PKCE. Default: true.
         pkce: bool = true, since APPLICATIONS_FORMAT;
-        /// Where people log in; needed for `oauth2`, else that of discovery.
+        /// The URL at which users log in. Required for `oauth2`. Default: the URL from discovery.
         authorization_endpoint / "authorizationEndpoint": Option<String>
             [TextRule::WebUrl("https://login.example/authorize")] = None, since APPLICATIONS_FORMAT;
-        /// Where codes are redeemed; needed for `oauth2`, else that of discovery.
+        /// The URL at which authorization codes are redeemed. Required for `oauth2`. Default: the URL from discovery.
         token_endpoint / "tokenEndpoint": Option<String>
             [TextRule::WebUrl("https://login.example/token")] = None, since APPLICATIONS_FORMAT;
-        /// What tells who the person is; needed for `oauth2`, else that of discovery.
+        /// The URL that returns the user's profile. Required for `oauth2`. Default: the URL from discovery.
         userinfo_endpoint / "userinfoEndpoint": Option<String>
             [TextRule::WebUrl("https://login.example/me")] = None, since APPLICATIONS_FORMAT;
-        /// The member of an `oauth2` provider's answer with the person's permanent id, such as `data.id`; `id` unless set.
+        /// The field of an `oauth2` provider's userinfo response that holds the user's permanent ID, such as `data.id`.
+        /// Default: `id`.
         subject_member / "subjectMember": Option<String> [TextRule::Short("id")] = None, since APPLICATIONS_FORMAT;
-        /// Apple's Team ID. With it and `keyId`, the client secret is made from the key for each login.
+        /// Your Team ID at Apple. With this field and `keyId`, a client secret is generated from the private key for
+        /// each login.
         team_id / "teamId": Option<String> [TextRule::Short("A1B2C3D4E5")] = None, since APPLICATIONS_FORMAT;
-        /// The id of the key at Apple.
+        /// The ID of the private key at Apple.
         key_id / "keyId": Option<String> [TextRule::Short("F6G7H8J9K0")] = None, since APPLICATIONS_FORMAT;
-        /// Whether the login page has a button for it; true unless set. Without one, people get there by an address in
-        /// `hostedDomains` or `trustedEmailDomains`, at every client that has `password`.
+        /// Whether the login page shows a button for this provider. Without a button, users reach the provider by
+        /// entering an email address in `hostedDomains` or `trustedEmailDomains`. That works at every client that
+        /// accepts `password`. Default: true.
         button: bool = true, since APPLICATIONS_FORMAT;
-        /// Whether it is the only login method of its users; false unless set. Its users are those who are linked to it, and
-        /// those with an email address in `hostedDomains` or `trustedEmailDomains` who are no administrators.
+        /// Whether this provider is the only login method of its users. This applies to all users who are linked to it.
+        /// It also applies to users with an email address in `hostedDomains` or `trustedEmailDomains`, except
+        /// administrators. Default: false.
         sso_only / "ssoOnly": bool = false, since ACCESS_FORMAT;
         /// The settings of a `saml` provider.
         saml: Option<SamlProvider> = None, since APPLICATIONS_FORMAT;

@@ -11,7 +11,7 @@ use super::value::{MemberValue as _, TextRule, choices};
 use crate::validate::{DocumentError, DocumentErrors};
 use crate::{Slug, Timestamp};
 
-/// Whether a tenant's people may log in.
+/// Whether a tenant's users may log in.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TenantStatus {
@@ -59,11 +59,11 @@ document! {
             source_revisions: BTreeMap<String, u64> = BTreeMap::new(),
         }
         members show_members {
-            /// Name for people; the slug unless set.
+            /// The display name of the tenant. Default: the slug.
             name: String [TextRule::Short("Acme")] = String::new();
-            /// Whether people may log in; `active` unless set.
+            /// Whether the tenant's users can log in. Default: `active`.
             status: TenantStatus = TenantStatus::Active;
-            /// Its settings.
+            /// The settings of the tenant.
             settings: TenantSettings = TenantSettings::default();
         }
         stored_last {

@@ -1,16 +1,16 @@
-//! The roles with which a person or a client administers one tenant.
+//! The roles with which a user or a client administers one tenant.
 
 use serde::{Deserialize, Serialize};
 
 use super::value::choices;
 
-/// What somebody may do in the administrators' API for their own tenant.
+/// What a user or client may do in the administrators' API for their own tenant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TenantRole {
-    /// Changes settings, clients, scopes, keys and people.
+    /// Changes settings, clients, scopes, keys and users.
     #[serde(rename = "sys:tenant-admin")]
     Admin,
-    /// Finds people, unlocks them, resets their second factors and ends their sessions.
+    /// Finds users, unlocks them, resets their second factors and ends their sessions.
     #[serde(rename = "sys:tenant-support")]
     Support,
     /// Reads everything and changes nothing.
