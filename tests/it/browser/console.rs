@@ -60,35 +60,35 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     browser.fill("Password", PASSWORD).await;
     browser.enter().await;
     looks.at("Cluster").await;
-    expect(&browser, "People can log in").await;
+    expect(&browser, "Users can log in").await;
 
     browser.follow("Tenants").await;
     browser.unfold("New tenant").await;
     looks.at("Tenants").await;
-    browser.fill("Short name, for addresses", "acme").await;
+    browser.fill("Short name, for URLs", "acme").await;
     browser.enter().await;
     browser.follow("Connect an application").await;
     looks.at("What do you connect?").await;
     browser.follow("Grafana").await;
     looks.at("Grafana").await;
-    browser.fill("Its address", GRAFANA).await;
+    browser.fill("Application URL", GRAFANA).await;
     browser.enter().await;
     looks.at("Grafana is registered").await;
     expect(&browser, &format!("token_url = {}/t/acme/oauth2/token", front.url)).await;
     browser.follow("Continue").await;
-    browser.fill("Redirect addresses", "http://wrong.example\u{e007}").await;
+    browser.fill("Redirect URIs", "http://wrong.example\u{e007}").await;
     browser.leave_by(browser.run("document.querySelector('.editor').requestSubmit()")).await;
     looks.at("Grafana").await;
     expect(&browser, "Nothing was saved").await;
     browser.run("document.querySelector('textarea').value = ''").await;
-    browser.fill("Redirect addresses", "https://wrong.example").await;
+    browser.fill("Redirect URIs", "https://wrong.example").await;
     browser.follow("Save").await;
     expect(&browser, "Your changes are saved").await;
 
-    browser.follow("People").await;
-    browser.unfold("New person").await;
-    looks.at("People").await;
-    browser.fill("E-mail address", ANN).await;
+    browser.follow("Users").await;
+    browser.unfold("New user").await;
+    looks.at("Users").await;
+    browser.fill("Email address", ANN).await;
     browser.enter().await;
     expect(&browser, "The mail is on its way").await;
     until("the invitation", || async { !mails.mails().is_empty() }).await;
@@ -135,7 +135,7 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
         open("/explain").await;
         browser
             .fill(
-                "A token, a request id, or the address of a login that failed",
+                "A token, a request id, or the URL of a login that failed",
                 refused["request_id"].as_str().unwrap(),
             )
             .await;
@@ -206,7 +206,7 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     looks.at("Console link").await;
     browser.follow("Open the cluster page").await;
     browser.reach("Cluster").await;
-    until("the picture to tell it", || async { browser.text().await.contains("People can't log in") }).await;
+    until("the picture to tell it", || async { browser.text().await.contains("Users can't log in") }).await;
     expect(&browser, "Key sets are served").await;
     assert_eq!(looks.faults, [""; 0]);
 }

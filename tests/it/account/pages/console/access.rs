@@ -212,7 +212,7 @@ async fn a_console_link_opens_the_cluster_page_once_without_a_database() {
     );
     let mut alice = world.at_console(&world.services_with(dead, &with_console()));
     let (good, late) = (link("n1"), link("n1"));
-    alice.fill_in(&good, &[]).await.says(200, "People can't log in");
+    alice.fill_in(&good, &[]).await.says(200, "Users can't log in");
     for refused in [good, link("n2"), before_the_start] {
         alice.fill_in(&refused, &[]).await.says(401, "has expired");
     }

@@ -184,7 +184,7 @@ async fn a_simultaneous_change_is_a_conflict_that_loses_nothing() {
     world.put_client("acme", "web", json!({"name": "Theirs <b>"})).await;
     let mine = [("name", "web"), ("redirect_uris", " https://a.example/cb\r\n\r\nhttps://b.example/cb\r\n")];
     let conflict = root.send_to(WEB, &form, &mine).await;
-    conflict.says(412, "Somebody changed this to: <code>Theirs &lt;b&gt;");
+    conflict.says(412, "Another administrator changed this to: <code>Theirs &lt;b&gt;");
     conflict.says(412, "b.example");
     root.send_to(WEB, &conflict, &[("name", "Theirs <b>"), mine[1]])
         .await
@@ -237,7 +237,7 @@ async fn secrets_are_shown_once_and_never_come_back_in_a_form() {
         assert_eq!(made.text().contains("shown only this once"), has_secret, "{kind}");
     }
     root.fill_in("/tenants/acme/do/new_secret?of=my-web", &[]).await.says(200, "shown only this once");
-    root.visit("/tenants/acme/applications").await.says(200, "Old secret ends 2027-01-16");
+    root.visit("/tenants/acme/applications").await.says(200, "Old secret expires 2027-01-16");
     world.end().await;
 }
 
