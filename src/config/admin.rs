@@ -9,12 +9,12 @@ use super::value::{Invalid, each, quoted, switch, texts};
 section! {
     /// Administrators.
     pub struct AdminConfig in "admin" {
-        /// Require administrator rights on the admin API. 0 accepts any valid token of an admin tenant, for
-        /// development; it is refused in cluster mode.
+        /// Require administrator privileges on the admin API. With 0, the API accepts any valid token of an admin
+        /// tenant. Use 0 only for development: cluster mode refuses it.
         enforce: bool = Literal("1"), env ["ADMIN_ENFORCE"], Public, switch;
-        /// Subjects (user ids) that are administrators without any role.
+        /// The IDs (subjects) of users who are administrators without needing a role.
         subs: Vec<String> = Literal(""), env ["ADMIN_SUBS"], Public, texts;
-        /// Tenants whose users can be administrators. They use the global database.
+        /// The tenants whose users can be administrators of the installation. These tenants use the global database.
         tenants: Vec<Slug> = Literal("local"), env ["ADMIN_TENANTS"], Public, slugs;
     }
 }

@@ -10,11 +10,11 @@ const OWASP_MEMORY_KIB: u32 = 19_456;
 section! {
     /// Parameters of Argon2id (RFC 9106). A hash with other parameters is renewed at the next login.
     pub struct Argon2Config in "argon2" {
-        /// Memory of one hash in KiB.
+        /// The memory that one password hash uses, in KiB.
         memory_kib: u32 = Literal("65536"), env ["ARGON2_MEMORY_KIB"], Public, whole(8, 1_048_576);
-        /// Passes over the memory.
+        /// The number of passes over the memory.
         iterations: u32 = Literal("3"), env ["ARGON2_ITERATIONS"], Public, whole(1, 64);
-        /// Lanes.
+        /// The number of lanes (the degree of parallelism).
         parallelism: u32 = Literal("2"), env ["ARGON2_PARALLELISM"], Public, whole(1, 64);
     }
 }

@@ -11,7 +11,7 @@ const MAX_RETENTION: Duration = Duration::from_secs(10 * 365 * 86_400);
 section! {
     /// Security events.
     pub struct AuditConfig in "audit" {
-        /// How long security events are kept in the database; 0 keeps them for ever. This does not affect log files.
+        /// How long the database keeps security events. With 0, it keeps them forever. Log files are not affected.
         retention: Duration = Literal("2160h"), env ["AUDIT_RETENTION"], Public, parse_retention;
     }
 }

@@ -24,39 +24,41 @@ pub const DEVICE_COOKIE: &str = "hj_device";
 section! {
     /// Logins.
     pub struct AuthConfig in "auth" {
-        /// Number of failed logins in a row after which an account is locked.
+        /// The number of failed logins in a row that causes a lockout of the account.
         max_failed_logins: u32 = Literal("10"), env ["AUTH_MAX_FAILED_LOGINS"], Public, whole(3, 95);
-        /// How long an account stays locked. The lock ends by itself, and the count starts again.
+        /// How long a lockout lasts. When it expires, the count of failed logins starts again.
         lock_duration: Duration = Literal("15m"), env ["AUTH_LOCK_DURATION"], Public,
             duration::between(SECOND, HOUR);
-        /// Lifetime of the link that verifies an e-mail address.
+        /// The lifetime of the link that verifies an email address.
         verify_ttl: Duration = Literal("24h"), env ["AUTH_VERIFY_TTL"], Public,
             duration::between(5 * MINUTE, 30 * 24 * HOUR);
-        /// Lifetime of the link that resets a password.
+        /// The lifetime of the link that resets a password.
         reset_ttl: Duration = Literal("1h"), env ["AUTH_RESET_TTL"], Public,
             duration::between(5 * MINUTE, 24 * HOUR);
-        /// Answer a password reset with tokens, so that no login has to follow. A second factor is still needed.
+        /// Return tokens after a password reset, so that the user need not log in. A user with MFA still needs the
+        /// second factor.
         reset_auto_login: bool = Literal("0"), env ["AUTH_RESET_AUTO_LOGIN"], Public, switch;
-        /// Name of the cookie of browser sessions. A browser accepts a name with __Host- from this host only, over
-        /// https.
+        /// The name of the session cookie. If the name starts with `__Host-`, browsers accept the cookie only from this
+        /// host and over https.
         session_cookie_name: String = Derived("__Host-hj_session with Secure and without a domain, else hj_session", default_cookie_name),
             env ["AUTH_SESSION_COOKIE_NAME"], Public, cookie_name;
-        /// Domain of the cookie. All hosts in it get the cookie. It must be the host of server.public_url or a parent
-        /// domain.
+        /// The domain of the session cookie. All hosts in that domain receive the cookie. It must be the host of
+        /// `server.public_url` or a parent domain.
         session_domain: Option<String> = Unset("the host of server.public_url alone"), env ["AUTH_SESSION_DOMAIN"], Public,
             cookie_domain;
-        /// SameSite attribute of the cookie: which requests from other sites carry it. lax: links that are followed.
-        /// strict: no request. none: all requests.
+        /// The SameSite attribute of the session cookie. With `lax`, browsers send the cookie when a user follows a
+        /// link from another site. With `strict`, they never send it from another site. With `none`, they always send
+        /// it.
         session_samesite: SameSite = Literal("lax"), env ["AUTH_SESSION_SAMESITE"], Public, same_site;
-        /// Send the cookie over https only.
+        /// Send the session cookie over https only.
         session_secure: bool = Derived("on where server.public_url is https", default_secure), env ["AUTH_SESSION_SECURE"], Public,
             switch;
-        /// Lifetime of a browser session, counted from the login. Use does not extend it. A browser also forgets the
-        /// cookie when it closes.
+        /// The lifetime of a browser session, counted from the login. Activity does not extend it. A browser also
+        /// deletes the cookie when it closes.
         session_ttl: Duration = Literal(SESSION_TTL), env ["AUTH_SESSION_TTL"], Public,
             duration::between(5 * MINUTE, 30 * 24 * HOUR);
-        /// Lifetime of the session of somebody who ticks "Stay logged in on this device". It outlasts a closed browser.
-        /// 0s hides the box.
+        /// The lifetime of the session of a user who ticks "Stay logged in on this device". This session continues
+        /// after the browser closes. Set `0s` to hide the checkbox.
         session_stay_ttl: Duration = Derived("720h, or 0s where auth.session_ttl is changed", default_stay_ttl),
             env ["AUTH_SESSION_STAY_TTL"], Public, duration::between(Duration::ZERO, 365 * 24 * HOUR);
     }

@@ -20,26 +20,28 @@ pub enum CacheKind {
 }
 
 section! {
-    /// Counters of the rate limits. Data of people and applications is in PostgreSQL, never here.
+    /// The counters of the rate limits. The cache holds no other data.
     pub struct CacheConfig in "cache" {
-        /// Where counters are kept: memory (every node counts for itself) or redis (all nodes count together).
+        /// Where the counters of the rate limits are kept. With `memory`, each node counts separately. With `redis`,
+        /// all nodes share the counters.
         kind: CacheKind = Literal("memory"), env ["CACHE_KIND"], Public, kind;
-        /// Redis, as host:port or as URL: redis://user:password@host:6379/0, or rediss:// for TLS.
+        /// The Redis server, as `host:port` or as a URL such as `redis://user:password@host:6379/0`. Use `rediss://`
+        /// for TLS.
         redis_addr: Option<RedisAddr> = Unset("needed with kind redis"), env ["REDIS_ADDR", "REDIS_URL"],
             RedisUrl, redis_addr::redis_addr;
-        /// Number of the database in Redis.
+        /// The number of the Redis database.
         redis_db: Option<u16> = Unset("that of the URL, else 0"), env ["REDIS_DB"], Public,
             whole(0, redis_addr::MAX_DB);
-        /// Prefix of every key in Redis. Installations that share a Redis need different prefixes.
+        /// The prefix of every key in Redis. Installations that share a Redis server need different prefixes.
         redis_prefix: String = Literal("hellojohn:"), env ["REDIS_PREFIX"], Public, prefix;
-        /// Certificate of the authority that verifies a rediss:// server, as path or inline PEM.
+        /// The CA certificate that verifies a `rediss://` server, as a path or inline PEM.
         redis_tls_ca_file: Option<Pem> = Unset("the public authorities that browsers trust"), env ["REDIS_TLS_CA_FILE"],
             PathOrSecret, pem::certificates;
-        /// Client certificate for a rediss:// server, as path or inline PEM. Redis and Valkey ask for one unless
-        /// tls-auth-clients is no.
+        /// The client certificate for a `rediss://` server, as a path or inline PEM. Redis and Valkey ask for one
+        /// unless their `tls-auth-clients` is `no`.
         redis_tls_cert_file: Option<Pem> = Unset("no client certificate"), env ["REDIS_TLS_CERT_FILE"],
             PathOrSecret, pem::certificates;
-        /// Private key of that certificate, as path or inline PEM.
+        /// The private key of the client certificate, as a path or inline PEM.
         redis_tls_key_file: Option<Pem> = Unset("no client certificate"), env ["REDIS_TLS_KEY_FILE"],
             PathOrSecret, pem::private_key;
     }

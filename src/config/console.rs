@@ -12,15 +12,15 @@ use super::value::url::{self, BaseUrl};
 section! {
     /// The console.
     pub struct ConsoleConfig in "console" {
-        /// Address of the console's listener: host:port, or :port for every interface. It uses the certificate of the
-        /// public listener.
+        /// Where the console listens: `host:port`, or `:port` for every interface. The console uses the certificate of
+        /// the public listener.
         addr: Option<ListenAddr> = Unset("no console"), env ["UI_SERVER_ADDR"], Public, net::listen_addr;
-        /// Address under which administrators reach the console: scheme, host and port. Logins end there, so give every
-        /// node the same.
+        /// The URL at which administrators reach the console: scheme, host and port. A login redirects to this URL, so
+        /// set the same value on every node.
         public_url: Option<String> = Unset("that of console.addr on this machine"),
             env ["CONSOLE_PUBLIC_URL"], Public, url::origin;
-        /// Directory with your own single-page application, which is served in place of the console. Its origin may call
-        /// the API, without cookies.
+        /// A directory with your own single-page application, which replaces the console. Its origin may call the API
+        /// without cookies.
         dir: Option<PathBuf> = Unset("the built-in console"), env ["ADMIN_UI_DIR"], Public, existing_directory;
     }
 }

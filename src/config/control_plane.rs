@@ -8,15 +8,15 @@ use super::setting::section;
 use super::value::{duration, path};
 
 section! {
-    /// The replicated catalogue and its files.
+    /// The replicated configuration and its files.
     pub struct ControlPlaneConfig in "control_plane" {
-        /// Directory of tenants/, keys/ and raft/. Every node has its own.
+        /// The data directory, which holds `tenants/`, `keys/` and `raft/`. Every node needs its own.
         fs_root: PathBuf = Literal("data/hellojohn"), env ["CONTROL_PLANE_FS_ROOT"], Public, path;
-        /// How often the files are compared with the replicated state. Files that differ are repaired.
+        /// How often the node compares its files with the replicated state. It repairs files that differ.
         fs_scan_interval: Duration = Literal("30s"), env ["FS_SCAN_INTERVAL"], Public,
             duration::between(Duration::from_millis(100), Duration::from_secs(86_400));
-        /// How long a rotated signing key stays in the JWKS, unless the rotation says otherwise. 0 removes
-        /// it at once.
+        /// How long the old signing key stays in the JWKS after a rotation. With 0, it is removed at once. A rotation
+        /// request can override this value.
         key_rotation_grace_seconds: Option<Duration> = Unset("as long as its tokens live; 60 seconds for a key that is replaced at once"),
             env ["KEY_ROTATION_GRACE_SECONDS"], Public,
             duration::between(Duration::ZERO, Duration::from_secs(366 * 86_400));

@@ -9,17 +9,17 @@ use super::value::url::{self, BaseUrl};
 use super::value::{existing_directory, switch};
 
 section! {
-    /// Mails to people.
+    /// Emails to users.
     pub struct EmailConfig in "email" {
-        /// Start of the links in mails: the address of the hosted pages, or of your own pages at /verify-email and
-        /// /reset. It is never taken from a request.
+        /// The base URL of the links in emails. It points to the hosted pages, or to your own pages at `/verify-email`
+        /// and `/reset`. It is never taken from a request.
         base_url: BaseUrl = Derived("server.public_url", default_base_url), env ["EMAIL_BASE_URL"], Public,
             url::base_url;
-        /// Directory with templates. A file replaces the built-in template of the same name.
+        /// A directory with email templates. Each file replaces the built-in template of the same name.
         templates_dir: Option<PathBuf> = Unset("the built-in templates"), env ["EMAIL_TEMPLATES_DIR"], Public,
             existing_directory;
-        /// Write the links of mails to the log, for development without a mail server. Always off when the issuer is
-        /// https.
+        /// Write the links in emails to the log, for development without a mail server. This is always off when the
+        /// issuer uses https.
         debug_links: bool = Literal("0"), env ["EMAIL_DEBUG_LINKS"], Public, switch;
     }
 }

@@ -7,9 +7,9 @@ use super::value::switch;
 section! {
     /// Switches.
     pub struct FlagsConfig in "flags" {
-        /// Migrate the global database at start.
+        /// Migrate the global database when the node starts.
         migrate: bool = Literal("0"), env ["FLAGS_MIGRATE"], Public, switch;
-        /// Serve POST /__dev/shutdown, which stops the process and needs no token. For tests only.
+        /// Serve `POST /__dev/shutdown`, which stops the process. The route needs no token, so use it only in tests.
         allow_dev_shutdown: bool = Literal("0"), env ["ALLOW_DEV_SHUTDOWN"], Public, switch;
     }
 }

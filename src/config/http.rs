@@ -13,25 +13,25 @@ const MIB: usize = 1 << 20;
 section! {
     /// Limits of every HTTP listener.
     pub struct HttpConfig in "http" {
-        /// Longest wait for the head of a request.
+        /// How long the node waits for the headers of a request.
         read_header_timeout: Duration = Literal("10s"), env ["HTTP_READ_HEADER_TIMEOUT"], Public,
             duration::between(SECOND, 5 * MINUTE);
-        /// Longest handling of a request, its body included.
+        /// How long a request may take, including the time to read its body.
         request_timeout: Duration = Literal("30s"), env ["HTTP_REQUEST_TIMEOUT"], Public,
             duration::between(SECOND, 10 * MINUTE);
-        /// How long a connection may wait for its next request.
+        /// How long an idle connection stays open.
         idle_timeout: Duration = Literal("75s"), env ["HTTP_IDLE_TIMEOUT"], Public,
             duration::between(SECOND, 60 * MINUTE);
-        /// After SIGTERM, a node serves requests for this time while `/readyz` is 503. Choose it longer than load
-        /// balancers need to notice.
+        /// How long a node keeps serving requests after SIGTERM. During this time, `/readyz` answers 503. Allow more
+        /// time than your load balancer needs to notice that.
         shutdown_delay: Duration = Literal("6s"), env ["HTTP_SHUTDOWN_DELAY"], Public,
             duration::between(Duration::ZERO, 10 * MINUTE);
-        /// How long running requests may take after http.shutdown_delay.
+        /// How long running requests may take to finish after `http.shutdown_delay`.
         shutdown_grace: Duration = Literal("20s"), env ["HTTP_SHUTDOWN_GRACE"], Public,
             duration::between(Duration::ZERO, 10 * MINUTE);
-        /// Largest body of a request: bytes, or a number with KiB or MiB.
+        /// The maximum size of a request body. Give bytes, or a number with KiB or MiB.
         max_body_bytes: usize = Literal("1MiB"), env ["HTTP_MAX_BODY_BYTES"], Public, bytes(1_024, 64 * MIB);
-        /// Largest head of a request: bytes, or a number with KiB.
+        /// The maximum size of the request line and headers. Give bytes, or a number with KiB.
         max_header_bytes: usize = Literal("32KiB"), env ["HTTP_MAX_HEADER_BYTES"], Public, bytes(8_192, MIB);
     }
 }

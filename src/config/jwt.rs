@@ -14,17 +14,19 @@ const DAY: Duration = Duration::from_secs(86_400);
 section! {
     /// Issuer and lifetimes.
     pub struct JwtConfig in "jwt" {
-        /// Global issuer, the iss claim of tokens; a tenant in path mode has ISSUER/t/SLUG. Without this and
-        /// server.public_url, a new cluster takes the address of the smallest name in cluster.leader_redirects, for good.
+        /// The global issuer, which is the `iss` claim of tokens. A tenant in path mode has the issuer `ISSUER/t/SLUG`.
+        /// If neither this nor `server.public_url` is set, a new cluster takes the URL of the node with the smallest
+        /// name in `cluster.leader_redirects`. The cluster keeps that issuer permanently.
         issuer: BaseUrl = Derived("server.public_url", default_issuer), env ["JWT_ISSUER"], Public,
             url::base_url;
-        /// Lifetime of an access token. Tenants and clients can have their own.
+        /// The lifetime of an access token. Tenants and clients can override it.
         access_ttl: Duration = Literal("15m"), env ["JWT_ACCESS_TTL"], Public,
             duration::between(SECOND, DAY);
-        /// Lifetime of a refresh token. Tenants and clients can have their own.
+        /// The lifetime of a refresh token. Tenants and clients can override it.
         refresh_ttl: Duration = Literal("7d"), env ["JWT_REFRESH_TTL"], Public,
             duration::between(SECOND, 366 * DAY);
-        /// How long a refresh token can stay unused before it expires; at least twice the lifetime of an access token.
+        /// How long a refresh token can stay unused before it expires. This time is at least twice the lifetime of an
+        /// access token.
         refresh_idle_ttl: Option<Duration> = Unset("half the lifetime that it has at the login"), env ["JWT_REFRESH_IDLE_TTL"], Public,
             duration::between(SECOND, 366 * DAY);
     }

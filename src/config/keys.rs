@@ -22,12 +22,12 @@ const MIN_DISTINCT: usize = 8;
 section! {
     /// Master keys. In a cluster they must be the same on every node.
     pub struct KeysConfig in "keys" {
-        /// Encrypts the signing keys. It has 32 bytes or more, and is used as written. Make one with
-        /// 'openssl rand -base64 48'.
+        /// The master key that encrypts the signing keys. It must have at least 32 bytes. It is used as written,
+        /// without decoding. Generate one with `openssl rand -base64 48`.
         signing_master_key: Secret = Required("make one with 'openssl rand -base64 48' and keep it safe"),
             env ["SIGNING_MASTER_KEY"], Secret, signing_key;
-        /// Encrypts all other secrets. It is the base64 form of exactly 32 bytes. Make one with 'openssl rand -base64
-        /// 32'.
+        /// The master key that encrypts all other secrets. It must be exactly 32 bytes, encoded as base64. Generate one
+        /// with `openssl rand -base64 32`.
         secretbox_master_key: SecretKey = Derived("keys.signing_master_key on a single node; a cluster needs one", derived_key),
             env ["SECRETBOX_MASTER_KEY"], Secret, secretbox_key;
     }

@@ -14,22 +14,23 @@ const PASSWORD: std::ops::RangeInclusive<usize> = 16..=256;
 section! {
     /// OAuth and OpenID Connect.
     pub struct OAuthConfig in "oauth" {
-        /// Grant the scopes in oauth.consent_auto_scopes without asking the person, unless the client sets
-        /// require_consent. The grant is still recorded.
+        /// Grant the scopes in `oauth.consent_auto_scopes` without asking the user. The consent is still recorded.
+        /// Clients that set `require_consent` are excluded.
         consent_auto: bool = Literal("1"), env ["CONSENT_AUTO"], Public, switch;
-        /// Scopes that are granted without asking.
+        /// The scopes that `oauth.consent_auto` grants without asking the user.
         consent_auto_scopes: Vec<ScopeName> = Literal("openid email profile"), env ["CONSENT_AUTO_SCOPES"], Public, scopes;
-        /// Accept an access token in the Authorization header as the session at the authorization endpoint. For
-        /// applications that log people in themselves.
+        /// Let the authorization endpoint accept an access token in the `Authorization` header in place of a browser
+        /// session. This is for applications that have their own login form.
         allow_bearer_session: bool = Literal("0"), env ["AUTH_ALLOW_BEARER_SESSION"], Public, switch;
-        /// Which defaults new tenants have for their clients. compatible: those that well-known applications expect. strict:
-        /// those of the first release, for programs that were written for it. A tenant keeps what it was made with.
+        /// The client defaults that a new tenant gets. `compatible` gives the defaults that well-known applications
+        /// expect. `strict` gives those of version 0.1, for programs that were written for it. Existing tenants keep
+        /// their value.
         client_defaults: Option<ClientDefaults> = Unset("compatible; strict in a cluster that the first release formed"),
             env ["CLIENT_DEFAULTS"], Public, client_defaults;
-        /// User name (HTTP Basic) with which a resource server may introspect tokens of every tenant.
+        /// The username (HTTP Basic) with which a resource server may introspect the tokens of every tenant.
         introspect_basic_user: Option<String> = Unset("clients may introspect their own tokens only"),
             env ["INTROSPECT_BASIC_USER"], Public, name;
-        /// Password for oauth.introspect_basic_user.
+        /// The password for `oauth.introspect_basic_user`.
         introspect_basic_pass: Option<Secret> = Unset("clients may introspect their own tokens only"),
             env ["INTROSPECT_BASIC_PASS"], Secret, password;
     }

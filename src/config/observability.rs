@@ -31,12 +31,13 @@ impl LogLevel {
 section! {
     /// Logs and metrics.
     pub struct ObservabilityConfig in "observability" {
-        /// Address of a separate listener for /metrics.
+        /// Where a separate listener serves `/metrics`: `host:port` or `:port`.
         metrics_addr: Option<ListenAddr> = Unset("/metrics on the public listener"), env ["METRICS_ADDR"],
             Public, net::listen_addr;
-        /// Form of the log lines on standard error: json or text.
+        /// The format of the log lines on standard error: `json` or `text`.
         log_format: LogFormat = Literal("json"), env ["LOG_FORMAT"], Public, log_format;
-        /// Log level: off, error, warn, info, debug or trace. It can be set by module: info,hellojohn_raft=debug.
+        /// The log level: `off`, `error`, `warn`, `info`, `debug` or `trace`. A module can have its own level, as in
+        /// `info,hellojohn_raft=debug`.
         log_level: LogLevel = Literal("info"), env ["LOG_LEVEL"], Public, log_level;
     }
 }

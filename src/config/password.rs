@@ -9,9 +9,9 @@ use super::value::{existing_file, switch, whole};
 section! {
     /// Password policy.
     pub struct PasswordConfig in "password" {
-        /// Fewest characters of a password.
+        /// The minimum number of characters in a password.
         min_length: u32 = Literal("8"), env ["SECURITY_PASSWORD_POLICY_MIN_LENGTH"], Public, whole(8, 1_024);
-        /// Most characters of a password. A password over 1024 bytes is always refused.
+        /// The maximum number of characters in a password. A password over 1,024 bytes is always refused.
         max_length: u32 = Literal("128"), env ["SECURITY_PASSWORD_POLICY_MAX_LENGTH"], Public,
             whole(64, 1_024);
         /// Require an upper-case letter.
@@ -22,7 +22,7 @@ section! {
         require_digit: bool = Literal("0"), env ["SECURITY_PASSWORD_POLICY_REQUIRE_DIGIT"], Public, switch;
         /// Require a character that is neither letter nor digit.
         require_symbol: bool = Literal("0"), env ["SECURITY_PASSWORD_POLICY_REQUIRE_SYMBOL"], Public, switch;
-        /// File of refused passwords, one a line; blank lines and lines that start with # are ignored.
+        /// A file of forbidden passwords, one per line. Blank lines and lines that start with `#` are ignored.
         blacklist_path: Option<PathBuf> = Unset("no blacklist"), env ["SECURITY_PASSWORD_BLACKLIST_PATH"],
             Public, existing_file;
     }

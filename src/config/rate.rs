@@ -13,46 +13,48 @@ const DAY: Duration = Duration::from_secs(86_400);
 const MOST_AN_HOUR: u64 = 100;
 
 section! {
-    /// Rate limits in fixed windows. Every limit except max_requests is for each account; an address may have ten
-    /// times as many, because several people can share it.
+    /// Rate limits in fixed windows. Every limit except `max_requests` applies per account. An IP address gets ten
+    /// times the limit, because several users can share it.
     pub struct RateConfig in "rate" {
-        /// Whether rate limits apply. The lock of an account after failed logins (auth) always applies.
+        /// Apply the rate limits. The lockout after failed logins (`auth.max_failed_logins`) applies in either case.
         enabled: bool = Literal("1"), env ["RATE_ENABLED"], Public, switch;
-        /// Window of max_requests.
+        /// The length of the window for `rate.max_requests`.
         window: Duration = Literal("1m"), env ["RATE_WINDOW"], Public, duration::between(SECOND, DAY);
-        /// Requests to one path that one address may send in a window.
+        /// The maximum number of requests per window from one IP address to one path.
         max_requests: u32 = Literal("3000"), env ["RATE_MAX_REQUESTS"], Public, whole(1, 10_000_000);
-        /// Wrong passwords in a window, at the login and wherever a password is asked for again. Registrations from
-        /// one address have the same limit, with their own counter.
+        /// The maximum number of wrong passwords per window. It applies at the login and wherever a user enters the
+        /// password again. Registrations from one IP address have the same limit, with a separate counter.
         login_limit: u32 = Literal("20"), env ["RATE_LOGIN_LIMIT"], Public, whole(1, 1_000_000);
-        /// Window of login_limit.
+        /// The length of the window for `rate.login_limit`.
         login_window: Duration = Literal("15m"), env ["RATE_LOGIN_WINDOW"], Public, duration::between(SECOND, DAY);
-        /// Requests for a mail that resets a password, and uses of its link, in a window.
+        /// The maximum number of requests for a password reset email per window. The limit also applies to uses of the
+        /// link.
         forgot_limit: u32 = Literal("5"), env ["RATE_FORGOT_LIMIT"], Public, whole(1, 1_000_000);
-        /// Window of forgot_limit.
+        /// The length of the window for `rate.forgot_limit`.
         forgot_window: Duration = Literal("15m"), env ["RATE_FORGOT_WINDOW"], Public, duration::between(SECOND, DAY);
-        /// Requests for a mail that verifies an address, and uses of its link, in a window.
+        /// The maximum number of requests for a verification email per window. The limit also applies to uses of the
+        /// link.
         verify_limit: u32 = Literal("10"), env ["RATE_VERIFY_LIMIT"], Public, whole(1, 1_000_000);
-        /// Window of verify_limit.
+        /// The length of the window for `rate.verify_limit`.
         verify_window: Duration = Literal("15m"), env ["RATE_VERIFY_WINDOW"], Public, duration::between(SECOND, DAY);
-        /// Enrolments of a second factor in a window.
+        /// The maximum number of MFA enrolments per window.
         mfa_enroll_limit: u32 = Literal("10"), env ["RATE_MFA_ENROLL_LIMIT"], Public, whole(1, 1_000_000);
-        /// Window of mfa_enroll_limit.
+        /// The length of the window for `rate.mfa_enroll_limit`.
         mfa_enroll_window: Duration = Literal("15m"), env ["RATE_MFA_ENROLL_WINDOW"], Public,
             duration::between(SECOND, DAY);
-        /// Wrong codes in a window when an enrolment is confirmed.
+        /// The maximum number of wrong codes per window when a user confirms an MFA enrolment.
         mfa_verify_limit: u32 = Literal("10"), env ["RATE_MFA_VERIFY_LIMIT"], Public, whole(1, 1_000_000);
-        /// Window of mfa_verify_limit.
+        /// The length of the window for `rate.mfa_verify_limit`.
         mfa_verify_window: Duration = Literal("15m"), env ["RATE_MFA_VERIFY_WINDOW"], Public,
             duration::between(SECOND, DAY);
-        /// Wrong codes in a window at a login.
+        /// The maximum number of wrong MFA codes per window at the login.
         mfa_challenge_limit: u32 = Literal("10"), env ["RATE_MFA_CHALLENGE_LIMIT"], Public, whole(1, 1_000_000);
-        /// Window of mfa_challenge_limit.
+        /// The length of the window for `rate.mfa_challenge_limit`.
         mfa_challenge_window: Duration = Literal("15m"), env ["RATE_MFA_CHALLENGE_WINDOW"], Public,
             duration::between(SECOND, DAY);
-        /// Wrong codes in a window when a second factor is disabled or its recovery codes are replaced.
+        /// The maximum number of wrong codes per window when a user disables MFA or replaces the recovery codes.
         mfa_disable_limit: u32 = Literal("10"), env ["RATE_MFA_DISABLE_LIMIT"], Public, whole(1, 1_000_000);
-        /// Window of mfa_disable_limit.
+        /// The length of the window for `rate.mfa_disable_limit`.
         mfa_disable_window: Duration = Literal("15m"), env ["RATE_MFA_DISABLE_WINDOW"], Public,
             duration::between(SECOND, DAY);
     }

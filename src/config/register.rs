@@ -7,10 +7,10 @@ use super::value::switch;
 section! {
     /// Self-registration.
     pub struct RegisterConfig in "register" {
-        /// Answer a registration with tokens, so that no login has to follow.
+        /// Return tokens after a registration, so that the user need not log in.
         auto_login: bool = Literal("0"), env ["REGISTER_AUTO_LOGIN"], Public, switch;
-        /// Give every registration the same answer, and tell by mail whether the address was free. This needs a mail
-        /// server.
+        /// Give every registration the same response, so that it does not reveal which email addresses have an account.
+        /// The user learns the result by email. This needs a mail server.
         enumeration_safe: bool = Literal("0"), env ["REGISTER_ENUMERATION_SAFE"], Public, switch;
     }
 }

@@ -10,33 +10,36 @@ use super::value::url::{self, BaseUrl};
 section! {
     /// The public listener.
     pub struct ServerConfig in "server" {
-        /// Address of the public listener: host:port, or :port for every interface.
+        /// Where the public listener binds: `host:port`, or `:port` for every interface.
         addr: ListenAddr = Literal(":8080"), env ["SERVER_ADDR"], Public, net::listen_addr;
-        /// Address under which people and applications reach the cluster (the load balancer), without a
-        /// trailing slash.
+        /// The URL at which users and applications reach hellojohn, without a trailing slash. Behind a load balancer or
+        /// reverse proxy, give its URL.
         public_url: BaseUrl = Derived("http://localhost:PORT, or https with a certificate", default_public_url),
             env ["SERVER_PUBLIC_URL"], Public, url::base_url;
-        /// Certificate chain of the public listener, as path or inline PEM. Without it the listener speaks
-        /// plain HTTP, for a proxy that terminates TLS.
+        /// The certificate chain of the public listener, as a path or inline PEM. Without it, the listener serves plain
+        /// HTTP, for a reverse proxy that terminates TLS.
         tls_cert_file: Option<Pem> = Unset("plain HTTP"), env ["SERVER_TLS_CERT_FILE"], PathOrSecret,
             pem::certificates;
-        /// Private key of the public listener, as path or inline PEM.
+        /// The private key of the public listener, as a path or inline PEM.
         tls_key_file: Option<Pem> = Unset("plain HTTP"), env ["SERVER_TLS_KEY_FILE"], PathOrSecret,
             pem::private_key;
-        /// Origins of pages that may call the API from a browser: scheme, host and port, no path, no wildcard.
+        /// The origins of pages that may call the API from a browser (CORS). Give the scheme, host and port. Paths and
+        /// wildcards are refused.
         cors_allowed_origins: Vec<String> = Literal(""), env ["SERVER_CORS_ALLOWED_ORIGINS"], Public,
             url::origins;
-        /// Origin of your own login pages, if you do not use the hosted ones: scheme, host and port. Browsers may
-        /// call the API from it with cookies.
+        /// The origin of your own login pages, if you use them in place of the hosted ones. Give the scheme, host and
+        /// port. Pages of this origin may call the API with cookies.
         ui_public_origin: Option<String> = Unset("only the pages of this server"), env ["UI_PUBLIC_ORIGIN"], Public,
             url::origin;
-        /// Networks of your proxies. X-Forwarded-For is trusted from them, and ignored from all other addresses.
+        /// The networks of your reverse proxies. The node trusts `X-Forwarded-For` from these networks. It ignores the
+        /// header from all other IP addresses.
         trusted_proxies: Vec<Network> = Literal(""), env ["TRUSTED_PROXIES"], Public, net::networks;
-        /// Private networks to which this server may send requests, for logout notices to applications and for
-        /// identity providers. Public addresses are always allowed. This machine is allowed when server.public_url is
-        /// on it.
+        /// The private networks to which the node may send requests, such as back-channel logouts and calls to identity
+        /// providers. Public IP addresses are always allowed. The local machine is allowed when `server.public_url`
+        /// points to it.
         outbound_networks: Vec<Network> = Literal(""), env ["SERVER_OUTBOUND_NETWORKS"], Public, net::networks;
-        /// Networks in which the LDAP directories of tenants may lie, public or private. Without any, no directory is asked.
+        /// The networks, public or private, in which the tenants' LDAP servers may be. If the list is empty, the node
+        /// connects to no LDAP server.
         directory_networks: Vec<Network> = Literal(""), env ["SERVER_DIRECTORY_NETWORKS"], Public, net::networks;
     }
 }

@@ -17,34 +17,37 @@ const MAX_LOGIN: usize = 1_024;
 section! {
     /// The mail server of tenants without their own.
     pub struct SmtpConfig in "smtp" {
-        /// Host name of the mail server.
+        /// The host name of the mail server.
         host: Option<String> = Unset("only tenants with their own mail server send mail"), env ["SMTP_HOST"],
             Public, host_name;
-        /// Port of the mail server: 587 for STARTTLS, 465 for TLS from the first byte.
+        /// The port of the mail server. Usually it is 587 for STARTTLS and 465 for implicit TLS.
         port: u16 = Literal("587"), env ["SMTP_PORT"], Public, whole(1, u16::MAX);
-        /// User name, if the mail server needs one.
+        /// The username, if the mail server requires a login.
         username: Option<String> = Unset("no login"), env ["SMTP_USERNAME"], Public, login_name;
-        /// Password for smtp.username.
+        /// The password for `smtp.username`.
         password: Option<Secret> = Unset("no login"), env ["SMTP_PASSWORD"], Secret, password;
-        /// Sender of mails: an address, or 'Name <address>'.
+        /// The sender of emails: an email address, or `Name <name@example.com>`.
         from: Option<Sender> = Unset("required with smtp.host"), env ["SMTP_FROM", "FROM_EMAIL"], Public, sender;
-        /// Encryption of the connection: starttls (always required from the server), implicit (TLS from the first
-        /// byte) or none.
+        /// How the connection is encrypted. With `starttls`, the server must support STARTTLS. With `implicit`, TLS
+        /// starts with the first byte. With `none`, the connection is unencrypted.
         tls: SmtpTls = Literal("starttls"), env ["SMTP_TLS"], Public, tls;
-        /// More certificate authorities for mail servers, in addition to those of the system; path or inline PEM.
+        /// CA certificates that verify mail servers, as a path or inline PEM. The system's CA certificates are trusted
+        /// as well.
         ca_file: Option<Pem> = Unset("the authorities of the system"), env ["SMTP_CA_FILE"], PathOrSecret, pem::certificates;
-        /// Name of this node in EHLO, also at the mail servers of tenants. Some relays want a fully qualified one.
+        /// The name that this node sends in EHLO, also to the tenants' mail servers. Some relays require a fully
+        /// qualified name.
         helo_name: Option<String> = Unset("the name of the machine"), env ["SMTP_HELO_NAME"], Public, host_name;
-        /// Token endpoint for a login of smtp.username by XOAUTH2, in place of a password.
+        /// The URL of the token endpoint for XOAUTH2. With it, `smtp.username` logs in with an access token in place of
+        /// a password.
         oauth_token_url: Option<BaseUrl> = Unset("no XOAUTH2"), env ["SMTP_OAUTH_TOKEN_URL"], Public, base_url;
-        /// Client id at that endpoint.
+        /// The client ID for `smtp.oauth_token_url`.
         oauth_client_id: Option<String> = Unset("no XOAUTH2"), env ["SMTP_OAUTH_CLIENT_ID"], Public, login_name;
-        /// Client secret at that endpoint.
+        /// The client secret for `smtp.oauth_token_url`.
         oauth_client_secret: Option<Secret> = Unset("a public client"), env ["SMTP_OAUTH_CLIENT_SECRET"], Secret, token;
-        /// Refresh token of the mailbox's owner, as Google needs it.
+        /// A refresh token of the mailbox's owner. Google requires one.
         oauth_refresh_token: Option<Secret> = Unset("the grant client_credentials"), env ["SMTP_OAUTH_REFRESH_TOKEN"],
             Secret, token;
-        /// Scope of the access token: https://outlook.office365.com/.default for Exchange Online.
+        /// The scope of the access token. For Exchange Online, use `https://outlook.office365.com/.default`.
         oauth_scope: Option<String> = Unset("none is asked for"), env ["SMTP_OAUTH_SCOPE"], Public, login_name;
     }
 }

@@ -19,26 +19,28 @@ const MAX_LOGIN: usize = 1_024;
 section! {
     /// Login with accounts of other identity providers.
     pub struct SocialConfig in "social" {
-        /// Let people log in with Google in every tenant without its own provider google. A client must name google
-        /// among its providers.
+        /// Let users log in with Google. This applies to every tenant that has no provider of its own named `google`. A
+        /// client must list `google` in its `providers`.
         google_enabled: bool = Literal("0"), env ["GOOGLE_ENABLED"], Public, switch;
-        /// Client ID of this installation at Google.
+        /// The client ID of this installation at Google.
         google_client_id: Option<String> = Unset("required with social.google_enabled"), env ["GOOGLE_CLIENT_ID"], Public, client_id;
-        /// Client secret for social.google_client_id.
+        /// The client secret for `social.google_client_id`.
         google_client_secret: Option<Secret> = Unset("required with social.google_enabled"), env ["GOOGLE_CLIENT_SECRET"], Secret,
             client_secret;
-        /// The redirect URL as registered at Google.
+        /// The redirect URI that you have registered at Google.
         google_redirect_url: BaseUrl = Derived("server.public_url and /v1/auth/social/google/callback", default_redirect_url),
             env ["GOOGLE_REDIRECT_URL"], Public, url::base_url;
-        /// Scopes that are requested from Google.
+        /// The scopes to request from Google.
         google_scopes: Vec<String> = Literal("openid email profile"), env ["GOOGLE_SCOPES"], Public, scopes;
-        /// Tenants that can use this provider; empty for all.
+        /// The tenants that may use this provider. An empty list allows all tenants.
         google_allowed_tenants: Vec<Slug> = Literal(""), env ["GOOGLE_ALLOWED_TENANTS"], Public, slugs;
-        /// Clients that can use this provider; empty for all that have google among their providers.
+        /// The clients that may use this provider. An empty list allows all clients that list `google` in their
+        /// `providers`.
         google_allowed_clients: Vec<ClientId> = Literal(""), env ["GOOGLE_ALLOWED_CLIENTS"], Public, clients;
-        /// Issuer of Google's ID tokens. Change it only to test without Google.
+        /// The issuer of Google's ID tokens. Change it only to test without Google.
         google_issuer: BaseUrl = Literal("https://accounts.google.com"), env ["GOOGLE_ISSUER"], Public, url::base_url;
-        /// Lifetime of the one-time code with which an application gets the tokens of such a login.
+        /// The lifetime of the one-time code that an application exchanges for tokens after a login at an identity
+        /// provider.
         login_code_ttl: Duration = Literal("1m"), env ["SOCIAL_LOGIN_CODE_TTL"], Public,
             duration::between(Duration::from_secs(10), Duration::from_secs(600));
     }

@@ -17,16 +17,16 @@ pub enum Driver {
 section! {
     /// The global database. Without a DSN the node serves the control plane only.
     pub struct StorageConfig in "storage" {
-        /// Kind of database; postgres is the only one.
+        /// The kind of database. Only `postgres` is supported.
         driver: Driver = Literal("postgres"), env ["STORAGE_DRIVER"], Public, driver;
-        /// Connection URL of the global database: postgres://user:password@host:5432/database.
+        /// The connection URL of the global database, such as `postgres://user:password@host:5432/database`.
         dsn: Option<PostgresUrl> = Unset("the node serves the control plane only"), env ["STORAGE_DSN", "DATABASE_URL"],
             Dsn, dsn::dsn;
-        /// Most open connections of a pool.
+        /// The maximum number of open connections in a pool.
         max_open_conns: u32 = Literal("20"), env ["POSTGRES_MAX_OPEN_CONNS"], Public, whole(1, 1_000);
-        /// Most idle connections that a pool keeps open.
+        /// The maximum number of idle connections that a pool keeps open.
         max_idle_conns: u32 = Literal("5"), env ["POSTGRES_MAX_IDLE_CONNS"], Public, whole(0, 1_000);
-        /// Age at which a connection is replaced.
+        /// The age at which a connection is replaced.
         conn_max_lifetime: Duration = Literal("30m"), env ["POSTGRES_CONN_MAX_LIFETIME"], Public,
             duration::between(Duration::from_secs(10), Duration::from_secs(7 * 86_400));
     }

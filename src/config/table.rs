@@ -9,30 +9,30 @@ use super::{
     suggest,
 };
 
-/// Title of a section in the example file, and its settings.
+/// Title of a section in the example file and the reference, and its settings.
 pub(super) const SECTIONS: &[(&str, &[Setting])] = &[
-    ("Public listener, and the addresses that people and proxies use.", ServerConfig::SETTINGS),
+    ("The public listener, its URL, and trusted networks.", ServerConfig::SETTINGS),
     ("Tokens.", JwtConfig::SETTINGS),
     (
-        "Master keys. Give them by the environment or a secret store, the same on every node.",
+        "Master keys. Supply them from the environment or a secret store. They must be the same on every node.",
         KeysConfig::SETTINGS,
     ),
     ("PostgreSQL: users, sessions, refresh tokens.", StorageConfig::SETTINGS),
-    ("Control plane: the replicated catalogue and its files.", ControlPlaneConfig::SETTINGS),
+    ("Control plane: the replicated configuration and its files.", ControlPlaneConfig::SETTINGS),
     ("Cluster: three nodes with embedded Raft. Lists take ',' and ';'.", ClusterSettings::SETTINGS),
     ("Administrators.", AdminConfig::SETTINGS),
     ("The console.", ConsoleConfig::SETTINGS),
     ("Self-registration.", RegisterConfig::SETTINGS),
-    ("Logins.", AuthConfig::SETTINGS),
+    ("Lockout, email links and browser sessions.", AuthConfig::SETTINGS),
     ("OAuth and OpenID Connect.", OAuthConfig::SETTINGS),
     ("Login with accounts of other identity providers: Google for all tenants.", SocialConfig::SETTINGS),
-    ("Mails to people.", EmailConfig::SETTINGS),
+    ("Emails to users.", EmailConfig::SETTINGS),
     ("Mail server of tenants without their own.", SmtpConfig::SETTINGS),
     ("Password policy.", PasswordConfig::SETTINGS),
     ("Password hashing (Argon2id).", Argon2Config::SETTINGS),
     ("Counters of the rate limits.", CacheConfig::SETTINGS),
     (
-        "Rate limits in fixed windows. All but max_requests are for each account; an address may have ten times as many.",
+        "Rate limits in fixed windows. All but max_requests apply per account. An IP address gets ten times the limit.",
         RateConfig::SETTINGS,
     ),
     ("Limits of every HTTP listener.", HttpConfig::SETTINGS),
