@@ -4,9 +4,8 @@
 //! such as certificates. The process environment is read in [`mod@env`] only, YAML in [`mod@yaml`] only. A value that
 //! is declared secret is never printed or logged. All problems are reported at once.
 //!
-//! To add a setting, add one entry to the `section!` of its file. The table, `config print` and the example file
-//! follow from it; write it anew with
-//! `hellojohn config example > configs/config.example.yaml`.
+//! To add a setting, add one entry to the `section!` of its file. The table, `config print`, the example file and
+//! `docs/settings.md` follow from it. `docs/contributing.md` has the commands that regenerate the two files.
 
 pub mod admin;
 pub mod argon2;
@@ -48,6 +47,8 @@ mod older_names;
 mod section_reader;
 mod suggest;
 
+#[cfg(test)]
+mod reference;
 #[cfg(test)]
 mod tests;
 

@@ -35,7 +35,7 @@ trial:
   postgresImage: docker.io/library/postgres:17
   postgresSize: 2Gi
 
-# Settings without secrets, by the names of configs/config.example.yaml, such as {SMTP_HOST: mail.example.com}.
+# Settings without secrets, by the names of docs/settings.md, such as {SMTP_HOST: mail.example.com}.
 settings: {}
 
 # The networks of the ingress controller's pods. Without them all people share one address, and one rate limit.
