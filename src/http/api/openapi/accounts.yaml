@@ -5,8 +5,9 @@ paths:
       summary: Register an account
       tags: [accounts]
       description: >-
-        A password that breaks the rules of the tenant is answered with 422 and one error for each rule: `too_short`, `too_long`,
-        `needs_upper`, `needs_lower`, `needs_digit`, `needs_symbol`, `blacklisted`, `common`, `same_as_account`, `contains_context`.
+        A password that violates the tenant's password policy is answered with 422 and one error for each rule: `too_short`,
+        `too_long`, `needs_upper`, `needs_lower`, `needs_digit`, `needs_symbol`, `blacklisted`, `common`, `same_as_account`,
+        `contains_context`.
       security: []
       x-codes: [unauthorized_client, tenant_not_found, client_not_found, tenant_suspended, client_disabled, provider_not_allowed, registration_closed, email_taken, tenant_db_missing, tenant_db_error]
       requestBody:
@@ -137,7 +138,7 @@ components:
         id_token: [access_token]
     Credentials:
       type: object
-      description: Without `tenant_id`, one tenant alone must have the client.
+      description: Without `tenant_id`, exactly one tenant must have the client.
       required: [client_id, email, password]
       x-minimal: [tenant_id, client_id, email, password]
       additionalProperties: false
@@ -145,7 +146,7 @@ components:
       properties:
         tenant_id: {$ref: '#/components/schemas/Slug'}
         client_id: {$ref: '#/components/schemas/ClientId'}
-        email: {type: string, example: ann@example.com, description: 'For a person of a directory also `name` or `DOMAIN\name`.'}
+        email: {type: string, example: ann@example.com, description: A directory user can also give `name` or `DOMAIN\name`.}
         password: {$ref: '#/components/schemas/Password'}
         mfa_code: {$ref: '#/components/schemas/MaybeTotpCode'}
         recovery_code: {$ref: '#/components/schemas/MaybeRecoveryCode'}

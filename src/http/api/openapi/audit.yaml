@@ -17,7 +17,7 @@ paths:
           example: acme
         - name: actor
           in: query
-          description: The person or client that acted, as `tenant/subject`.
+          description: The user or client that acted, as `tenant/subject`.
           schema: {type: string, maxLength: 512}
           example: acme/6f1c2a54-0000-4000-8000-000000000001
         - name: action
@@ -61,7 +61,7 @@ components:
       example: acme
     SecurityEvent:
       type: object
-      description: It never has a password, a token or an e-mail address.
+      description: An event never contains a password, a token or an email address.
       required: [id, at, tenant_id, action, outcome, reason, actor, target, client_id, request_id, ip, user_agent, seq, hash]
       properties:
         id: {$ref: '#/components/schemas/Id'}
@@ -70,7 +70,7 @@ components:
         action: {type: string, maxLength: 64, example: user.login}
         outcome: {type: string, enum: [ok, refused]}
         reason: {type: [string, 'null'], maxLength: 64, description: Why the action was refused.}
-        actor: {type: [string, 'null'], maxLength: 512, description: 'The person or client that acted, as `tenant/subject`; `null` if unknown.'}
+        actor: {type: [string, 'null'], maxLength: 512, description: "The user or client that acted, as `tenant/subject`; `null` if unknown."}
         target: {type: [string, 'null'], maxLength: 512, description: 'The object of the action, such as an account, a session, a client or a node.'}
         client_id: {type: [string, 'null'], maxLength: 128, description: The client that was used.}
         request_id: {type: string, maxLength: 256}

@@ -16,8 +16,8 @@ info:
   summary: Multi-tenant identity provider
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
-    Requests and answers are JSON. Any content type is accepted for a body. Repeated keys, unknown members and more than 32
-    levels of nesting are refused. Members in a request may be written in `snake_case` or `camelCase`.
+    Requests and answers are JSON. Any content type is accepted for a body. Repeated keys, unknown fields and more than 32
+    levels of nesting are refused. Fields in a request may be written in `snake_case` or `camelCase`.
 
     Every answer has the header `X-Request-ID`. Answers have `Cache-Control: no-store` unless described otherwise.
 
@@ -34,7 +34,7 @@ info:
     An operation with `x-gated: true` writes to the control plane, and only the leader of the cluster can do that. What a
     follower answers depends on `CLUSTER_WRITE_MODE`. With `forward` it sends the write to the leader and returns the answer;
     this is the best mode for generated clients. With `reject` it answers 409 `follower_conflict` with the leader's name and
-    address. With `redirect` it answers 307. Without a leader the answer is 503 `no_leader`. After 503 `outcome_unknown`, the
+    URL. With `redirect` it answers 307. Without a leader the answer is 503 `no_leader`. After 503 `outcome_unknown`, the
     write may have happened: repeat it with the same `Idempotency-Key`.
 paths: {}
 components:
@@ -43,23 +43,23 @@ components:
       type: http
       scheme: bearer
       bearerFormat: JWT
-      description: The access token of a person, from a login at any tenant.
+      description: The access token of a user, from a login at any tenant.
     owner:
       type: http
       scheme: bearer
       bearerFormat: JWT
       description: >-
-        The access token of a person who logged in through this API, or the token of an application with the scope `account`.
+        The access token of a user who logged in through this API, or the token of an application with the scope `account`.
         Other tokens are refused with 403 `insufficient_scope`.
     administrator:
       type: http
       scheme: bearer
       bearerFormat: JWT
       description: >-
-        The access token of an administrator of the installation, or of a person or client with a tenant role. In their own
-        tenant, `sys:tenant-admin` may change settings, clients, scopes, keys and people; `sys:tenant-support` may read
-        people, unlock them, reset second factors and end sessions; `sys:tenant-auditor` may read. 401 without a valid token,
-        403 for all others.
+        The access token of an administrator of the installation, or of a user or client with a tenant role. In their own
+        tenant, `sys:tenant-admin` may change settings, clients, scopes, keys and users. `sys:tenant-support` may read users,
+        unlock them, reset second factors and end sessions. `sys:tenant-auditor` may read. A request without a valid token
+        gets 401. Any other caller gets 403.
 
   parameters:
     Slug:
@@ -93,13 +93,15 @@ components:
     TenantIdOrOwn:
       name: tenant_id
       in: query
-      description: The slug of the tenant. Without it, the tenant of the named client, else that of the token.
+      description: >-
+        The slug of the tenant. The default is the tenant of the named client. Without a client, it is the tenant of the
+        token.
       schema: {$ref: '#/components/schemas/Slug'}
       example: acme
     Limit:
       name: limit
       in: query
-      description: Most items of the page.
+      description: The maximum number of items on the page.
       schema: {type: integer, minimum: 1, maximum: 200, default: 50}
       example: 50
     Cursor:
@@ -111,16 +113,16 @@ components:
       name: consistency
       in: query
       description: >-
-        `local` (default): the state of this node. `linearizable`: the state after every write that was acknowledged before, on any
-        node; without a leader, 503 `no_leader`.
+        `local` (default) reads the state of this node. `linearizable` includes every write that any node has acknowledged
+        before. Without a leader, a linearizable read gets 503 `no_leader`.
       schema: {$ref: '#/components/schemas/Consistency'}
       example: linearizable
     MinIndex:
       name: X-Min-Index
       in: header
       description: >-
-        The `X-Applied-Index` of an earlier answer. The read waits for up to two seconds until this node has applied that index;
-        after that, 503 `index_not_reached`.
+        The `X-Applied-Index` of an earlier answer. The read waits for up to two seconds until this node has applied that
+        index. After that, the answer is 503 `index_not_reached`.
       schema: {type: string, pattern: '^[0-9]+$'}
       example: '1'
     IfMatch:
@@ -134,7 +136,7 @@ components:
     IfNoneMatch:
       name: If-None-Match
       in: header
-      description: '`*`: write only if the document does not exist. Not together with `If-Match`.'
+      description: "`*`: write only if the document does not exist. It cannot be combined with `If-Match`."
       schema: {type: string, pattern: '^\*$'}
     IdempotencyKey:
       name: Idempotency-Key
@@ -187,14 +189,14 @@ components:
         `follower_conflict`: this node is not the leader. Other codes: the document's state does not allow the change.
       headers:
         X-Leader: {description: Name of the leader., schema: {type: string}}
-        X-Leader-URL: {description: 'Address of the leader, if `LEADER_REDIRECTS` has one.', schema: {type: string, format: uri}}
+        X-Leader-URL: {description: "The URL of the leader, if `LEADER_REDIRECTS` has one.", schema: {type: string, format: uri}}
       content:
         application/problem+json:
           schema: {$ref: '#/components/schemas/Problem'}
     ToLeader:
       description: Send the same request to `Location`, with `Authorization`.
       headers:
-        Location: {description: The request's address at the leader., required: true, schema: {type: string, format: uri}}
+        Location: {description: The URL of the same request at the leader., required: true, schema: {type: string, format: uri}}
 
   schemas:
     Problem:
@@ -215,7 +217,7 @@ components:
           items: {$ref: '#/components/schemas/FieldError'}
         current_revision: {type: integer, minimum: 0, description: 'The revision of the document, with `precondition_failed`.'}
         leader: {type: string, description: 'Name of the leader, with `follower_conflict`.'}
-        leader_url: {type: string, format: uri, description: 'Address of the leader, with `follower_conflict`, if `LEADER_REDIRECTS` has one.'}
+        leader_url: {type: string, format: uri, description: "The URL of the leader, with `follower_conflict`, if `LEADER_REDIRECTS` has one."}
     ProblemCode:
       type: string
       description: Codes are never renamed or reused.
@@ -223,7 +225,7 @@ components:
       type: object
       required: [field, code, message]
       properties:
-        field: {type: string, description: 'Path of the member, such as `settings.smtp.host`; empty for the body itself.'}
+        field: {type: string, description: "Path of the field, such as `settings.smtp.host`; empty for the body itself."}
         code: {type: string, pattern: '^[a-z][a-z0-9_]*$'}
         message: {type: string}
     Slug:
@@ -262,12 +264,12 @@ components:
       anyOf: [{$ref: '#/components/schemas/Time'}, {type: 'null'}]
     AccountEmail:
       type: string
-      description: Empty for a person of a directory or a SCIM source who has no address.
+      description: Empty for a user from a directory or a SCIM source who has no email address.
       maxLength: 254
       example: ann@example.com
     Email:
       type: string
-      description: Upper and lower case are the same address.
+      description: Email addresses are case-insensitive.
       minLength: 3
       maxLength: 254
       format: idn-email

@@ -4,7 +4,9 @@ paths:
       operationId: listChanges
       summary: List writes to the control plane
       tags: [audit]
-      description: The newest change comes first. Refused writes are security events only. Changes are kept as long as those.
+      description: >-
+        The newest change comes first. Refused writes appear only as security events. Changes are kept as long as security
+        events.
       security: [{administrator: []}]
       x-codes: [invalid_slug]
       parameters:
@@ -56,11 +58,12 @@ paths:
       - {$ref: '#/components/parameters/ChangeId'}
     post:
       operationId: revertChange
-      summary: Put back the members that a change touched
+      summary: Revert the fields that a change touched
       tags: [audit]
       description: >-
-        The revert is a new change, with the checks and rights of a PUT. It is refused with 409 `changed_again` if one of the members
-        no longer has the value that the change gave it; `detail` names the later change. Sessions that the change has ended stay ended.
+        The revert is a new change, with the checks and rights of a PUT. It is refused with 409 `changed_again` if one of the
+        fields no longer has the value that the change gave it; `detail` names the later change. Sessions that the change has
+        ended stay ended.
       security: [{administrator: []}]
       x-gated: true
       x-codes: [change_not_found, changed_again, no_revert, scope_in_use, validation_failed, precondition_failed, tenant_db_missing, tenant_db_error]
@@ -111,11 +114,12 @@ components:
         document:
           type: [string, 'null']
           description: >-
-            `created`, `changed` or `deleted`. `null` if no members were recorded: for keys and the cluster, before format 5, above 128 KiB, and while
-            32 MiB of differences waited for PostgreSQL.
+            `created`, `changed` or `deleted`. `null` if no fields were recorded. That applies to keys, to the cluster, to
+            changes before format 5 and to changes above 128 KiB. It also applies while 32 MiB of differences waited for
+            PostgreSQL.
         members:
           type: array
-          description: For a document that was created or deleted, the members that differ from the defaults.
+          description: For a document that was created or deleted, the fields that differ from the defaults.
           items: {$ref: '#/components/schemas/ChangedMember'}
         no_revert:
           type: [string, 'null']
@@ -127,7 +131,7 @@ components:
         member: {type: string, example: settings.smtp.host}
         before: {description: The former value; `null` if it was not set.}
         after: {description: The new value; `null` if it is not set.}
-        secret: {type: boolean, description: 'Whether a value is or holds a secret, which is then the text `changed`.'}
+        secret: {type: boolean, description: Whether a value is or contains a secret. The text `changed` replaces the secret.}
     ChangePage:
       type: object
       required: [items, next_cursor]

@@ -79,7 +79,9 @@ paths:
       parameters:
         - name: soft
           in: query
-          description: '`true`: keep the client, and only revoke its refresh tokens. Not together with `Idempotency-Key`; it can be repeated.'
+          description: >-
+            `true`: keep the client, and only revoke its refresh tokens. This cannot be combined with `Idempotency-Key`. The
+            request is safe to repeat.
           schema: {type: boolean}
         - {$ref: '#/components/parameters/IfMatch'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
@@ -98,7 +100,7 @@ paths:
       operationId: revokeClientTokens
       summary: Revoke the refresh tokens of a client
       tags: [clients]
-      description: The tokens that the client got for itself end, too. Every node can do this, not only the leader.
+      description: This also revokes the tokens that the client got for itself. Every node accepts this request.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, client_not_found, tenant_db_missing, tenant_db_error]
       responses:
@@ -112,7 +114,7 @@ paths:
       operationId: rotateClientSecret
       summary: Create a new secret for a confidential client
       tags: [clients]
-      description: No other answer shows the new `client_secret`. One that was brought along is not shown.
+      description: Only this answer shows the new `client_secret`. A secret that you supply is not shown.
       security: [{administrator: []}]
       x-gated: true
       x-codes: [tenant_not_found, client_not_found, precondition_failed, limit_reached, upgrade_pending]
@@ -150,7 +152,7 @@ components:
           minimum: 0
           maximum: 31536000
           default: 0
-          description: For how long the present secrets go on working.
+          description: How long the current secrets stay valid.
         client_secret: {$ref: '#/components/schemas/BroughtSecret'}
     BroughtSecret:
       type: [string, 'null']
@@ -158,14 +160,14 @@ components:
       maxLength: 256
       writeOnly: true
       description: >-
-        A secret from another system: random, of printable ASCII characters without blanks. Without it a new one is made, which the
-        answer shows.
+        A secret from another system. It must be random, and consist of printable ASCII characters without spaces. By default,
+        a new secret is generated and shown in the answer.
       example: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
     ClientJwk:
       type: object
       description: >-
-        A public key. It is judged as a whole (`jwks.keys[0]` is the field that a refusal names): private members are refused; other
-        members are not kept.
+        A public key. A validation error names the whole key, such as `jwks.keys[0]`. Private key fields are refused. Unknown
+        fields are dropped.
       x-judged-together: true
       required: [kty]
       additionalProperties: true
@@ -173,7 +175,7 @@ components:
         kty: {enum: [RSA, EC, OKP]}
         kid: {type: string, minLength: 1, maxLength: 200, example: key-1}
         alg: {$ref: '#/components/schemas/Alg'}
-        use: {enum: [sig], description: Taken and not shown.}
+        use: {enum: [sig], description: "Accepted in a request, and left out of answers."}
         crv: {enum: [P-256, Ed25519]}
         x: {type: string, example: 11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo}
         y: {type: string}
@@ -181,7 +183,9 @@ components:
         e: {type: string, example: AQAB}
     ClientJwks:
       type: object
-      description: Public keys (RFC 7517) of a client that authenticates with `private_key_jwt`. Only such a client has them, and it needs them.
+      description: >-
+        Public keys (RFC 7517) of a client that authenticates with `private_key_jwt`. That method requires them. Other methods
+        do not allow them.
       required: [keys]
       additionalProperties: false
       example: {keys: [{kty: OKP, crv: Ed25519, kid: key-1, x: 11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo}]}
@@ -194,7 +198,7 @@ components:
       properties:
         id: {$ref: '#/components/schemas/Id'}
         client_id: {$ref: '#/components/schemas/ClientId'}
-        client_secret: {type: string, description: The new secret. Only the answer that made it has it.}
+        client_secret: {type: string, description: The new secret. It appears only in the answer to the request that created it.}
         secrets:
           type: array
           description: The valid secrets, without their values.

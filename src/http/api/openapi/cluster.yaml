@@ -62,7 +62,7 @@ paths:
       - {$ref: '#/components/parameters/MemberId'}
     delete:
       operationId: removeMember
-      summary: Remove a member
+      summary: Remove a cluster member
       tags: [cluster]
       security: [{administrator: []}]
       x-gated: true
@@ -203,7 +203,7 @@ components:
         incarnation: {type: integer, minimum: 0, description: Number of times that the node has joined with an empty disk.}
         role: {enum: [voter, learner], description: The intended role.}
         state: {enum: [expected, joining, learner, voter, leaving], description: The current state.}
-        addr: {type: [string, 'null'], description: 'The address in the configuration of the node that answers.'}
+        addr: {type: [string, 'null'], description: "The node's host and port, as configured on the node that answers."}
     ClusterFormat:
       type: object
       required: [format]

@@ -13,7 +13,7 @@ paths:
           description: Only consents for this client, by its name or the UUID of its document.
           schema: {$ref: '#/components/schemas/ClientId'}
           example: web
-        - {name: user_id, in: query, description: Only consents of this person., schema: {$ref: '#/components/schemas/Id'}}
+        - {name: user_id, in: query, description: Only consents of this user., schema: {$ref: '#/components/schemas/Id'}}
         - {name: active_only, in: query, description: Leaves revoked consents out., schema: {type: boolean}}
         - {$ref: '#/components/parameters/Limit'}
         - {$ref: '#/components/parameters/Cursor'}
@@ -23,7 +23,7 @@ paths:
   /v1/admin/consents/by-user/{user_id}:
     get:
       operationId: listUserConsents
-      summary: List the consents of a person
+      summary: List the consents of a user
       tags: [consents]
       security: [{administrator: []}]
       x-codes: [tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
@@ -39,7 +39,7 @@ paths:
   /v1/admin/consents/upsert:
     post:
       operationId: upsertConsent
-      summary: Grant scopes in a person's name
+      summary: Grant scopes on behalf of a user
       tags: [consents]
       description: >-
         Adds the scopes to the consent. A revoked consent is granted again with only these scopes. A scope that the client may not have is
@@ -64,7 +64,7 @@ paths:
       operationId: revokeConsent
       summary: Revoke a consent
       tags: [consents]
-      description: This also ends the person's sessions at the client.
+      description: This also ends the user's sessions at the client.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, user_not_found, client_not_found, tenant_db_missing, tenant_db_error]
       requestBody:

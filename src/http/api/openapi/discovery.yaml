@@ -88,7 +88,7 @@ paths:
 components:
   responses:
     Discovery:
-      description: The metadata. All addresses come from `JWT_ISSUER`.
+      description: The metadata. All URLs come from `JWT_ISSUER`.
       headers: {X-Applied-Index: {$ref: '#/components/headers/AppliedIndex'}}
       content:
         application/json:

@@ -5,9 +5,9 @@ paths:
       summary: Explain a token, a request id or an authorization request
       tags: [audit]
       description: >-
-        Tells what the text is, whether it would be accepted now, and what to do. It uses no token up, and stores and logs nothing of the
-        text. Each node remembers its last 10,000 refusals until it restarts; for a request id all nodes are asked. A tenant role sees
-        the refusals of its tenant's OAuth clients, and of addresses below `/t/{slug}`.
+        Reports what the text is, whether it would be accepted now, and what to do. A token stays usable. The text is neither
+        stored nor logged. Each node remembers its last 10,000 refusals until it restarts. A request id is looked up on all
+        nodes. A caller with a tenant role sees the refusals of that tenant's OAuth clients, and of URLs below `/t/{slug}`.
       security: [{administrator: []}]
       x-codes: [invalid_slug, tenant_not_found, tenant_db_missing, tenant_db_error]
       requestBody:
@@ -34,7 +34,7 @@ components:
           type: string
           maxLength: 32768
           example: 0f9c6a3e5b0d4c7f8a1b2c3d4e5f6071
-          description: A token, a request id, or the address of an authorization request, of its login page or of its answer.
+          description: A token, a request id, or the URL of an authorization request, of its login page or of its answer.
     Explanation:
       type: object
       required: [kind, summary, verdict, reason, remedy, values, refusals, silent_nodes]
@@ -71,5 +71,5 @@ components:
         client_id: {type: [string, 'null']}
         status: {type: integer, description: The status that `code` has outside the OAuth endpoints.}
         code: {type: string, example: invalid_grant}
-        detail: {type: string, description: What the caller was told.}
-        cause: {type: [string, 'null'], description: What only the log was told. A tenant role does not get it for server errors.}
+        detail: {type: string, description: The message that the caller received.}
+        cause: {type: [string, 'null'], description: "The cause, which was written only to the log. A caller with a tenant role does not receive it for server errors."}

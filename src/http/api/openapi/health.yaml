@@ -44,7 +44,7 @@ paths:
       operationId: getMetrics
       summary: Get metrics for Prometheus
       tags: [health]
-      description: With `METRICS_ADDR`, only that address serves metrics, and the answer here is 404 `route_not_found`.
+      description: With `METRICS_ADDR`, only that listener serves metrics, and the answer here is 404 `route_not_found`.
       security: []
       responses:
         200:
@@ -85,7 +85,7 @@ components:
           type: array
           items: {$ref: '#/components/schemas/FailingCheck'}
         checks: {$ref: '#/components/schemas/ReadinessChecks'}
-        fs_degraded: {type: boolean, description: Whether the catalogue's files could not be written.}
+        fs_degraded: {type: boolean, description: Whether the control plane's files could not be written.}
         cluster: {$ref: '#/components/schemas/ClusterStatus'}
         raft: {$ref: '#/components/schemas/RaftStatus'}
         build: {$ref: '#/components/schemas/BuildInfo'}
@@ -146,7 +146,7 @@ components:
         cluster_id: {type: [string, 'null']}
         waiting: {type: string, description: Why the node has not joined a cluster yet.}
         other_cluster: {type: string, description: Why its disk seems to belong to another cluster.}
-        state_differs: {type: string, description: How its state differs from that of other members; absent if it does not.}
+        state_differs: {type: string, description: How its state differs from that of other nodes; absent if it does not.}
         fs: {$ref: '#/components/schemas/FileStatus'}
         raft: {$ref: '#/components/schemas/RaftStatus'}
         certificate_ends: {$ref: '#/components/schemas/Time'}

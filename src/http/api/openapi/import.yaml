@@ -59,7 +59,7 @@ components:
         errors: {type: array, items: {$ref: '#/components/schemas/FieldError'}}
     ImportedUser:
       type: object
-      description: Every member except `email` is optional. An account with an unknown member is refused.
+      description: Every field except `email` is optional. An account with an unknown field is refused.
       x-judged-alone: true
       required: [email]
       additionalProperties: false

@@ -101,8 +101,8 @@ components:
           minimum: 0
           maximum: 31536000
           description: >-
-            How long the old key stays published; 0 removes it at once. Default: `KEY_ROTATION_GRACE_SECONDS`, otherwise as long as its
-            tokens live, and 60 with `activate` `now`.
+            How long the old key stays published. With 0, it is removed at once. The default is `KEY_ROTATION_GRACE_SECONDS`.
+            Without that setting, the key stays until its tokens expire, or for 60 seconds if `activate` is `now`.
         prepublishSeconds:
           type: integer
           minimum: 0
@@ -128,7 +128,7 @@ components:
         retire_at: {$ref: '#/components/schemas/Time'}
         created_at: {$ref: '#/components/schemas/Time'}
     PublicKey:
-      description: The public half (RFC 7517).
+      description: The public key (RFC 7517).
       oneOf:
         - type: object
           required: [kty, crv, x]

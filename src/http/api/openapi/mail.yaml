@@ -2,7 +2,7 @@ paths:
   /v1/auth/verify-email/start:
     post:
       operationId: requestEmailVerification
-      summary: Request a mail that verifies an address
+      summary: Request a mail that verifies an email address
       tags: [mailed links]
       description: >-
         The answer does not tell whether the account exists. Without a body, the mail goes to the account of the bearer token.
@@ -21,11 +21,11 @@ paths:
   /v1/auth/verify-email:
     get:
       operationId: verifyEmail
-      summary: Verify an address with the token in a mail
+      summary: Verify an email address with the token in a mail
       tags: [mailed links]
       description: >-
-        With `Accept: application/json` this verifies the address. The same link can be used again until it expires. A browser is
-        redirected to the page `/verify-email`, where a button verifies the address.
+        With `Accept: application/json` this verifies the email address. The same link can be used again until it expires. A
+        browser is redirected to the page `/verify-email`, where a button verifies the email address.
       security: []
       x-codes: [invalid_mail_token, tenant_suspended, tenant_db_missing, tenant_db_error]
       parameters:
@@ -36,7 +36,7 @@ paths:
           example: hjl_acme.AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
       responses:
         200:
-          description: The address is verified.
+          description: The email address is verified.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/VerifiedEmail'}
@@ -69,8 +69,8 @@ paths:
       summary: Set a new password with the token in a mail
       tags: [mailed links]
       description: >-
-        This ends every session of the account. The token works once; after 422 for a password that breaks a rule it can be used again.
-        With `AUTH_RESET_AUTO_LOGIN` and a `client_id`, the answer is that of a login, else 204.
+        This ends every session of the account. The token works once. It stays valid if the password policy refuses the
+        password (422). With `AUTH_RESET_AUTO_LOGIN` and a `client_id`, the answer is that of a login. Otherwise it is 204.
       security: []
       x-codes:
         [unauthorized_client, invalid_mail_token, tenant_suspended, client_not_found, client_disabled, provider_not_allowed, tenant_db_missing,

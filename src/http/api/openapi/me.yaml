@@ -13,7 +13,7 @@ paths:
       operationId: editMe
       summary: Change the caller's account
       tags: [me]
-      description: The body is a merge patch (RFC 7396). `null` or an empty text clears a member.
+      description: The body is a merge patch (RFC 7396). `null` or an empty text clears a field.
       security: [{owner: []}]
       x-codes: [insufficient_scope, tenant_db_missing, tenant_db_error]
       requestBody:
@@ -48,9 +48,9 @@ paths:
       summary: Change the caller's password
       tags: [me]
       description: >-
-        This ends every session, and the answer has tokens of a new one. The new password must follow the same rules as at a registration
-        and must differ from the current one (`unchanged`). A wrong current password counts as a failed login. An account with a second
-        factor needs a session that started with it, or a code in the body.
+        This ends every session, and the answer has tokens of a new one. The new password must follow the password policy and
+        must differ from the current one (`unchanged`). A wrong current password counts as a failed login. An account with a
+        second factor needs a session that started with it, or a code in the body.
       security: [{owner: []}]
       x-codes:
         [unauthorized_client, insufficient_scope, invalid_credentials, account_locked, account_disabled, mfa_required, invalid_mfa_code, client_not_found, tenant_not_found, tenant_suspended, client_disabled,
@@ -67,11 +67,12 @@ paths:
   /v1/me/email/confirm:
     post:
       operationId: confirmMyEmail
-      summary: Confirm the caller's address with a mailed code
+      summary: Confirm the caller's email address with a mailed code
       tags: [me]
       description: >-
-        An account that was made by a login at a provider which did not confirm the address gets a code by mail, not a link.
-        `POST /v1/auth/verify-email/start` sends a new one.
+        This applies to an account that was created by a login at an identity provider. If the provider did not verify the
+        email address, the user receives a code by mail in place of a link. `POST /v1/auth/verify-email/start` sends a new
+        code.
       security: [{owner: []}]
       x-codes: [insufficient_scope, invalid_mail_token, tenant_db_missing, tenant_db_error]
       requestBody:
@@ -106,8 +107,8 @@ paths:
       summary: End one of the caller's sessions
       tags: [me]
       description: >-
-        Its tokens are invalid at once. The end of a browser session also ends the tokens that clients got in it, except those with
-        `offline_access`.
+        Its tokens are invalid at once. Ending a browser session also revokes the tokens that clients got in it, except those
+        with `offline_access`.
       security: [{owner: []}]
       x-codes: [insufficient_scope, session_not_found, tenant_db_missing, tenant_db_error]
       parameters:
@@ -249,8 +250,8 @@ components:
         kind: {$ref: '#/components/schemas/SessionKind'}
         client_id: {type: [string, 'null'], description: The client of the login; `null` for a browser session without a client.}
         user_agent: {type: [string, 'null'], maxLength: 256, description: The `User-Agent` of the login.}
-        ip: {type: string, description: 'The address of the login, if it is known.'}
-        amr: {type: array, items: {type: string}, description: How the person logged in (RFC 8176).}
+        ip: {type: string, description: "The IP address of the login, if it is known."}
+        amr: {type: array, items: {type: string}, description: How the user logged in (RFC 8176).}
         created_at: {$ref: '#/components/schemas/Time'}
         last_used_at: {$ref: '#/components/schemas/Time'}
         expires_at: {$ref: '#/components/schemas/Time'}

@@ -16,7 +16,7 @@ paths:
   /v1/mfa/totp/enroll:
     post:
       operationId: enrollTotp
-      summary: Start the enrolment of an authenticator app (TOTP, RFC 6238)
+      summary: Start a TOTP enrolment (RFC 6238)
       tags: [mfa]
       description: >-
         This needs a login within the last ten minutes, or the password. An account with a second factor needs the password and a code.
@@ -168,7 +168,7 @@ components:
         mfa_token: {type: string, example: hjm_acme.token}
     TotpCode:
       type: string
-      description: The six digits of the authenticator app. Spaces and hyphens are ignored; full-width digits count as digits.
+      description: The six-digit TOTP code. Spaces and hyphens are ignored; full-width digits count as digits.
       example: '123456'
     MaybeTotpCode:
       anyOf: [{$ref: '#/components/schemas/TotpCode'}, {type: 'null'}]

@@ -17,10 +17,10 @@ paths:
       summary: Add and remove roles of an account
       tags: [rbac]
       description: >-
-        An account can have 64 roles. A token has them in `roles` if its scope has `roles`. In a tenant in `ADMIN_TENANTS`, the role
-        `sys:admin` makes an administrator, from the next token on; without the role, old tokens lose the rights at once. In all
-        other tenants, `sys:tenant-admin`, `sys:tenant-support` and `sys:tenant-auditor` hold and end at once. Other names that
-        begin with `sys:` are refused (`reserved`).
+        An account can have 64 roles. A token has them in `roles` if its scope has `roles`. In a tenant in `ADMIN_TENANTS`,
+        the role `sys:admin` makes the user an administrator, starting with the next token. Removing the role affects existing
+        tokens at once. In all other tenants, adding or removing `sys:tenant-admin`, `sys:tenant-support` or
+        `sys:tenant-auditor` takes effect at once. Other names that begin with `sys:` are refused (`reserved`).
       security: [{administrator: []}]
       x-codes: [tenant_not_found, user_not_found, upgrade_pending, tenant_db_missing, tenant_db_error]
       requestBody:
@@ -84,15 +84,15 @@ components:
     Role:
       type: string
       description: >-
-        A name of the tenant's own choosing, as applications know it, such as `consoleAdmin` or `Domain Admins`. At most 64 bytes; blanks
-        only inside. In a path it is percent-encoded.
+        A name that the tenant chooses to match its applications, such as `consoleAdmin` or `Domain Admins`. It has at most 64
+        bytes. It cannot begin or end with a space. In a path it is percent-encoded.
       minLength: 1
       maxLength: 64
       pattern: '^[^,\s](?:[^,]*[^,\s])?$'
       example: editor
     Permission:
       type: string
-      description: Of the tenant's own choosing.
+      description: A name that the tenant chooses.
       pattern: '^[a-z0-9](?:[a-z0-9:_.-]{0,62}[a-z0-9])?$'
       example: posts:write
     RoleChange:

@@ -85,7 +85,7 @@ components:
             additionalProperties: false
             properties:
               name: {$ref: '#/components/schemas/ScopeName'}
-              description: {type: string, maxLength: 200, default: '', description: What people are told when they consent.}
+              description: {type: string, maxLength: 200, default: '', description: The text that users see on the consent page.}
               claims:
                 description: Without it, a standard scope such as `email` has its standard claims, and any other has none.
                 type: array
@@ -98,7 +98,7 @@ components:
       maxProperties: 100
       description: >-
         Claims that the scope adds to ID tokens, access tokens and userinfo, under names that applications expect. Each
-        tells the person's `roles`, `permissions`, or an attribute: `custom.NAME`. Claims with a fixed meaning, such as
-        `sub` and `email`, cannot be among them.
+        contains the user's `roles`, `permissions`, or an attribute: `custom.NAME`. Claims with a fixed meaning, such as `sub`
+        and `email`, cannot be among them.
       additionalProperties: {type: string, pattern: '^(roles|permissions|custom\..+)$'}
       example: {groups: roles}

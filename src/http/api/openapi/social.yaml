@@ -2,7 +2,7 @@ paths:
   /v1/auth/providers:
     get:
       operationId: listLoginProviders
-      summary: List the login providers of a client
+      summary: List the login methods of a client
       tags: [social login]
       description: >-
         In the order of the client's `providers`. Without `client_id`, the providers that every client of the tenant can use.
@@ -24,9 +24,9 @@ paths:
       summary: Start a login at an identity provider
       tags: [social login]
       description: >-
-        For browsers: the answer redirects to the provider. With `return_to`, or with neither parameter, the login ends in a browser
-        session. With `redirect_uri` it ends at that address with a `code` for `POST /v1/auth/social/exchange`. An application should send
-        a `code_challenge`; without one, only this browser can exchange the code.
+        For browsers: the answer redirects to the provider. With `return_to`, or with neither parameter, the login ends in a
+        browser session. With `redirect_uri` it ends at that URI with a `code` for `POST /v1/auth/social/exchange`. An
+        application should send a `code_challenge`; without one, only this browser can exchange the code.
       security: []
       x-codes:
         [unauthorized_client, tenant_not_found, client_not_found, tenant_suspended, client_disabled, provider_not_allowed, provider_failed]
@@ -36,7 +36,7 @@ paths:
         - {$ref: '#/components/parameters/AtClient'}
         - name: return_to
           in: query
-          description: A path of this server. Not together with `redirect_uri`.
+          description: A path of this server. It cannot be combined with `redirect_uri`.
           schema: {type: string, maxLength: 4096}
           example: /account
         - name: redirect_uri
@@ -56,7 +56,7 @@ paths:
           schema: {type: string, const: S256}
         - name: login_hint
           in: query
-          description: The expected e-mail address.
+          description: The expected email address.
           schema: {type: string}
           example: ann@example.com
         - name: acr_values
@@ -91,11 +91,11 @@ paths:
         - {name: code, in: query, schema: {type: string}}
         - {name: error, in: query, schema: {type: string}}
         - {name: error_description, in: query, schema: {type: string}}
-        - {name: iss, in: query, description: Of the provider (RFC 9207)., schema: {type: string}}
-        - {name: user, in: query, description: JSON with the name that Apple tells., schema: {type: string}}
+        - {name: iss, in: query, description: The issuer of the identity provider (RFC 9207)., schema: {type: string}}
+        - {name: user, in: query, description: "The user's name from Apple, as JSON.", schema: {type: string}}
       responses:
         200:
-          description: The session, in a cookie; or the first half of a login.
+          description: The session is in a cookie, or the login still needs a second factor.
           content:
             text/html: {schema: {type: string}}
             application/json:
@@ -121,11 +121,11 @@ paths:
         - {name: code, in: query, schema: {type: string}}
         - {name: error, in: query, schema: {type: string}}
         - {name: error_description, in: query, schema: {type: string}}
-        - {name: iss, in: query, description: Of the provider (RFC 9207)., schema: {type: string}}
-        - {name: user, in: query, description: JSON with the name that Apple tells., schema: {type: string}}
+        - {name: iss, in: query, description: The issuer of the identity provider (RFC 9207)., schema: {type: string}}
+        - {name: user, in: query, description: "The user's name from Apple, as JSON.", schema: {type: string}}
       responses:
         200:
-          description: The session, in a cookie; or the first half of a login.
+          description: The session is in a cookie, or the login still needs a second factor.
           content:
             text/html: {schema: {type: string}}
             application/json:
@@ -134,7 +134,7 @@ paths:
         default: {$ref: '#/components/responses/ProblemOrPage'}
     post:
       operationId: relayTenantSocialLogin
-      summary: Take the answer of a provider that posts it
+      summary: Receive an identity provider's response by POST
       tags: [social login]
       description: >-
         Apple answers by `form_post`. A POST from another site has none of our cookies, so it is redirected to the GET.
@@ -197,7 +197,7 @@ components:
     Onward:
       description: Continue at `Location`.
       headers:
-        Location: {description: The address., required: true, schema: {type: string}}
+        Location: {description: The URL., required: true, schema: {type: string}}
     ProblemOrPage:
       description: An error; as a page for a caller that accepts HTML.
       content:
@@ -213,7 +213,7 @@ components:
         error: {type: string}
         error_description: {type: string}
         iss: {type: string}
-        user: {type: string, description: JSON with the person's name.}
+        user: {type: string, description: JSON with the user's name.}
     LoginProviders:
       type: object
       required: [providers]

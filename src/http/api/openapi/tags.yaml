@@ -2,121 +2,133 @@
 tags:
   - name: tenants
     description: |
-      A tenant has its own people, clients and scopes. It shares the global issuer and its keys, or has its own at
-      `/t/{slug}` (`settings.issuerMode: path`).
+      A tenant has its own users, clients and scopes. It shares the global issuer and its keys, or has its own at `/t/{slug}`
+      (`settings.issuerMode: path`).
 
-      A PUT is a merge patch (RFC 7396): an absent member stays, `null` removes it or gives its default, an array replaces the whole
-      array. What a GET answers can be sent back with PUT: the server ignores revisions, times, ids and marks of secrets.
+      A PUT is a merge patch (RFC 7396): an absent field stays, `null` removes it or gives its default, an array replaces the
+      whole array. What a GET answers can be sent back with PUT: the server ignores revisions, times, ids and marks of
+      secrets.
 
       Secrets can be written and not read. Answers show that one is set: `dsnSet`, `passwordSet`, `clientSecretSet`.
 
-      Suspending a tenant ends the sessions of its people. A tenant in `ADMIN_TENANTS` can be neither suspended nor deleted (422
-      `admin_tenant`), because that would lock the administrators out.
+      Suspending a tenant ends the sessions of its users. A tenant in `ADMIN_TENANTS` can be neither suspended nor deleted
+      (422 `admin_tenant`), because that would lock the administrators out.
   - name: clients
     description: |
-      A client is an application that people log in to, or a program without people. It has a default for each member but its id.
+      A client is an application that users log in to, or a program that acts without a user. Every field except its id has a
+      default.
 
-      `redirect_uris` and `post_logout_redirect_uris` are https, http on a loopback address or `localhost`, or of a scheme with a dot
-      (`com.example.app:/callback`). They have no fragment, user information, wildcard or `..`, and are compared byte for byte. For a
-      public client the port on loopback may differ.
+      `redirect_uris` and `post_logout_redirect_uris` are https, http on a loopback IP address or `localhost`, or of a scheme
+      with a dot (`com.example.app:/callback`). They have no fragment, user information, wildcard or `..`, and are compared
+      byte for byte. For a public client the port on loopback may differ.
 
       Disabling or deleting a client ends its sessions. They do not come back when it is enabled.
   - name: users
     description: |
-      The people of a tenant, for administrators. Every node answers these routes, whether it leads or not. An account of another tenant
-      is 404 `user_not_found`.
+      The users of a tenant, for administrators. Every node answers these routes, whether it leads or not. An account of
+      another tenant is 404 `user_not_found`.
 
-      An import takes the password hashes of another system; `hellojohn users import` sends files of any size. It never overwrites an
-      account: `email_taken` and `id_taken` mean that it belongs to somebody else, `differs` that it was made from other data.
+      An import takes the password hashes of another system; `hellojohn users import` sends files of any size. It never
+      overwrites an account: `email_taken` and `id_taken` mean that the email address or id belongs to another user. `differs`
+      means that the account was created from other data.
   - name: rbac
     description: |
       Roles and permissions are names that the tenant chooses. Access tokens have them as `roles` and `permissions` if the client has the
       scopes of these names.
 
-      `sys:admin` is the only role that hellojohn itself reads: in a tenant of `ADMIN_TENANTS` it makes an administrator of the
-      installation. Losing it ends that at once. Other names that begin with `sys:` are refused (`reserved`).
+      In a tenant of `ADMIN_TENANTS`, the role `sys:admin` makes a user an administrator of the installation. Removing the
+      role takes effect at once. In other tenants, `sys:tenant-admin`, `sys:tenant-support` and `sys:tenant-auditor` give
+      privileges within that tenant. Other names that begin with `sys:` are refused (`reserved`).
   - name: consents
-    description: What people allow clients to do. Revoking a consent ends the person's sessions at that client.
+    description: What users allow clients to do. Revoking a consent ends the user's sessions at that client.
   - name: scopes
     description: |
-      The scopes that clients of a tenant may ask for, with the text that people read when they consent, and the claims that
+      The scopes that clients of a tenant may ask for, with the text that users read when they consent, and the claims that
       `/userinfo` answers for them.
 
-      Two scopes give an application more than data. With `account` it may manage the account of its user, with `sys:admin` it may
-      use an administrator's rights. Neither is in a new catalogue.
+      Two scopes give an application more than data. With `account` it may manage the account of its user. With `sys:admin` it
+      may use an administrator's rights. A new tenant has neither scope.
   - name: keys
     description: |
       Signing keys of the global issuer, and of tenants with an issuer of their own. Each algorithm has its own key.
 
       A rotation publishes the new key, waits until the nodes have it, and then signs with it. The old key stays published for
-      `graceSeconds`, by default as long as its tokens live. With `prepublishSeconds` the new key is published for longer before it signs, for applications that keep the key set.
+      `graceSeconds`, by default as long as its tokens live. With `prepublishSeconds` the new key is published for longer
+      before it signs, for applications that cache the key set.
   - name: audit
     description: |
       Security events: who did what, from where, and whether it was refused. The row is written together with the change. Refusals that
       anybody can cause without limit (429, refused refresh tokens) are log lines only.
 
-      Writes of the catalogue have `seq` and `hash`, which chain them: a changed, missing or added row can be noticed. `hash` is SHA-256
-      over the hash before (32 bytes; zeros before the first) and these fields, each with its length in front as four bytes, highest
-      first (4294967295 for a missing one): the text `hellojohn-audit-1`; `seq` as eight bytes, highest first; the time as
-      `2026-11-22T00:00:00.007Z`; tenant (missing for `_system`), actor, request id, action, target, reason, address.
+      Writes to the control plane have `seq` and `hash`, which chain them: a changed, missing or added row can be noticed.
+      `hash` is SHA-256 over the hash before (32 bytes; zeros before the first) and these fields, each with its length in
+      front as four bytes, highest first (4294967295 for a missing one): the text `hellojohn-audit-1`; `seq` as eight bytes,
+      highest first; the time as `2026-11-22T00:00:00.007Z`; tenant (missing for `_system`), actor, request id, action,
+      target, reason, IP address.
   - name: cluster
     description: |
       The members of the cluster and who leads. `hellojohn cluster` uses these routes. An added node is `expected`, then `joining`, a
       `learner` without a vote, and after `promote` a `voter`.
   - name: accounts
     description: |
-      Log in with a password at this API, for clients that people type their password into. Applications that send people to a login
-      page use `/oauth2/authorize`, which discovery describes.
+      Log in with a password at this API, for clients that users type their password into. Applications that send users to a
+      login page use `/oauth2/authorize`, which discovery describes.
 
-      A password is refused for a client with nothing but `client_credentials`. A client with `require_consent` gets the scopes that the
-      person has consented to before, else 400 `consent_required`.
+      A password is refused for a client with nothing but `client_credentials`. A client with `require_consent` gets the
+      scopes that the user has consented to before, else 400 `consent_required`.
 
-      **Passwords.** A new one is not among the 3,000 most common (`common`) or on the server's list (`blacklisted`), is not the address
-      or the tenant's name (`same_as_account`), and has eight characters besides words from these (`contains_context`). It has at most
-      1,024 bytes. Logins are not held to these rules.
+      **Password policy.** A new password must not be among the 3,000 most common (`common`) or on the server's list
+      (`blacklisted`). It must not be the email address or the tenant's name (`same_as_account`). It must have eight
+      characters besides words from these (`contains_context`). It has at most 1,024 bytes. The policy is not checked at a
+      login.
 
-      **Failed logins.** After ten in a row the password is refused for 15 minutes. The right password is told so (`account_locked`),
-      unless five more were wrong meanwhile. Logins at another provider still work.
+      **Lockout.** After ten failed logins in a row, the password is refused for 15 minutes. The right password then gets
+      `account_locked`, unless five more wrong passwords were tried during the lockout. Logins at another provider still work.
 
-      **Refresh tokens** are replaced at every use. If an answer was lost, repeat the request within ten seconds: it gets the same
-      successor. Used later, an old token ends the whole session. The end of a session is fixed at the login; it ends sooner if nobody
-      refreshes for half of that time (`JWT_REFRESH_IDLE_TTL`).
+      **Refresh tokens** are replaced at every use. If an answer was lost, repeat the request within ten seconds: it gets the
+      same successor. Used later, an old token ends the whole session. The lifetime of a session is fixed at the login. The
+      session expires sooner if it is not refreshed for half of that time (`JWT_REFRESH_IDLE_TTL`).
 
-      **Browser sessions** (`/v1/session`) are in the cookie `__Host-hj_session` (`hj_session` without https), one session for each of up
-      to eight tenants. They end 12 hours after the login (`AUTH_SESSION_TTL`), when the browser closes, and with all other sessions of
-      the account. Requests must come from pages of the public address or of `UI_PUBLIC_ORIGIN`; others are 403 `csrf_refused`.
+      **Browser sessions** (`/v1/session`) are in the cookie `__Host-hj_session` (`hj_session` without https), one session for
+      each of up to eight tenants. They expire 12 hours after the login (`AUTH_SESSION_TTL`). They also end when the browser
+      closes, and with all other sessions of the account. Requests must come from pages of the public URL or of
+      `UI_PUBLIC_ORIGIN`. Other requests get 403 `csrf_refused`.
   - name: mfa
     description: |
-      The second factor: codes of an authenticator (TOTP, RFC 6238: SHA-1, six digits, 30 seconds, one step of tolerance), and ten
-      recovery codes.
+      Multi-factor authentication (MFA) with TOTP codes (RFC 6238: SHA-1, six digits, 30 seconds, one step of tolerance), and
+      ten recovery codes.
 
-      **Enrolling.** `enroll` shows a secret, `verify` takes a first code of it within 15 minutes. Until then nothing changes. A first
-      factor needs a login within the last ten minutes, or the password. With an active factor it needs the password and a proof.
+      **Enrolling.** `enroll` shows a secret. Send its first code to `verify` within 15 minutes. Until then nothing changes. A
+      first factor needs a login within the last ten minutes, or the password. A user who already has a factor needs the
+      password and a code.
 
       **Logging in.** Send `mfa_code` or `recovery_code` with the password. Otherwise the answer has an `mfa_token`, which is good for
       `challenge` at the same client, for five minutes and five wrong codes. The session then has `acr` `loa:2`, and keeps it.
 
-      A code works once, at all nodes. A wrong one counts as a failed login. `remember_device` sets the cookie `hj_device`: for 30 days
-      logins from this browser are not asked, and their sessions have `loa:1`. An account trusts its 20 newest devices.
+      A code works once, at all nodes. A wrong one counts as a failed login. `remember_device` sets the cookie `hj_device`:
+      for 30 days logins from this browser skip the second factor, and their sessions have `loa:1`. An account trusts its 20
+      newest devices.
 
       Enrolling, disabling, and a new password end the other sessions and the trust in devices.
   - name: mailed links
     description: |
-      Links that verify an address (good for 24 hours) or set a new password (1 hour). They lead to the pages `/verify-email` and
-      `/reset` below `EMAIL_BASE_URL`, or to your own pages there, which call these routes.
+      Links that verify an email address (good for 24 hours) or set a new password (1 hour). They lead to the pages
+      `/verify-email` and `/reset` below `EMAIL_BASE_URL`, or to your own pages there, which call these routes.
 
-      Only the newest link of its kind works, and at most one a minute is mailed. Answers do not tell whether an address has an account.
+      Only the newest link of its kind works, and at most one a minute is mailed. Answers do not tell whether an email address
+      has an account.
 
-      A reset ends all sessions and verifies the address. If the address was not verified before, it also removes the second factor,
-      because somebody else may have made the account.
+      A reset ends all sessions and verifies the email address. It removes a second factor only if that factor was added
+      before the email address was verified, and a stranger could have created the account.
 
-      People also get a mail when they log in from a new device, at most one an hour.
+      Users also get a mail when they log in from a new device, at most one an hour.
   - name: me
     description: |
-      What people do with their own account. Most routes need the token of a login at this API, or of an application with the scope
-      `account`; other applications get 403 `insufficient_scope`.
+      What users do with their own account. Most routes need the token of a login at this API, or of an application with the
+      scope `account`; other applications get 403 `insufficient_scope`.
 
-      With a second factor, a new password and a deletion need a session that has shown it, or a code in the body (403 `mfa_required`).
+      A user with MFA needs the second factor to change the password or delete the account. Either the session has used that
+      factor, or the body has a code. Otherwise the answer is 403 `mfa_required`.
   - name: social login
     description: |
       Log in with an account at Google, GitHub, Apple, or any OpenID Connect or OAuth 2 provider. Providers are in the tenant's `settings.socialProviders`;
@@ -126,12 +138,14 @@ tags:
       `code` and `state` there, and collects the tokens at `exchange` within a minute. Only public clients may do this; others use
       `/oauth2/authorize`.
 
-      **Whose account it is.** First a linked account counts, known by the provider's issuer and subject. Then an account with the same
-      address, if both sides have verified it and `linkByEmail` is on. Else a new account is made, if the tenant allows it. If nobody
-      has verified the address of an existing account here, its new owner gets it, and its password and second factor are removed.
+      **Account linking.** The login first looks for a linked account, by the provider's issuer and subject. Then it looks for
+      an account with the same email address, if both sides have verified it and `linkByEmail` is on. Otherwise it creates an
+      account, if the tenant allows it. If the email address of the existing account is unverified, the user who proves it
+      takes over the account. The account loses its password. It also loses its second factor if a stranger could have created
+      the account.
   - name: discovery
     description: |
-      Public documents for OpenID Connect libraries, served from memory whatever the state of database and cluster. All addresses come
-      from the configuration. They describe `/oauth2` and `/userinfo`, which this reference leaves out.
+      Public documents for OpenID Connect libraries, served from memory whatever the state of database and cluster. All URLs
+      come from the configuration. They describe `/oauth2` and `/userinfo`, which this reference leaves out.
   - name: health
     description: For load balancers and monitoring. Do not publish `/readyz` and `/metrics`.

@@ -60,11 +60,11 @@ paths:
       summary: Create or change a tenant
       tags: [tenants]
       description: >-
-        The body is a merge patch (RFC 7396): an absent member does not change, `null` resets a member to its default, and an array
-        replaces the old one. The answer of a GET can be sent back. The first `issuerMode: path` also creates signing keys for the
-        tenant. A tenant in `ADMIN_TENANTS` cannot be suspended, cannot use path mode and cannot have its own database (422
-        `admin_tenant`). `issuerOverride` cannot be another issuer of this installation (422 `reserved_issuer`). The database of a new
-        `userStore.dsn` must answer (`tenant_db_error`).
+        The body is a merge patch (RFC 7396): an absent field does not change, `null` resets a field to its default, and an
+        array replaces the old one. The answer of a GET can be sent back. The first `issuerMode: path` also creates signing
+        keys for the tenant. A tenant in `ADMIN_TENANTS` cannot be suspended, cannot use path mode and cannot have its own
+        database (422 `admin_tenant`). `issuerOverride` cannot be another issuer of this installation (422 `reserved_issuer`).
+        The database of a new `userStore.dsn` must answer (`tenant_db_error`).
       security: [{administrator: []}]
       x-gated: true
       x-codes: [precondition_failed, limit_reached, upgrade_pending, tenant_db_error]
@@ -95,9 +95,9 @@ paths:
       summary: Delete a tenant
       tags: [tenants]
       description: >-
-        This also deletes its clients, scopes and keys. The people stay in the database, but cannot log in. A later tenant with the same
-        slug does not get them: they are deleted when it is first used. A tenant in `ADMIN_TENANTS` cannot be deleted (422
-        `admin_tenant`).
+        This also deletes its clients, scopes and keys. The users stay in the database, but cannot log in. A later tenant with
+        the same slug does not get them: they are deleted when it is first used. A tenant in `ADMIN_TENANTS` cannot be deleted
+        (422 `admin_tenant`).
       security: [{administrator: []}]
       x-gated: true
       x-codes: [tenant_not_found, precondition_failed, upgrade_pending]
@@ -162,7 +162,8 @@ components:
         Idempotency-Replayed: {$ref: '#/components/headers/IdempotencyReplayed'}
     CleanupPending:
       description: >-
-        Deleted, and all its tokens are invalid. The user database did not answer; the leader deletes the rows there later.
+        The deletion is done, and all affected tokens are invalid. The user database did not answer; the leader deletes the
+        rows there later.
       headers:
         X-Applied-Index: {$ref: '#/components/headers/AppliedIndex'}
         Idempotency-Replayed: {$ref: '#/components/headers/IdempotencyReplayed'}
@@ -172,7 +173,7 @@ components:
   schemas:
     Tenant:
       type: object
-      description: A tenant. Of its secrets, an answer only shows whether they are set.
+      description: A tenant. An answer shows only whether each secret is set.
       required: [slug, revision, created_at, updated_at]
       properties:
         slug: {$ref: '#/components/schemas/Slug'}

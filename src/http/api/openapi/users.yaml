@@ -4,7 +4,9 @@ paths:
       operationId: searchUsers
       summary: Search the accounts of a tenant
       tags: [users]
-      description: Matches of the address come first, then of the family name, of the given name, and of the username. Each account occurs once.
+      description: >-
+        Matches of the email address come first, then of the family name, of the given name, and of the username. Each account
+        occurs once.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, tenant_db_missing, tenant_db_error]
       parameters:
@@ -12,9 +14,8 @@ paths:
         - name: q
           in: query
           description: >-
-            The beginning of an address, a family name or a given name, or a whole username, in any case. Two words are the beginnings of
-            given and family name.
-            There are no wildcards. At most 254 bytes.
+            The beginning of an email address, a family name or a given name, or a whole username, in any case. Two words are
+            the beginnings of given and family name. There are no wildcards. At most 254 bytes.
           schema: {type: string, maxLength: 254}
           example: ann
         - name: status
@@ -34,7 +35,7 @@ paths:
       operationId: createUser
       summary: Create an account
       tags: [users]
-      description: The password is optional and must follow the same rules as at a registration.
+      description: The password is optional and must follow the password policy.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, email_taken, tenant_db_missing, tenant_db_error]
       requestBody:
@@ -64,8 +65,8 @@ paths:
       summary: Change an account
       tags: [users]
       description: >-
-        The body is a merge patch (RFC 7396): `null` clears a member, and `custom` is merged. A new address is unverified, unless the patch
-        has `email_verified: true`. A new password ends every session.
+        The body is a merge patch (RFC 7396): `null` clears a field, and `custom` is merged. A new email address is
+        unverified, unless the patch has `email_verified: true`. A new password ends every session.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, user_not_found, email_taken, tenant_db_missing, tenant_db_error]
       requestBody:
@@ -94,7 +95,7 @@ paths:
       operationId: disableUser
       summary: Disable an account
       tags: [users]
-      description: The person can no longer log in. All sessions and tokens are invalid at once on every node.
+      description: The user can no longer log in. All sessions and tokens are invalid at once on every node.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
       responses:
@@ -109,8 +110,8 @@ paths:
       summary: Enable a disabled account
       tags: [users]
       description: >-
-        Lifts the block of the administrators. Old sessions stay ended. The account stays disabled while its SCIM source blocks it. If only
-        the source blocks it, the answer is `validation_failed`.
+        Lifts a block that an administrator has set. Old sessions stay ended. The account stays disabled while its SCIM source
+        blocks it. If only the source blocks it, the answer is `validation_failed`.
       security: [{administrator: []}]
       x-codes: [validation_failed, tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
       responses:
@@ -124,7 +125,7 @@ paths:
       operationId: unlockUser
       summary: Unlock an account
       tags: [users]
-      description: Ends a lock after failed logins, and the status `locked`. A disabled account stays disabled.
+      description: Lifts a lockout after failed logins, and clears the status `locked`. A disabled account stays disabled.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
       responses:
@@ -136,11 +137,11 @@ paths:
       - {$ref: '#/components/parameters/TenantId'}
     post:
       operationId: inviteUser
-      summary: Mail a person the link with which they choose a password
+      summary: Mail a user a link to choose a password
       tags: [users]
       description: >-
-        An account without a password gets an invitation, which lives for `AUTH_VERIFY_TTL`. Others get the mail of a forgotten password.
-        It needs a mail server and an active account (`validation_failed`), and works once a minute.
+        An account without a password gets an invitation, which expires after `AUTH_VERIFY_TTL`. Other accounts get a password
+        reset mail. The request needs a mail server and an active account (`validation_failed`), and works once a minute.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, user_not_found, validation_failed, tenant_db_missing, tenant_db_error]
       responses:
@@ -158,7 +159,7 @@ paths:
       x-codes: [tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
       responses:
         200:
-          description: The kinds that the account has; none without two-step login.
+          description: The kinds of second factor that the account has. The list is empty without MFA.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/UserFactors'}
@@ -168,8 +169,8 @@ paths:
       summary: Remove the second factor of an account
       tags: [users]
       description: >-
-        For a person who has lost the authenticator and the recovery codes. This also deletes the recovery codes, the passkeys and the phone
-        number. Every session ends, and no device is trusted any more. Repeating this has no further effect.
+        For a user who has lost the second factor and the recovery codes. This also deletes the recovery codes, the passkeys
+        and the phone number. Every session ends, and no device is trusted any more. Repeating this has no further effect.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
       responses:
@@ -207,8 +208,8 @@ paths:
       summary: Remove a link of an account
       tags: [users]
       description: >-
-        The roles that the source has mapped go with the link. If it was a login method, the user's sessions end. A later login can link the
-        account again by its email address. Repeating this has no further effect.
+        The roles that the source has mapped are removed with the link. If it was a login method, the user's sessions end. A
+        later login can link the account again by its email address. Repeating this has no further effect.
       security: [{administrator: []}]
       x-codes: [tenant_not_found, user_not_found, tenant_db_missing, tenant_db_error]
       responses:
@@ -267,8 +268,8 @@ components:
         username:
           type: [string, 'null']
           description: >-
-            The name by which applications know the person, in lower case. Never changes, and is never given to anybody else. Nobody logs in
-            with it. `null` until the first login of an account that was not made by an administrator.
+            The name by which applications know the user, in lower case. It never changes, and is never given to another user.
+            It cannot be used to log in. If no administrator created the account, it is `null` until the first login.
           example: ann
         email_verified: {type: boolean}
         given_name: {type: [string, 'null']}
@@ -326,8 +327,8 @@ components:
         kind: {$ref: '#/components/schemas/SessionKind'}
         client_id: {type: [string, 'null'], description: The client of the login; `null` for a browser session without a client.}
         user_agent: {type: [string, 'null'], maxLength: 256, description: The `User-Agent` of the login.}
-        ip: {type: string, description: 'The address of the login, if it is known.'}
-        amr: {type: array, items: {type: string}, description: How the person logged in (RFC 8176).}
+        ip: {type: string, description: "The IP address of the login, if it is known."}
+        amr: {type: array, items: {type: string}, description: How the user logged in (RFC 8176).}
         created_at: {$ref: '#/components/schemas/Time'}
         last_used_at: {$ref: '#/components/schemas/Time'}
         expires_at: {$ref: '#/components/schemas/Time'}
@@ -348,12 +349,12 @@ components:
         id: {$ref: '#/components/schemas/Id'}
         kind: {type: string, description: '`provider`, `ldap` or `scim`.'}
         source: {type: [string, 'null'], description: 'The name of the provider, directory or SCIM source.'}
-        subject: {type: string, description: Who the user is there.}
+        subject: {type: string, description: The user's identifier at the source.}
         state:
           type: string
           description: >-
-            `active`; `ended` by the user, or deleted by the SCIM source; `blocked` while the SCIM source has disabled the user;
-            `source_removed`.
+            `active`, `ended`, `blocked` or `source_removed`. `ended` means that the user removed the link, or that the SCIM
+            source deleted the user. `blocked` means that the SCIM source has disabled the user.
     UserPage:
       type: object
       required: [items, next_cursor]
