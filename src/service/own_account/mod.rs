@@ -24,7 +24,7 @@ use hellojohn_store::UnitOfWork;
 pub use hellojohn_store::pg::passkeys::Passkey;
 pub use profile::ProfilePatch;
 pub(crate) use profile::update_account;
-pub use provider_links::ProviderLink;
+pub use provider_links::OwnProviderLink;
 pub use second_factor::{MfaStatus, Reauthentication};
 
 use crate::access::AccessPolicy;

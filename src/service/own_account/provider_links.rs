@@ -1,10 +1,10 @@
 //! The links between a person's account and identity providers, and the code that confirms an address from one.
 
-use hellojohn_control::documents::{SourceKind, source_name};
+use hellojohn_control::documents::{SourceKind, Tenant, source_name};
 use hellojohn_crypto::address_code;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::refresh_token::RevocationReason;
-pub use hellojohn_store::pg::identities::ProviderLink;
+use hellojohn_store::pg::identities::ProviderLink;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
@@ -16,25 +16,43 @@ use crate::login::{ProviderRedirect, SocialStart, SocialTarget};
 use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Principal, Result};
 
+/// A link as its user sees it.
+#[derive(Debug)]
+pub struct OwnProviderLink {
+    /// What users read of its provider.
+    pub label: String,
+    /// Whether only an administrator can end it.
+    pub is_permanent: bool,
+    /// It has the name of its provider, unless that was replaced.
+    pub link: ProviderLink,
+}
+
+/// A user who could leave a provider with `ssoOnly` would keep the account after their company has dismissed them.
+fn is_permanent(tenant: &Tenant, link: &ProviderLink) -> bool {
+    let mut sso_only = tenant.settings.social_providers.iter().filter(|(_, provider)| provider.sso_only);
+    !link.is_ended
+        && sso_only.any(|(name, _)| link.provider == Some(tenant.source_id(SourceKind::Provider, name)))
+}
+
 impl OwnAccountService {
-    /// The account's links, then those that were ended, each with what users read of its provider. A link has
-    /// the name of its provider, unless that was replaced.
+    /// The account's links, then those that were ended.
     ///
     /// # Errors
     /// `invalid_token`, `storage_unavailable`.
-    pub async fn list_provider_links(&self, principal: &Principal) -> Result<Vec<(String, ProviderLink)>> {
+    pub async fn list_provider_links(&self, principal: &Principal) -> Result<Vec<OwnProviderLink>> {
         let (person, mut work) = self.begin(principal).await?;
         let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
-        let labelled = |link: ProviderLink| match &link.provider {
-            Some(id) => {
-                let name = source_name(id).to_owned();
-                let is_current = entry.tenant.source_id(SourceKind::Provider, &name) == *id;
-                (
-                    self.0.social.label(&entry, &name),
-                    ProviderLink { provider: is_current.then_some(name), ..link },
-                )
-            }
-            None => (link.issuer.trim_start_matches("https://").to_owned(), link),
+        let labelled = |link: ProviderLink| {
+            let is_permanent = is_permanent(&entry.tenant, &link);
+            let (label, provider) = match &link.provider {
+                Some(id) => {
+                    let name = source_name(id).to_owned();
+                    let is_current = entry.tenant.source_id(SourceKind::Provider, &name) == *id;
+                    (self.0.social.label(&entry, &name), is_current.then_some(name))
+                }
+                None => (link.issuer.trim_start_matches("https://").to_owned(), None),
+            };
+            OwnProviderLink { label, is_permanent, link: ProviderLink { provider, ..link } }
         };
         Ok(work.identities().links(person.user).await?.into_iter().map(labelled).collect())
     }
@@ -102,15 +120,7 @@ impl OwnAccountService {
         if !self.0.login.all_nodes_know_codes() {
             return Err(Code::UpgradePending.into());
         }
-        let is_its_provider =
-            |name: &String| link.provider == Some(entry.tenant.source_id(SourceKind::Provider, name));
-        if entry
-            .tenant
-            .settings
-            .social_providers
-            .iter()
-            .any(|(name, provider)| provider.sso_only && is_its_provider(name))
-        {
+        if is_permanent(&entry.tenant, link) {
             return Err(Error::bad_input(
                 Code::InvalidParameter,
                 "the account logs in at this provider only",

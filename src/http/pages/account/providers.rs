@@ -6,7 +6,7 @@ use axum::response::Response;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{LoginMethod, ProviderRedirect};
 use hellojohn_service::oauth::Params;
-use hellojohn_service::own_account::{OwnAccountService, ProviderLink};
+use hellojohn_service::own_account::{OwnAccountService, OwnProviderLink};
 use hellojohn_service::{Code, Result};
 use hellojohn_texts::day;
 use minijinja::{Value, context};
@@ -78,17 +78,20 @@ pub(super) fn linkable(page: &AccountPage) -> Vec<LoginMethod> {
 }
 
 async fn values(account: &OwnAccountService, page: &AccountPage) -> Result<Value> {
-    let shown = |(name, link): (String, ProviderLink)| {
+    let shown = |OwnProviderLink { label: name, is_permanent, link }| {
         let since = day(page.request.language, link.since);
-        context! { name, since, issuer => link.issuer, subject => link.subject, ended => link.is_ended }
+        context! { name, since, is_permanent, issuer => link.issuer, subject => link.subject, ended => link.is_ended }
     };
     let links = account.list_provider_links(&page.principal()).await?;
     let is_linked = |offer: &LoginMethod| {
-        links.iter().any(|(_, link)| !link.is_ended && link.provider.as_ref() == Some(&offer.name))
+        links
+            .iter()
+            .any(|OwnProviderLink { link, .. }| !link.is_ended && link.provider.as_ref() == Some(&offer.name))
     };
     let offers = linkable(page).into_iter().filter(|offer| !is_linked(offer));
     let offers: Vec<Value> =
         offers.map(|offer| context! { name => offer.name, label => offer.label }).collect();
-    let fresh = !(offers.is_empty() && links.is_empty()) && account.is_fresh(&page.principal()).await?;
-    Ok(context! { offers, fresh, links => links.into_iter().map(shown).collect::<Vec<Value>>() })
+    let can_change = links.iter().any(|own| !own.is_permanent);
+    let fresh = (can_change || !offers.is_empty()) && account.is_fresh(&page.principal()).await?;
+    Ok(context! { offers, fresh, can_change, links => links.into_iter().map(shown).collect::<Vec<Value>>() })
 }

@@ -89,13 +89,16 @@ async fn a_password_gives_no_role_of_the_provider_and_none_at_all_with_sso_only(
     let by_password = world.login("acme", ADA).await;
     assert_eq!(by_password.rights()["roles"], json!([]));
 
+    let (mut ada, links) = (company.log_in(world, ADA, &[]).await, "/account/providers?tenant_id=acme");
+    let opened_before = ada.open(links).await;
+    assert!(opened_before.text().contains(">Unlink<"));
     world.set(json!({"socialProviders": {"corp": {"ssoOnly": true}}})).await;
     assert!(!world.accepts(&by_password.access).await && !mailing.reset_by_mail(ADA).await);
     assert!(world.try_login("acme", ADA, PASSWORD).await.status.is_client_error());
     let squatter = json!({"tenant_id": "acme", "client_id": "web", "email": "boss@company.example", "password": PASSWORD});
     assert_eq!(world.post("/v1/auth/register", &squatter).await.refusal().1, "registration_closed");
-    let mut ada = company.log_in(world, ADA, &[]).await;
-    ada.change_link("end").await;
+    assert!(!ada.open(links).await.text().contains(">Unlink<"));
+    assert!(ada.submit(&opened_before, &[("do", "end")]).await.answer.status.is_client_error());
     assert!(opened(world, &company, ADA, &[]).await.is_some(), "the user cannot leave the provider");
     mailing.end().await;
 }
