@@ -9,7 +9,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_service::login::{BrowserEntry, BrowserLogin, Credentials, LoginMethod};
-use hellojohn_service::oauth::{PageTenant, Params};
+use hellojohn_service::oauth::{NamedClient, PageTenant, Params};
 use hellojohn_service::passkey_ceremonies::PasskeyProof;
 use hellojohn_service::{Code, Error, Payload, Result};
 use hellojohn_texts::{fill, text};
@@ -22,6 +22,7 @@ use super::page_request::PageRequest;
 use super::return_cookie::keep_return;
 use crate::api::social::start_path;
 use crate::server::cookies;
+use crate::server::error::RefusedForm;
 use crate::server::state::AppState;
 use crate::{ApiError, ApiResult};
 
@@ -75,6 +76,11 @@ impl FormPage {
         let alert = alert_text(self.request.language, alert, Some(&error));
         let mut response = self.show_with(name, values, status, &alert)?;
         set_retry_after(response.headers_mut(), &error);
+        let client = self.tenant.client().map(|client| NamedClient {
+            tenant: Some(self.tenant.slug().clone()),
+            client_id: client.client_id.clone(),
+        });
+        response.extensions_mut().insert(RefusedForm(ApiError::from(error).of_client(client)));
         Ok(response)
     }
 

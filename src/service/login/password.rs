@@ -19,7 +19,7 @@ use crate::access::check_status;
 use crate::audit::{AccountEvent, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::second_factors::SecondFactorProof;
-use crate::{Code, Result};
+use crate::{Code, Error, Result};
 
 /// The request to log in with a password.
 #[derive(Debug, Clone)]
@@ -105,7 +105,7 @@ impl LoginService {
                 let why = if user.is_some() { "wrong_password" } else { "unknown_user" };
                 let event = event(requester, target, user.as_ref());
                 self.count_failed_login(tenant, user.as_ref(), &event, why).await?;
-                return Err(Code::InvalidCredentials.into());
+                return Err(Error::new(Code::InvalidCredentials).context(why));
             }
         };
         let event = event(requester, target, Some(&user));

@@ -119,3 +119,20 @@ async fn a_refused_request_is_explained_by_its_address_or_its_id() {
     );
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_failed_login_is_explained_to_the_administrator_alone() {
+    let world = World::with_apps().await;
+    world.register("acme", "ann@example.com").await;
+    for (email, cause) in [("ann@example.com", "wrong_password"), ("ben@example.com", "unknown_user")] {
+        let mut browser = world.visitor();
+        let form = browser.open("/login?tenant_id=acme&client_id=app").await;
+        let on_page = browser.submit(&form, &[("email", email), ("password", "not this one")]).await.answer;
+        for answer in [on_page, world.try_login("acme", email, "not this one").await] {
+            assert!(!answer.text().contains(cause));
+            let told = world.explained(&world.root(), answer.header("x-request-id").unwrap()).await;
+            assert_eq!(told["refusals"][0]["cause"], cause, "{told}");
+        }
+    }
+    world.end().await;
+}

@@ -25,6 +25,10 @@ pub struct ApiError {
 #[derive(Debug, Clone)]
 pub struct ToldError(pub ApiError);
 
+/// The error of a form that is shown again. It is a user's mistake, so it is remembered but not logged as a client's.
+#[derive(Debug, Clone)]
+pub struct RefusedForm(pub ApiError);
+
 /// What a handler returns.
 pub type ApiResult<T> = Result<T, ApiError>;
 

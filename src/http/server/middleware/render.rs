@@ -17,7 +17,7 @@ use crate::pages::language::RequestLanguage as _;
 use crate::pages::{self, ErrorPlace};
 use crate::server::edge::Edge;
 use crate::server::error::leader::{FollowerAnswer, RedirectRequest, follower_answer};
-use crate::server::error::{ApiError, ToldError, oauth, problem, status_of};
+use crate::server::error::{ApiError, RefusedForm, ToldError, oauth, problem, status_of};
 use crate::server::extract::ClientInfo;
 use crate::server::request_id::RequestId;
 
@@ -83,6 +83,8 @@ where
         response.extensions_mut().insert(error.service().code());
     } else if let Some(ToldError(error)) = response.extensions_mut().remove() {
         edge.refusals().report(&error);
+        remember(&error, &asker, edge);
+    } else if let Some(RefusedForm(error)) = response.extensions_mut().remove() {
         remember(&error, &asker, edge);
     }
     let headers = response.headers_mut();
