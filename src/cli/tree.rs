@@ -90,7 +90,7 @@ pub enum TopCommand {
     /// Administer tenants, clients and scopes
     #[command(subcommand)]
     Admin(AdminCommand),
-    /// Import users, and reset a user's MFA
+    /// Import, help and erase users
     #[command(subcommand)]
     Users(UsersCommand),
     /// List, show and revert configuration changes

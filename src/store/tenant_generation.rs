@@ -160,6 +160,17 @@ impl Database {
         Box::pin(self.look_up_generation(tenant, generation)).await
     }
 
+    /// Deletes some rows of a deleted tenant and returns their number. It is 0 when none are left, or when a new tenant
+    /// has taken the slug.
+    pub async fn erase_deleted_tenant(&self, tenant: &Slug) -> Result<u64, StoreError> {
+        let mut work = self.begin(tenant).await?;
+        if !work.tenant_generation().find_for_update().await?.is_some_and(|stored| stored.ended) {
+            return Ok(0);
+        }
+        let rows = work.tenant_generation().remove_portion().await?;
+        work.commit().await.map(|()| rows)
+    }
+
     async fn look_up_generation(
         &self,
         tenant: &Slug,

@@ -1,5 +1,6 @@
-//! `hellojohn users …`: people; many at once, and one who is locked out.
+//! `hellojohn users …`: the commands about users.
 
+mod erase;
 mod import;
 mod progress;
 mod report;
@@ -7,6 +8,7 @@ mod reset_mfa;
 mod sender;
 
 use clap::Subcommand;
+use erase::EraseUsers;
 use import::Import;
 use reset_mfa::ResetMfa;
 
@@ -18,6 +20,7 @@ use super::error::{CommandError, ExitKind};
 pub enum UsersCommand {
     Import(Import),
     ResetMfa(ResetMfa),
+    Erase(EraseUsers),
 }
 
 impl UsersCommand {
@@ -25,6 +28,7 @@ impl UsersCommand {
         match self {
             UsersCommand::Import(import) => import.run(context).await,
             UsersCommand::ResetMfa(reset) => reset.run(context).await,
+            UsersCommand::Erase(erase) => erase.run(context).await,
         }
     }
 }

@@ -12,6 +12,7 @@ use hellojohn_store::{Database, Outage, StoreError, TenantGeneration};
 use serde_json::json;
 use uuid::Uuid;
 
+use super::import_cli::{ran_with, serve};
 use super::mail::Mailing;
 use super::world::{Choice, PASSWORD, World, context, slug};
 use crate::harness::node::until;
@@ -381,20 +382,16 @@ async fn many_people_are_removed_in_portions() {
     assert_eq!(left, [("other".to_owned(), 1203)]);
 }
 
-/// The statements of docs/operations.md, as an operator pastes them.
+/// The statement of docs/operations.md, as an operator pastes it.
 #[tokio::test]
-async fn the_manuals_statements_remove_the_users_of_a_deleted_or_earlier_tenant() {
-    let blocks = include_str!("../../../docs/operations.md").split("```sql").skip(1);
-    let statement = |start: &str| {
-        blocks.clone().find(|block| block.trim().starts_with(start)).unwrap().split("```").next().unwrap()
-    };
-    let (erase, give_up) = (statement("DO $$"), statement("UPDATE tenant_lives"));
-    assert!(ROOTS.iter().all(|table| erase.contains(&format!("'{table}'"))), "{erase}");
+async fn the_manuals_statement_removes_the_users_of_an_earlier_tenant() {
+    let mut blocks = include_str!("../../../docs/operations.md").split("```sql");
+    let block = blocks.find(|block| block.trim().starts_with("UPDATE tenant_lives")).unwrap();
+    let give_up = block.split("```").next().unwrap();
 
     let world = World::new().await;
     world.session("acme", "ann@example.com").await;
     let mut connection = world.db.connection().await;
-    assert!(sqlx::query(erase).execute(&mut connection).await.is_err(), "the tenant is not deleted");
     world
         .sql(
             "UPDATE tenant_lives SET cluster_id = gen_random_uuid(), revision = 0, created_at = '2020-01-01'",
@@ -412,9 +409,28 @@ async fn the_manuals_statements_remove_the_users_of_a_deleted_or_earlier_tenant(
         super::world::send(&router, super::world::call("POST", "/v1/auth/register", None, &ben.to_string()))
             .await;
     assert_eq!((registered.status.as_u16(), world.count(PEOPLE).await), (201, 1));
+    world.end().await;
+}
 
-    world.ask("DELETE", "/v1/admin/tenants/acme", &world.root(), json!({})).await;
-    world.sql(erase).await;
-    assert_eq!(world.count(PEOPLE).await, 0);
+#[tokio::test(flavor = "multi_thread")]
+async fn the_erase_command_removes_the_users_of_a_deleted_tenant_only() {
+    let world = World::new().await;
+    world.session("acme", "ann@example.com").await;
+    world.session("local", "ben@example.com").await;
+    let (url, root, dsn) = (serve(world.router.clone(), &[]).await.0, world.root(), world.db.dsn());
+    let key = "5f1d9c0b7a3e48d2b6c1f08e9a7d3c4b2e6f80a1d5c9b7e3f4a2068c1d9e7b35";
+    let env = [("HELLOJOHN_BEARER", root.as_str()), ("STORAGE_DSN", &dsn), ("SIGNING_MASTER_KEY", key)];
+    let erase = async |arguments: &str, words: &str| {
+        let command = format!("hellojohn --env users erase --deleted-tenant {arguments}");
+        let run = ran_with(&url, &std::env::temp_dir(), &command, &env).await;
+        assert!(run.out.contains(words) || run.err.contains(words), "{}{}", run.out, run.err);
+        (run.code == 0, world.count("SELECT count(*) FROM users").await)
+    };
+    assert_eq!(erase("acme --force", "exists").await, (false, 2));
+    assert_eq!(erase("amce", "never had").await, (false, 2));
+    world.propose(hellojohn_control::Command::DeleteTenant { slug: slug("acme") }).await;
+    assert_eq!(erase("acme", "add --force").await, (false, 2));
+    assert_eq!(erase("acme --force", "no user of acme left").await, (true, 1));
+    assert_eq!(erase("acme", "erased 0 rows").await, (true, 1));
     world.end().await;
 }
