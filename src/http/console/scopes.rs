@@ -15,11 +15,11 @@ use super::visit::{Visit, go_to};
 static SCOPE: LazyLock<[FormField; 3]> = LazyLock::new(|| {
     [
         FormField::new("description", FieldKind::Text, "What the consent page says of it."),
-        FormField::new("claims", FieldKind::Lines, "The standard claims of a person that it tells."),
+        FormField::new("claims", FieldKind::Lines, "The standard claims that the application receives."),
         FormField::new(
             "claim_sources",
             FieldKind::Json,
-            r#"Claims that it adds, and what they tell: {"groups": "roles"}."#,
+            r#"Further claims, each with its source: {"groups": "roles"}."#,
         ),
     ]
 });

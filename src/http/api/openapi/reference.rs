@@ -127,7 +127,7 @@ impl<'a> Reference<'a> {
         let rows = self.members_of(schema, "");
         let kind = if rows.is_empty() { format!("<p>{}</p>", self.kind(schema)) } else { String::new() };
         let about = to_html(schema["description"].as_str().unwrap_or_default());
-        format!("{about}{kind}{}", table(&["Member", "Type", "Description"], rows.into_iter()))
+        format!("{about}{kind}{}", table(&["Field", "Type", "Description"], rows.into_iter()))
     }
 
     /// A row for each member of an object, also for those of objects inside it.

@@ -51,7 +51,7 @@ pub struct ColumnChoice {
 
 impl ColumnChoice {
     pub fn parse(text: &str) -> Result<Self, String> {
-        let (member, column) = text.split_once('=').ok_or("write MEMBER=COLUMN, as in email=login")?;
+        let (member, column) = text.split_once('=').ok_or("write FIELD=COLUMN, as in email=login")?;
         if !member.starts_with("custom.") && MEMBERS.iter().all(|(known, _)| *known != member) {
             return Err(format!(
                 "the members are {} and custom.NAME",
