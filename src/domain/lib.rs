@@ -15,6 +15,7 @@ pub mod email;
 pub mod exported_values;
 pub mod first_factor;
 pub mod fixed_window;
+pub mod held_roles;
 pub mod host_list;
 pub mod mail;
 pub mod mfa;

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 pub use event::{AccountEvent, AdminEvent, Administrator, AuditEvent, Requester};
 use hellojohn_control::Timestamp;
+use hellojohn_control::documents::Client;
 pub use hellojohn_domain::audit::{AccountAction, AdminAction, AuditOutcome};
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::{Database, UnitOfWork};
@@ -23,6 +24,7 @@ use uuid::Uuid;
 
 use super::user_store::UserStores;
 use super::{Code, Error, Result};
+use crate::access::AccessRefusal;
 
 /// How long a request waits for the row of a refusal.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -74,6 +76,10 @@ impl UserStores {
     pub(super) async fn record_refusal<E: AuditEvent>(&self, event: &E, why: &'static str, error: &Error) {
         let event = event.with_outcome(AuditOutcome::Refused(why));
         match error.code() {
+            // This user has logged in.
+            Code::AccessDenied if why == AccessRefusal::NotAllowed.audit_reason() => {
+                self.record_event(&event).await;
+            }
             // Anybody can cause these without limit, or there is no database to write to.
             Code::TooManyRequests
             | Code::Busy
@@ -83,6 +89,14 @@ impl UserStores {
             | Code::InvalidLoginState => event.log(),
             _ => self.record_event(&event).await,
         }
+    }
+
+    /// Records that a client does not allow the user of a browser session. No transaction may be open.
+    pub(super) async fn refuse_at_client<E: AuditEvent>(&self, event: &E, client: &Client) -> Error {
+        let refusal = AccessRefusal::NotAllowed;
+        let error = Error::from(refusal).context(refusal.explanation_at(client));
+        self.record_refusal(event, refusal.audit_reason(), &error).await;
+        error
     }
 
     /// Records the refusal if `result` is one, and returns `result`. A success was recorded with its commit.

@@ -105,6 +105,8 @@ codes! {
     ChangedAgain = "changed_again", 2014, 409, 400 "invalid_request", "A later change is in the way";
     /// The change is of a kind that has no revert.
     NoRevert = "no_revert", 2015, 409, 400 "invalid_request", "The change cannot be reverted";
+    /// The tenant has no group of this name.
+    GroupNotFound = "group_not_found", 2016, 404, 400 "invalid_request", "The group does not exist";
     /// The account has no second factor.
     MfaNotEnabled = "mfa_not_enabled", 2061, 409, 400 "invalid_request", "The account has no second factor";
     /// No secret waits for its first code: none was made, it expired, or too many wrong codes were sent.
@@ -158,7 +160,7 @@ codes! {
     UnsupportedResponseType = "unsupported_response_type", 3046, 400, 400 "unsupported_response_type", "The response type is not supported";
     /// A resource is malformed, or not one that the client may ask for (RFC 8707 §2).
     InvalidTarget = "invalid_target", 3047, 400, 400 "invalid_target", "The resource is not one that the client may ask for";
-    /// The person denied access (RFC 6749 §4.1.2.1).
+    /// The user denied access, or the client does not allow the user (RFC 6749 §4.1.2.1).
     AccessDenied = "access_denied", 3048, 403, 400 "access_denied", "The person does not let the client in";
     /// Nobody is logged in, and the request forbids to ask (OpenID Connect Core §3.1.2.6).
     LoginRequired = "login_required", 3049, 401, 401 "login_required", "Somebody must log in";

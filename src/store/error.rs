@@ -221,8 +221,8 @@ impl StoreError {
             "53300" => Outage::TooManyConnections,
             "28000" | "28P01" => Outage::LoginRefused,
             "3D000" => Outage::NoSuchDatabase,
-            // undefined_table, undefined_column
-            "42P01" | "42703" => Outage::NotMigrated,
+            // undefined_table, undefined_column, undefined_function
+            "42P01" | "42703" | "42883" => Outage::NotMigrated,
             code if POOLER_CODES.contains(&code) => Outage::Pooler,
             // PgBouncer has one code for all its refusals.
             "08P01" if error.message().contains("statement pooling mode") => Outage::StatementPooler,

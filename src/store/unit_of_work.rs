@@ -11,6 +11,7 @@ use sqlx::Executor as _;
 use sqlx::postgres::{PgConnection, PgDatabaseError, PgSeverity};
 use tokio::time::timeout;
 use tracing::Instrument as _;
+use uuid::Uuid;
 
 use super::database::{Lease, OPERATION};
 use super::error::{Outage, StoreError};
@@ -32,7 +33,7 @@ use super::pg::phone_numbers::PhoneNumbers;
 use super::pg::provider_logins::ProviderLogins;
 use super::pg::recovery_codes::RecoveryCodes;
 use super::pg::refresh_tokens::RefreshTokens;
-use super::pg::roles::Roles;
+use super::pg::roles::{RoleNotes, Roles};
 use super::pg::saml::SamlRows;
 use super::pg::scim::ScimRows;
 use super::pg::sent_codes::SentCodeRows;
@@ -71,6 +72,7 @@ pub(super) struct OpenTransaction {
     unavailable: Option<Outage>,
     /// A client must be told that a session has ended.
     tells: bool,
+    pub(super) roles: RoleNotes,
 }
 
 /// One call to the database, and the parts of the session that its outcome changes.
@@ -161,6 +163,7 @@ impl UnitOfWork {
             failed,
             unavailable,
             tells,
+            roles: RoleNotes::default(),
         }))
     }
 
@@ -211,6 +214,19 @@ impl UnitOfWork {
     /// The tenant, if its clients must be told of a logout after the commit.
     pub fn tenant_with_logout_notices(&self) -> Option<Slug> {
         self.0.as_ref().filter(|session| session.tells).map(|session| session.tenant.clone())
+    }
+
+    /// Makes the statement that locks an account read its roles too. That saves a round trip where they are needed.
+    pub fn read_roles_with_lock(&mut self, is_wanted: bool) {
+        if let Some(session) = &mut self.0 {
+            session.roles.read_with_lock = is_wanted;
+        }
+    }
+
+    /// The tenant and the users who have lost a role, if any has.
+    pub fn users_with_lost_roles(&self) -> Option<(Slug, Vec<Uuid>)> {
+        let session = self.0.as_ref().filter(|session| !session.roles.losers.is_empty())?;
+        Some((session.tenant.clone(), session.roles.losers.clone()))
     }
 
     pub(super) fn session(&mut self, operation: &'static str) -> Result<&mut OpenTransaction, StoreError> {

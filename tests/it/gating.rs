@@ -17,6 +17,7 @@ fn concrete(spec: &RouteSpec) -> String {
         ("{user_id}", "6f1c2a54-0000-4000-8000-000000000001"),
         ("{endpoint}", "Users"),
         ("{role}", "editor"),
+        ("{name}", "staff"),
         ("{provider}", "google"),
         ("{change_id}", "1-000000"),
         ("{link_id}", "6f1c2a54-0000-4000-8000-000000000002"),
@@ -27,7 +28,10 @@ fn concrete(spec: &RouteSpec) -> String {
 
 /// The writes below the control plane's paths that work on a user database or on this node only.
 fn is_user_plane_exception(path: &str) -> bool {
-    path.ends_with("/revoke") || path.contains("/user-store/") || path == "/v1/admin/cluster/snapshot"
+    path.ends_with("/revoke")
+        || path.ends_with("/groups/{name}/members")
+        || path.contains("/user-store/")
+        || path == "/v1/admin/cluster/snapshot"
 }
 
 #[tokio::test]

@@ -24,7 +24,7 @@ pub const REGISTRATION_FORMAT: u16 = 4;
 /// applications, and the defaults of new clients. From it on, audit records tell what changed.
 pub const APPLICATIONS_FORMAT: u16 = 5;
 
-/// The first format with ids of identity sources, budgets of tenants, and providers that are their users' only login method.
+/// The first format with ids of identity sources, budgets of tenants, groups, and providers that are their users' only login method.
 pub const ACCESS_FORMAT: u16 = 6;
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which
 /// its nodes could go back.

@@ -26,6 +26,11 @@ impl SeededTenant {
         self.settings.pointer("/userStore/dsnSet") == Some(&Value::Bool(true))
     }
 
+    pub(super) fn default_groups(&self) -> Vec<&str> {
+        let groups = self.settings["groups"].as_object().into_iter().flatten();
+        groups.filter(|(_, group)| group["default"] == true).map(|(name, _)| name.as_str()).collect()
+    }
+
     /// Tells the tenant from a deleted one of the same name, whose people may still be in the database.
     pub(super) fn generation(&self, cluster: Uuid) -> TenantGeneration {
         TenantGeneration { created_at: self.created_at, revision: self.revision, cluster }

@@ -188,7 +188,15 @@ impl Seeder<'_> {
                         let remedy = format!("POST /v1/admin/tenants/{}/user-store/migrate", tenant.slug);
                         people::check_schema(database, &remedy).await?;
                     }
-                    seed_people(database, tenant, &sown.generation(cluster), &mut means, report).await
+                    seed_people(
+                        database,
+                        tenant,
+                        &sown.generation(cluster),
+                        &sown.default_groups(),
+                        &mut means,
+                        report,
+                    )
+                    .await
                 }
                 None => Ok(()),
             };
@@ -226,10 +234,11 @@ async fn seed_people(
     database: &Database,
     tenant: &file::SeedTenant,
     life: &TenantGeneration,
+    default_groups: &[&str],
     means: &mut PeopleSeeder,
     report: &mut SeedReport,
 ) -> Result<(), CommandError> {
-    let place = people::TenantPeople { database, tenant: &tenant.slug, life };
+    let place = people::TenantPeople { database, tenant: &tenant.slug, life, default_groups };
     for user in &tenant.users {
         people::seed_person(&place, user, means, report).await?;
     }

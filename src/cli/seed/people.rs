@@ -37,6 +37,7 @@ pub(super) struct TenantPeople<'a> {
     pub(super) database: &'a Database,
     pub(super) tenant: &'a Slug,
     pub(super) life: &'a TenantGeneration,
+    pub(super) default_groups: &'a [&'a str],
 }
 
 /// Refuses a database whose schema is not current; `migrate` is the remedy in the error.
@@ -138,6 +139,7 @@ fn describe_differences(name: &str, user: &SeedUser, found: &User) -> Vec<String
 async fn insert(people: &TenantPeople<'_>, account: &User, rng: &dyn Rng) -> Result<(), store::StoreError> {
     let mut work = people.database.begin_in(people.tenant, people.life).await?;
     work.users().insert(account).await?;
+    work.roles().join_groups(&[account.id], people.default_groups, account.created_at).await?;
     give_usernames(&mut work, rng, AddressSource::Tenant, &[account]).await?;
     work.commit().await
 }

@@ -133,7 +133,7 @@ actions! {
         ImportUsers = "user.import",
         /// An import was tried out without keeping anything.
         CheckImport = "user.import_check",
-        /// A SCIM source made, changed or deleted a group.
+        /// An administrator changed a group's members, or a SCIM source made, changed or deleted one of its groups.
         ChangeGroup = "group.change",
         /// A consent was created or extended.
         UpsertConsent = "consent.upsert",

@@ -41,6 +41,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "account_address.html",
     "account_apps.html",
     "account_delete.html",
+    "account_denied.html",
     "account_email.html",
     "account_passkeys.html",
     "account_password.html",

@@ -127,6 +127,7 @@ async fn go_on(
             visit.two_factors = two_factors;
             ("login", client_id)
         }
+        SsoOutcome::NotAllowed(client_id) => ("account/denied", client_id),
         SsoOutcome::ConfirmAddress(client_id) => ("account/email", client_id),
     };
     let here = format!("{}?{}", visit.path, query.unwrap_or_default()).parse::<ReturnTo>();

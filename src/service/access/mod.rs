@@ -5,20 +5,24 @@
 
 pub(crate) mod client_tokens;
 mod login_methods;
+mod lost_access;
 mod point;
 mod refusal;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hellojohn_control::documents::{Client, SourceKind, Tenant, TenantStatus};
+use hellojohn_control::documents::{Client, Tenant, TenantStatus, source_name};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::held_roles::HeldRoles;
+use hellojohn_domain::mfa::AMR_MFA;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserId, UserStatus};
 use hellojohn_store::UnitOfWork;
 
 pub(crate) use self::login_methods::{has_sso_only_provider, is_in_sso_only_domain};
+pub(crate) use self::lost_access::{end_lost_access, without_access};
 pub use self::point::AccessPoint;
 pub use self::refusal::AccessRefusal;
 use crate::login::SocialLogins;
@@ -53,7 +57,7 @@ pub(crate) struct AccessRequest<'a> {
 /// What the user database says of an account beyond its row. It is read only where the decision depends on it.
 #[derive(Debug, Default)]
 pub(crate) struct AccountFacts {
-    pub(crate) roles: Vec<Role>,
+    pub(crate) roles: HeldRoles,
     /// The ids of the providers that the account is linked to.
     pub(crate) providers: Vec<String>,
 }
@@ -83,6 +87,9 @@ impl AccessPolicy {
         self.check_method(entry, client, &first)?;
         check_status(user)?;
         self.decide_account_method(&entry.tenant, user, &first, facts)?;
+        if let Some(client) = client.filter(|_| point.uses_client()) {
+            check_allowed(&entry.tenant, client, &facts.roles, amr)?;
+        }
         if point.starts_grant()
             && client.is_some_and(|client| client.require_verified_email)
             && !user.email_verified
@@ -90,16 +97,15 @@ impl AccessPolicy {
             return Err(AccessRefusal::EmailUnverified);
         }
         let is_admin = self.holds_admin_role(&entry.tenant, user, &facts.roles);
-        let holds = |name: &String| {
-            is_admin && name == Role::ADMIN || facts.roles.iter().any(|role| role.as_str() == name)
-        };
+        let roles = facts.roles.of_account(&entry.tenant);
+        let holds = |name: &String| is_admin && name == Role::ADMIN || roles.contains(name.as_str());
         if roles_that_lack_mfa(request).any(holds) {
             return Err(AccessRefusal::MfaRequired);
         }
         if !point.administers() {
             return Ok(AdminRights::None);
         }
-        let tenant_roles: Vec<_> = facts.roles.iter().filter_map(Role::in_tenant).collect();
+        let tenant_roles: Vec<_> = facts.roles.stored().filter_map(Role::in_tenant).collect();
         match self.is_admin_tenant(&entry.tenant.slug) {
             // Whoever runs a tenant's own database could make anybody an administrator.
             true if is_admin && entry.tenant.settings.user_store.is_none() => Ok(AdminRights::Installation),
@@ -139,19 +145,42 @@ impl AccessPolicy {
         Box::pin(async { self.check(&mut stores.read(&request.entry.tenant).await?, request).await }).await
     }
 
-    /// Whether the account administers the installation or its tenant.
-    pub(crate) async fn is_administrator(&self, work: &mut UnitOfWork, user: &User) -> Result<bool> {
-        Ok(self.has_reserved_role(user, &work.roles().of_user(user.id).await?))
+    /// What a user who shows a second factor would meet at the client, for each login method of the tenant and each linked provider.
+    pub(crate) async fn check_each_method(
+        &self,
+        work: &mut UnitOfWork,
+        entry: &TenantEntry,
+        client: &Client,
+        user: &User,
+    ) -> Result<Vec<(FirstFactor, AccessVerdict)>> {
+        let facts = AccountFacts {
+            roles: work.roles().held(user.id).await?,
+            providers: linked_providers(work, user.id).await?,
+        };
+        let methods = [FirstFactor::Password, FirstFactor::Passkey, FirstFactor::MailCode]
+            .into_iter()
+            .chain(user.directory.iter().map(|id| FirstFactor::Directory(source_name(id).to_owned())))
+            .chain(facts.providers.iter().filter_map(|id| FirstFactor::provider(source_name(id))));
+        let decide = |first: FirstFactor| {
+            let (point, amr) = (AccessPoint::Authorize, &first.amr(&[AMR_MFA]));
+            (first, self.decide(&AccessRequest { point, entry, client: Some(client), user, amr }, &facts))
+        };
+        Ok(methods.map(decide).collect())
     }
 
-    fn has_reserved_role(&self, user: &User, roles: &[Role]) -> bool {
-        user.sys_admin || self.is_in_admin_subs(user.id) || roles.iter().any(Role::is_system)
+    /// Whether the account administers the installation or its tenant.
+    pub(crate) async fn is_administrator(&self, work: &mut UnitOfWork, user: &User) -> Result<bool> {
+        Ok(self.has_reserved_role(user, &work.roles().held(user.id).await?))
+    }
+
+    fn has_reserved_role(&self, user: &User, roles: &HeldRoles) -> bool {
+        user.sys_admin || self.is_in_admin_subs(user.id) || roles.stored().any(Role::is_system)
     }
 
     /// Whether the user has `sys:admin`: as a role, as the account's flag, or by the node's settings.
-    fn holds_admin_role(&self, tenant: &Tenant, user: &User, roles: &[Role]) -> bool {
+    fn holds_admin_role(&self, tenant: &Tenant, user: &User, roles: &HeldRoles) -> bool {
         user.sys_admin
-            || roles.iter().any(|role| role.as_str() == Role::ADMIN)
+            || roles.stored().any(|role| role.as_str() == Role::ADMIN)
             || self.is_admin_tenant(&tenant.slug) && self.is_admin_by_settings(user.id)
     }
 
@@ -180,30 +209,37 @@ fn roles_that_lack_mfa<'a>(request: &AccessRequest<'a>) -> impl Iterator<Item = 
 
 fn needs_facts(request: &AccessRequest<'_>) -> bool {
     request.point.administers()
+        || request.point.uses_client() && request.client.is_some_and(|client| client.access.is_some())
         || roles_that_lack_mfa(request).next().is_some()
         || has_sso_only_provider(&request.entry.tenant)
 }
 
 async fn read_facts(work: &mut UnitOfWork, tenant: &Tenant, user: UserId) -> Result<AccountFacts> {
-    let roles = work.roles().of_user(user).await?;
-    let links = if has_sso_only_provider(tenant) { work.identities().links(user).await? } else { Vec::new() };
+    let roles = work.roles().held(user).await?;
     let providers =
-        links.into_iter().filter(|link| !link.is_ended).filter_map(|link| link.provider).collect();
+        if has_sso_only_provider(tenant) { linked_providers(work, user).await? } else { Vec::new() };
     Ok(AccountFacts { roles, providers })
 }
 
-/// The sources whose mapped roles count in a session. A provider tells groups only at a login, so its roles count only in the
-/// sessions that began there.
-pub(crate) fn role_sources(tenant: &Tenant, amr: &[String]) -> Vec<String> {
-    let provider = match FirstFactor::from_amr(amr) {
-        Some(FirstFactor::Provider(name)) => {
-            Some((SourceKind::Provider, tenant.source_id(SourceKind::Provider, &name)))
-        }
-        _ => None,
-    };
-    let others = [SourceKind::Directory, SourceKind::Scim].into_iter();
-    let others = others.flat_map(|kind| tenant.source_ids(kind).map(move |id| (kind, id)));
-    others.chain(provider).map(|(kind, id)| kind.qualify(&id)).collect()
+async fn linked_providers(work: &mut UnitOfWork, user: UserId) -> Result<Vec<String>> {
+    let links = work.identities().links(user).await?;
+    Ok(links.into_iter().filter(|link| !link.is_ended).filter_map(|link| link.provider).collect())
+}
+
+/// The part of the decision that a client's `access` makes.
+fn check_allowed(
+    tenant: &Tenant,
+    client: &Client,
+    roles: &HeldRoles,
+    amr: &[String],
+) -> std::result::Result<(), AccessRefusal> {
+    let Some(access) = &client.access else { return Ok(()) };
+    let roles = roles.of_session(tenant, amr);
+    if access.allow.iter().any(|name| roles.contains(name.as_str())) {
+        Ok(())
+    } else {
+        Err(AccessRefusal::NotAllowed)
+    }
 }
 
 /// Every caller of a tenant passes this: users, clients, SCIM sources and setup links.

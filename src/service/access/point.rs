@@ -47,6 +47,11 @@ impl AccessPoint {
         matches!(self, Self::TokenLogin | Self::Authorize | Self::CodeExchange)
     }
 
+    /// A browser session belongs to the tenant. A user whom its first client refuses stays logged in for the others.
+    pub(super) fn uses_client(self) -> bool {
+        !matches!(self, Self::BrowserLogin | Self::AccountPages)
+    }
+
     /// A user who must have MFA sets it up on the account pages.
     pub(super) fn is_open_without_mfa(self) -> bool {
         self == Self::AccountPages

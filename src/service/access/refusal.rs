@@ -1,9 +1,11 @@
 //! The reasons to refuse access.
 
+use hellojohn_control::documents::Client;
+
 use crate::{Code, Error};
 
-/// Why a user is refused. The test of the access matrix has a case for each.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// Why a user is refused, in the order of the checks. The test of the access matrix has a case for each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AccessRefusal {
     TenantSuspended,
     ClientDisabled,
@@ -15,6 +17,8 @@ pub enum AccessRefusal {
     DirectoryOnly,
     /// The account belongs to a provider with `ssoOnly`, and the login was not there.
     SsoOnly,
+    /// The user has no group or role that the client's `access` allows.
+    NotAllowed,
     /// The client needs a confirmed email address.
     EmailUnverified,
     /// A role of the user needs a second factor, and the session has none.
@@ -24,7 +28,7 @@ pub enum AccessRefusal {
 }
 
 impl AccessRefusal {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::TenantSuspended,
         Self::ClientDisabled,
         Self::MethodClosed,
@@ -32,6 +36,7 @@ impl AccessRefusal {
         Self::UserLocked,
         Self::DirectoryOnly,
         Self::SsoOnly,
+        Self::NotAllowed,
         Self::EmailUnverified,
         Self::MfaRequired,
         Self::NoAdministrator,
@@ -43,6 +48,7 @@ impl AccessRefusal {
             Self::UserDisabled | Self::UserLocked => "account_not_active",
             Self::DirectoryOnly => "not_by_its_directory",
             Self::SsoOnly => "not_by_its_provider",
+            Self::NotAllowed => "not_allowed",
             Self::MfaRequired => "needs_two_factors",
             _ => self.code().as_str(),
         }
@@ -57,9 +63,25 @@ impl AccessRefusal {
             Self::UserDisabled | Self::UserLocked => "the account is not active",
             Self::DirectoryOnly => "the user logs in at their directory only",
             Self::SsoOnly => "the user logs in at their identity provider only",
+            Self::NotAllowed => "the user has no group or role that the application allows",
             Self::EmailUnverified => "the email address is not confirmed",
             Self::MfaRequired => "a role of the user needs a second factor",
             Self::NoAdministrator => "not an administrator",
+        }
+    }
+
+    /// The reason for an administrator, who may know what the client allows.
+    pub(crate) fn explanation_at(self, client: &Client) -> String {
+        match (self, &client.access) {
+            (Self::NotAllowed, Some(access)) if access.allow.is_empty() => {
+                "the application allows no user: its access.allow is empty".to_owned()
+            }
+            (Self::NotAllowed, Some(access)) => {
+                format!("{}: {}", self.explanation(), access.allow.join(", "))
+            }
+            (Self::ClientDisabled, _) => "the client is disabled".to_owned(),
+            (Self::MethodClosed, _) => "the application accepts none of the user's login methods".to_owned(),
+            _ => self.explanation().to_owned(),
         }
     }
 
@@ -70,6 +92,7 @@ impl AccessRefusal {
             Self::MethodClosed | Self::DirectoryOnly | Self::SsoOnly => Code::ProviderNotAllowed,
             Self::UserDisabled => Code::AccountDisabled,
             Self::UserLocked => Code::AccountLocked,
+            Self::NotAllowed => Code::AccessDenied,
             Self::EmailUnverified => Code::EmailUnverified,
             Self::MfaRequired => Code::UnmetAuthenticationRequirements,
             Self::NoAdministrator => Code::Forbidden,
@@ -82,7 +105,9 @@ impl From<AccessRefusal> for Error {
     fn from(refusal: AccessRefusal) -> Self {
         let error = Self::new(refusal.code());
         match refusal {
-            AccessRefusal::DirectoryOnly | AccessRefusal::SsoOnly => error.detail(refusal.explanation()),
+            AccessRefusal::DirectoryOnly | AccessRefusal::SsoOnly | AccessRefusal::NotAllowed => {
+                error.detail(refusal.explanation())
+            }
             AccessRefusal::EmailUnverified => error.detail(
                 "the e-mail address must be confirmed first: `/v1/auth/verify-email/start` mails a new link",
             ),

@@ -105,10 +105,11 @@ impl CatalogueService {
         if let Some(secret) = &brought {
             self.check_brought_secret(context, slug, client_id, &patch, secret)?;
         }
+        super::groups::clean_client_groups(&mut patch)?;
         check_origins(&patch, self.plane.view().format())?;
         let secret = self.client_secret(brought);
         let patch = protect_public_client(patch);
-        let changes_methods =
+        let changes_access =
             Box::pin(self.prepare_client_opening(context, slug, client_id, &patch, stores)).await?;
         let written = match context.principal.rights {
             AdminRights::Installation => self.write_client(context, slug, client_id, patch, &secret).await?,
@@ -122,13 +123,13 @@ impl CatalogueService {
             // The job repeats it if it fails.
             wait_for_revocation(revoke_client_tokens(stores, &entry.tenant, put.client.id, self.plane.now()))
                 .await;
-        } else if changes_methods {
+        } else if changes_access {
             wait_for_revocation(Box::pin(self.end_closed_sessions(stores, slug))).await;
         }
         Ok(put)
     }
 
-    /// Returns whether the patch changes the login methods of a client that exists.
+    /// Returns whether the patch changes the login methods or the `access` of a client that exists.
     async fn prepare_client_opening(
         &self,
         context: &WriteContext,
@@ -141,15 +142,18 @@ impl CatalogueService {
         let Some((before, old)) = view.tenant(slug).zip(view.client(slug, client_id)) else {
             return Ok(false);
         };
-        if patch.enabled.is_keep() && patch.providers.is_keep() || self.was_done(context) {
+        if patch.enabled.is_keep() && patch.providers.is_keep() && patch.access.is_keep()
+            || self.was_done(context)
+        {
             return Ok(false);
         }
         // The write itself says what is wrong with a patch.
         let Ok(new) = old.merged(patch, view.format()) else { return Ok(false) };
-        let (changes_methods, mut after) = (new.providers != old.providers, TenantEntry::clone(before));
+        let (changes_access, mut after) =
+            (new.providers != old.providers || new.access != old.access, TenantEntry::clone(before));
         after.clients.insert(client_id.clone(), Arc::new(new));
         self.prepare_opening(stores, [before, &after], Some(client_id)).await?;
-        Ok(changes_methods)
+        Ok(changes_access)
     }
 
     /// The write of a tenant's own admin.

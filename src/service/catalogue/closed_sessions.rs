@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use super::CatalogueService;
 use super::tenants::TenantInput;
-use crate::access::{AccountFacts, check_tenant, has_sso_only_provider};
+use crate::access::{AccountFacts, check_tenant, has_sso_only_provider, without_access};
 use crate::user_store::UserStores;
 use crate::{Error, Result};
 
@@ -33,6 +33,11 @@ pub(super) fn touches_login_methods(input: &TenantInput) -> bool {
                     && settings.directories.is_keep())
             }
         }
+}
+
+fn allows_more(old: &Client, new: &Client) -> bool {
+    let Some(old) = &old.access else { return false };
+    new.access.as_ref().is_none_or(|new| new.allow.iter().any(|name| !old.allow.contains(name)))
 }
 
 impl CatalogueService {
@@ -57,7 +62,8 @@ impl CatalogueService {
             check_tenant(&entry.tenant).is_ok() && client.is_none_or(|client| client.enabled)
         };
         let activates = !is_active(before, old) && is_active(after, new);
-        if !activates && !self.opens_method([before, after], client) {
+        let widens = old.zip(new).is_some_and(|(old, new)| allows_more(old, new));
+        if !activates && !widens && !self.opens_method([before, after], client) {
             return Ok(());
         }
         let ended = async {
@@ -70,7 +76,7 @@ impl CatalogueService {
             self.drop_closed_logins(stores, before).await
         };
         ended.await.map_err(|error: Error| {
-            error.detail("the user database must answer before a tenant, client or login method is switched on, so that its old sessions stay ended")
+            error.detail("the user database must answer before a tenant, client or login method is switched on or allows more users, so that its old sessions stay ended")
         })
     }
 
@@ -110,7 +116,8 @@ impl CatalogueService {
             || only.is_none() && after.clients.keys().any(|name| opens_for(Some(name)))
     }
 
-    /// Ends the tenant's sessions whose login method is closed to them. Each page of sessions is a transaction.
+    /// Ends the tenant's sessions whose login method is closed to them, and the tokens of users whom their client does not allow.
+    /// Each page of sessions is a transaction.
     pub(super) async fn end_closed_sessions(&self, stores: &UserStores, slug: &Slug) -> Result<()> {
         let tenant = Arc::clone(&self.tenant(slug)?.tenant);
         if stores.has_no_database(&tenant) {
@@ -125,7 +132,11 @@ impl CatalogueService {
                 after = last.id;
                 page.retain(|session| !session.is_revoked);
                 // The view is read after the page, so that it knows what was opened for these sessions.
-                let closed = self.closed_among(&mut work, &*self.tenant(slug)?, &page).await?;
+                let entry = self.tenant(slug)?;
+                let mut closed = self.closed_among(&mut work, &entry, &page).await?;
+                if matches!(kind, LiveSessions::Families) {
+                    closed.extend(without_access(&mut work, &entry, &page).await?);
+                }
                 work.live_logins().end(kind, &closed, self.plane.now()).await?;
                 stores.commit(work).await?;
             }

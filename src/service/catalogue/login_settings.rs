@@ -197,6 +197,7 @@ impl super::CatalogueService {
         let current = view.tenant(slug).map(|entry| entry.tenant.as_ref());
         complete_passkeys(&mut input, current, self.defaults.public_url.url())?;
         super::saml_settings::complete_tenant(&mut input, slug, current, self.defaults.public_url.as_str())?;
+        super::groups::clean_groups(&mut input)?;
         complete_setup_links(&mut input, self.plane.now())?;
         Ok(input)
     }

@@ -11,6 +11,7 @@ mod closed_sessions;
 mod errors;
 mod format;
 mod gate;
+mod groups;
 mod keys;
 mod login_settings;
 mod members;

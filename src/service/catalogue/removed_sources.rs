@@ -78,7 +78,7 @@ impl CatalogueService {
                 work.users().find_for_update(user).await?;
                 work.roles().map(user, source, &[], self.plane.now()).await?;
             }
-            work.commit().await?;
+            stores.commit(work).await?;
         }
     }
 }

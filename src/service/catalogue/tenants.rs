@@ -7,6 +7,7 @@ use hellojohn_control::documents::{Alg, IssuerMode, NewKey, Patch, Tenant, Tenan
 use hellojohn_control::{Command, Outcome, Reject, Slug, TenantEntry, View};
 use hellojohn_crypto::secret::SecretString;
 
+use super::groups::empty_deleted_groups;
 use super::keys::check_known_to_all;
 use super::login_settings::check_passkey_domain;
 use super::new_documents::complete_tenant;
@@ -48,6 +49,7 @@ impl CatalogueService {
             Box::pin(self.prepare_tenant_opening(&context.principal.rights, slug, input.clone(), stores))
                 .await?;
         }
+        Box::pin(self.prepare_new_groups(slug, &input, stores)).await?;
         let (tenant, created, index) = match context.principal.rights {
             AdminRights::Installation => Box::pin(self.write_tenant(context, slug, input)).await?,
             _ => Box::pin(self.write_own_tenant(context, slug, input)).await?,
@@ -55,11 +57,14 @@ impl CatalogueService {
         if tenant.status == TenantStatus::Suspended && !context.was_replayed() {
             // The job repeats it if it fails.
             wait_for_revocation(revoke_tenant_tokens(stores, &tenant, false, self.plane.now())).await;
-        } else if changes_methods {
+        } else if changes_methods
+            || current.as_ref().is_some_and(|before| self.groups_give_less(before, &tenant))
+        {
             wait_for_revocation(Box::pin(self.end_closed_sessions(stores, slug))).await;
         }
         if let Some(before) = current.filter(|_| !context.was_replayed()) {
             wait_for_revocation(Box::pin(self.drop_roles_of_removed(stores, &before, &tenant))).await;
+            wait_for_revocation(Box::pin(empty_deleted_groups(stores, &before, &tenant))).await;
         }
         Ok((tenant, created, index))
     }

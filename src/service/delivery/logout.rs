@@ -14,6 +14,7 @@ use hellojohn_store::pg::outbox::{LogoutNotice, NotifiedClient, Taken};
 use hellojohn_store::{Database, UnitOfWork};
 
 use super::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};
+use crate::access::end_lost_access;
 use crate::tokens::TokenIssuer;
 use crate::user_store::UserStores;
 use crate::{Error, Result};
@@ -204,7 +205,13 @@ async fn drop_strangers(
 
 impl UserStores {
     /// Commits, and has clients told of the sessions that have ended.
-    pub(crate) async fn commit(&self, work: UnitOfWork) -> Result<()> {
+    /// First it ends the tokens that depended on a role which `work` has taken away.
+    pub(crate) async fn commit(&self, mut work: UnitOfWork) -> Result<()> {
+        if let Some((slug, users)) = work.users_with_lost_roles()
+            && let Some(entry) = self.view().tenant(&slug).cloned()
+        {
+            Box::pin(end_lost_access(&mut work, &entry, &users, self.now())).await?;
+        }
         let tenant = work.tenant_with_logout_notices();
         work.commit().await?;
         if let Some(entry) = tenant.and_then(|slug| self.view().tenant(&slug).cloned()) {

@@ -14,7 +14,8 @@ use crate::tokens::join_scopes;
 use crate::{AdminRights, Code, Result, break_glass};
 
 /// Words in the reason for a refusal, with the name of the remedy. The first that fits counts.
-const REMEDIES: [(&str, &str); 12] = [
+const REMEDIES: [(&str, &str); 13] = [
+    ("no group or role", "access"),
     ("has expired", "expired"),
     ("not valid yet", "clock"),
     ("kid names no key", "key"),

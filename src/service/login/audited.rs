@@ -46,7 +46,7 @@ impl From<AccessRefusal> for AuditedError {
     fn from(refusal: AccessRefusal) -> Self {
         let audited = Self::from(Error::from(refusal));
         match refusal {
-            AccessRefusal::DirectoryOnly | AccessRefusal::SsoOnly => {
+            AccessRefusal::DirectoryOnly | AccessRefusal::SsoOnly | AccessRefusal::NotAllowed => {
                 Self { why: refusal.audit_reason(), ..audited }
             }
             _ => audited,

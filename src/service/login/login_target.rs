@@ -56,6 +56,11 @@ impl LoginTarget {
         }
     }
 
+    /// Whether the login itself is checked against the `access` of a client.
+    pub(crate) fn is_restricted(&self) -> bool {
+        matches!(self, Self::Tokens(tenant_client) if tenant_client.client.access.is_some())
+    }
+
     /// The client's id for audit events.
     pub(crate) fn client_id(&self) -> Option<&str> {
         self.client().map(|client| client.client_id.as_str())

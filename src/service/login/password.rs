@@ -144,6 +144,7 @@ impl LoginService {
         check_status(user)?;
         let renewed = if verified.needs_rehash { self.rehash(user, typed).await } else { None };
         let mut work = self.0.stores.begin(&target.entry().tenant).await?;
+        work.read_roles_with_lock(target.is_restricted());
         // This lock keeps the account, its password and its second factor as they are until the commit.
         let mut user = self.lock_verified_account(&mut work, user).await?;
         if let Some(new) = renewed {

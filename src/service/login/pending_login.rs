@@ -182,6 +182,11 @@ impl LoginService {
         tenant: &Slug,
     ) -> AuditedResult<(LoginTarget, User)> {
         let invalid = |why| AuditedError::new(Code::InvalidMfaToken, why);
+        let is_restricted =
+            |name| self.0.plane.view().client(tenant, name).is_some_and(|client| client.access.is_some());
+        work.read_roles_with_lock(
+            login.target.client().is_some_and(|client| is_restricted(&client.client_id)),
+        );
         let user = work.users().find_for_update(login.user_id).await?;
         let user = user.ok_or_else(|| invalid("account_gone"))?;
         // Read after the lock, because the wait for it can be long.

@@ -139,10 +139,11 @@ impl LoginService {
             let event = AccountEvent { actor: None, target: None, ..event };
             return self.0.stores.audit_refusal(&event, Err(error.into())).await;
         }
+        work.roles().join_groups(&[user.id], &tenant.default_groups(), now).await?;
         let to = Recipient::of(Some(&user), &user.email, requester.language);
         let link = self.0.mails.link(tenant, MailKind::Verify, &to, Some(&input.client_id), now)?;
         let issued = work.mail_tokens().issue(&link.token, now).await?;
-        let started = match first {
+        let started = match self.optional_login(&mut work, first, &user).await? {
             Some(target) => {
                 let login = VerifiedLogin {
                     target: &target,
@@ -205,6 +206,7 @@ impl LoginService {
         let (tenant, now) = (&tenant_client.entry.tenant, new.created_at);
         let mut work = self.0.stores.begin(tenant).await?;
         let made = work.users().insert_unless_taken(new).await?;
+        work.roles().join_groups(&[new.id], &tenant.default_groups(), now).await?;
         let user = work.users().find_by_email(&new.email).await?;
         let kind = if made { MailKind::Verify } else { MailKind::Registered };
         let to = Recipient::of(user.as_ref(), &new.email, requester.language);

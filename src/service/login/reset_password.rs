@@ -11,7 +11,6 @@ use super::login_target::{LoginTarget, TenantClient};
 use super::mailed_token::{MailedToken, event};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
-use crate::access::AccessRefusal;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::limits::LimitedAction;
@@ -137,18 +136,8 @@ impl LoginService {
         let user = work.users().find_by_id(user).await?.ok_or(Code::InvalidMailToken)?;
         let by = Some(event.requester);
         let told = self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
-        // The reset must not fail for want of a second factor.
-        let mut target = tenant_client.cloned().map(LoginTarget::Tokens);
-        if let Some(wanted) = &target
-            && self
-                .0
-                .access
-                .check(&mut work, &wanted.access_request(&user, &FirstFactor::Password.amr(&[])))
-                .await?
-                == Err(AccessRefusal::MfaRequired)
-        {
-            target = None;
-        }
+        let target =
+            self.optional_login(&mut work, tenant_client.cloned().map(LoginTarget::Tokens), &user).await?;
         let Some(target) = target else {
             self.0.stores.commit_with_audit(work, &[*event]).await?;
             self.wake_mail_delivery(tenant, told);

@@ -260,6 +260,7 @@ impl OAuthService {
     ) -> Result<AuthorizeOutcome> {
         let TenantClient { entry, client, .. } = &proven.tenant_client;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
+        work.read_roles_with_lock(client.access.is_some());
         let user = work.users().find_for_update(login.user).await?;
         let user = user.ok_or(Code::LoginRequired)?;
         let event = AccountEvent {
@@ -287,6 +288,14 @@ impl OAuthService {
             work.rollback();
             match refusal {
                 AccessRefusal::EmailUnverified if !request.prompt.none => {}
+                AccessRefusal::NotAllowed => {
+                    let error = self.0.stores.refuse_at_client(&event, client).await;
+                    if request.prompt.none {
+                        return Err(error);
+                    }
+                    let prompt = self.login_prompt(asked, proven, request, begun.unwrap_or(now))?;
+                    return Ok(AuthorizeOutcome::NotAllowed(prompt, error));
+                }
                 AccessRefusal::UserDisabled | AccessRefusal::UserLocked => {
                     return Err(Code::LoginRequired.into());
                 }

@@ -38,8 +38,8 @@ pub(super) struct CurrentLogin {
 }
 
 impl OAuthService {
-    /// The login in this tenant, unless the client refuses it for good. The user can still add a second factor or confirm their
-    /// email address.
+    /// The login in this tenant, if it could have been made at this client. The user can still add a second factor. The decision
+    /// about the code follows when the account is locked.
     pub(super) async fn current_login(
         &self,
         asked: &AuthorizeInput<'_>,
@@ -51,14 +51,14 @@ impl OAuthService {
         };
         let Some((login, user)) = found else { return Ok(None) };
         let request = AccessRequest {
-            point: AccessPoint::Authorize,
+            point: AccessPoint::BrowserLogin,
             entry,
             client: Some(client),
             user: &user,
             amr: &login.amr,
         };
         Ok(match self.0.access.check_alone(&self.0.stores, &request).await? {
-            Ok(_) | Err(AccessRefusal::EmailUnverified) => Some(login),
+            Ok(_) => Some(login),
             Err(AccessRefusal::MfaRequired) => Some(CurrentLogin { lacks_mfa: true, ..login }),
             Err(_) => None,
         })

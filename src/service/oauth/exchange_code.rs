@@ -78,6 +78,7 @@ impl OAuthService {
         if code.client.uuid != client.id {
             return Err(invalid_code("another client's"));
         }
+        work.read_roles_with_lock(client.access.is_some());
         let user = work.users().find_for_update(code.user_id).await?;
         let user = user.ok_or_else(|| invalid_code("account_gone"))?;
         // Both are read under the lock: they may have changed while this request waited for it.

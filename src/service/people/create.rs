@@ -74,6 +74,7 @@ impl PeopleService {
         };
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         work.users().insert(&user).await?;
+        work.roles().join_groups(&[id], &entry.tenant.default_groups(), user.created_at).await?;
         work.users().note_known_owner(user.id).await?;
         let names = give_usernames(&mut work, self.0.rng.as_ref(), AddressSource::Tenant, &[&user]).await?;
         user.username = names.into_values().next();

@@ -121,6 +121,8 @@ impl PeopleService {
         let new: Vec<&User> =
             arrivals.iter().filter(|one| added.contains(&one.key())).map(|one| &one.user).collect();
         give_usernames(&mut work, self.0.rng.as_ref(), AddressSource::Tenant, &new).await?;
+        let new_ids: Vec<_> = new.iter().map(|user| user.id).collect();
+        work.roles().join_groups(&new_ids, &entry.tenant.default_groups(), now).await?;
         let known = if arrivals.len() == added.len() {
             Vec::new()
         } else {

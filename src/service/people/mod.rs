@@ -4,9 +4,11 @@
 //! `forbidden`. It reads the accounts of that tenant only, so the id
 //! of another tenant's account is not found. Every change has an audit event.
 
+mod client_access;
 mod consents;
 mod create;
 mod edit;
+mod group_members;
 mod import;
 pub mod import_file;
 mod invite;
@@ -20,9 +22,11 @@ mod status;
 
 use std::sync::Arc;
 
+pub use client_access::UserAccess;
 pub use consents::{ConsentKey, ConsentSearch};
 pub use create::NewUser;
 pub use edit::UserPatch;
+pub use group_members::CountedRole;
 use hellojohn_cluster::{ControlPlane, Sealing};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::hash_pool::HashPool;

@@ -12,7 +12,7 @@ use super::{PeopleService, find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::{Code, Error, FieldError, Result};
 
-/// Most roles of a person.
+/// Most roles that an administrator can give a user. Groups do not count.
 const MAX_ROLES: usize = 64;
 /// Most permissions of a role.
 const MAX_PERMISSIONS: usize = 256;
@@ -40,7 +40,7 @@ impl PeopleService {
         find_user(&mut work, id).await?;
         let roles = work.roles().of_user(id).await?;
         work.commit().await?;
-        Ok(roles)
+        Ok(without_deleted_groups(&entry, roles))
     }
 
     /// Adds and removes roles of an account. Returns its roles.
@@ -70,6 +70,12 @@ impl PeopleService {
         let entry = self.entry(event.by, tenant)?;
         change.check(MAX_ROLES, RESERVED_ROLES, |role| role.is_system() && !self.may_have(&entry, role))?;
         self.check_known_to_all(&change.add)?;
+        if let Some(index) =
+            change.add.iter().position(|role| entry.tenant.deleted_groups.contains(role.as_str()))
+        {
+            let why = "is the name of a deleted group; create the group again first";
+            return Err(Error::invalid_field(format!("add[{index}]"), "deleted_group", why));
+        }
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         lock_user(&mut work, event.by, id).await?;
         let now = self.0.clock.now();
@@ -78,7 +84,12 @@ impl PeopleService {
             .change_user(id, &change.add, &change.remove, now)
             .await?
             .ok_or(Code::UserNotFound)?;
-        check_count(roles.len(), MAX_ROLES, "roles")?;
+        let roles = without_deleted_groups(&entry, roles);
+        let counts = |role: &Role| !entry.tenant.settings.groups.contains_key(role.as_str());
+        // Sources can map more roles, and that must not keep an administrator from removing one.
+        if change.add.iter().any(counts) {
+            check_count(roles.iter().filter(|role| counts(role)).count(), MAX_ROLES, "roles")?;
+        }
         if roles.iter().any(Role::is_system) {
             work.users().note_known_owner(id).await?;
         }
@@ -167,7 +178,12 @@ impl PeopleService {
 impl<T: Ord> NameChanges<T> {
     /// # Errors
     /// `validation_failed` for names in both lists, reserved names, and lists that are too long.
-    fn check(&self, max: usize, why_reserved: &'static str, reserved: impl Fn(&T) -> bool) -> Result<()> {
+    pub(super) fn check(
+        &self,
+        max: usize,
+        why_reserved: &'static str,
+        reserved: impl Fn(&T) -> bool,
+    ) -> Result<()> {
         let mut errors = Vec::new();
         for (field, list) in [("add", &self.add), ("remove", &self.remove)] {
             if list.len() > max {
@@ -188,6 +204,11 @@ impl<T: Ord> NameChanges<T> {
         }
         if errors.is_empty() { Ok(()) } else { Err(Error::invalid(errors)) }
     }
+}
+
+fn without_deleted_groups(entry: &TenantEntry, mut roles: Vec<Role>) -> Vec<Role> {
+    roles.retain(|role| !entry.tenant.deleted_groups.contains(role.as_str()));
+    roles
 }
 
 fn check_count(count: usize, max: usize, what: &str) -> Result<()> {

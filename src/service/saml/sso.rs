@@ -16,6 +16,7 @@ use hellojohn_connectors::saml::login::{AuthnRequest, NewAssertion};
 use hellojohn_control::documents::{Client, SamlApplication, SamlValue};
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
 use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::held_roles::visible_roles;
 use hellojohn_domain::rng;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::saml_subject::{NameId, SamlParty, SamlSubject};
@@ -25,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::SamlService;
-use crate::access::{AccessPoint, AccessRefusal, check_client, role_sources};
+use crate::access::{AccessPoint, AccessRefusal, check_client};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::long_work::parse_message;
 use crate::sessions::BrowserUser;
@@ -69,6 +70,8 @@ pub enum SsoOutcome {
     LogIn { client_id: ClientId, two_factors: bool },
     /// It comes back after the person has confirmed their address.
     ConfirmAddress(ClientId),
+    /// It shows that the application does not allow the user.
+    NotAllowed(ClientId),
 }
 
 impl SamlService<'_> {
@@ -170,7 +173,12 @@ impl SamlService<'_> {
                 None if is_unconfirmed(client, settings, &login.user) => {
                     SsoOutcome::ConfirmAddress(client_id.clone())
                 }
-                None => return self.assert(requester, (&entry, client, settings), &checked, login).await,
+                None => match self.assert(requester, (&entry, client, settings), &checked, login).await {
+                    Err(error) if error.code() == Code::AccessDenied => {
+                        SsoOutcome::NotAllowed(client_id.clone())
+                    }
+                    answered => return answered,
+                },
             },
         };
         if request.passive {
@@ -201,7 +209,7 @@ impl SamlService<'_> {
         login: &BrowserUser,
     ) -> Result<Option<Error>> {
         let (session, CheckedRequest { request, begun, .. }) = (&login.session, checked);
-        let access = login.access_request(AccessPoint::Saml, entry, Some(client));
+        let access = login.access_request(AccessPoint::BrowserLogin, entry, Some(client));
         let lacks_mfa = match self.parts.access.check_alone(&self.parts.stores, &access).await? {
             Ok(_) => false,
             Err(AccessRefusal::MfaRequired) => true,
@@ -225,19 +233,40 @@ impl SamlService<'_> {
         requester: &Requester,
         (entry, client, settings): (&TenantEntry, &Client, &SamlApplication),
         checked: &CheckedRequest,
-        BrowserUser { session, user, .. }: &BrowserUser,
+        login @ BrowserUser { session, user, .. }: &BrowserUser,
     ) -> Result<SsoOutcome> {
         let (tenant, now) = (&entry.tenant, self.parts.clock.now());
         let mut work = self.parts.stores.begin(tenant).await?;
+        work.read_roles_with_lock(true);
         // A logout locks the account, too. It either comes before, or finds this application among its parties.
         work.users().find_for_update(user.id).await?;
         work.browser_sessions().find_live(session.id, now).await?.ok_or(Code::LoginRequired)?;
+        let event = AccountEvent::on_own_account(
+            requester,
+            AccountAction::Authorize,
+            (&tenant.slug, user.id),
+            Some(client.client_id.as_str()),
+        );
+        let verdict = self
+            .parts
+            .access
+            .check(&mut work, &login.access_request(AccessPoint::Saml, entry, Some(client)))
+            .await?;
+        if verdict == Err(AccessRefusal::NotAllowed) {
+            work.rollback();
+            return Err(self.parts.stores.refuse_at_client(&event, client).await);
+        }
+        verdict?;
         let user = &if user.username.is_some() {
             user.clone()
         } else {
             self.login.sessions().with_username(&mut work, entry, user).await?
         };
-        let roles = work.roles().of_session(user.id, &role_sources(tenant, &session.amr)).await?;
+        let roles = visible_roles(
+            &work.roles().held(user.id).await?.of_session(tenant, &session.amr),
+            tenant,
+            client,
+        );
         let no_name = || {
             Error::new(Code::EmailUnverified)
                 .detail("the application knows people by their address, and the account has none")
@@ -296,12 +325,6 @@ impl SamlService<'_> {
                 now,
             )
             .await?;
-        let event = AccountEvent::on_own_account(
-            requester,
-            AccountAction::Authorize,
-            (&tenant.slug, user.id),
-            Some(&party.name),
-        );
         self.parts.stores.commit_with_audit(work, &[event]).await?;
         Ok(answer(checked, &response))
     }

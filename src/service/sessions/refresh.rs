@@ -175,7 +175,7 @@ impl Sessions {
         let resources = resources::select_requested(resources, wanted)?;
         let family = &TokenFamily { resources, ..family.clone() };
         let rights = RightsClaims::of(entry, client, &access_scope);
-        let authority = self.read_role_claims_alone(entry, family, &rights).await?;
+        let authority = self.read_role_claims_alone(entry, (user.id, &family.amr), &rights).await?;
         let named = match user.username {
             Some(_) => None,
             None => Some(Box::pin(self.with_username_alone(entry, user)).await?),

@@ -176,7 +176,7 @@ impl Sessions {
             None
         };
         let rights = RightsClaims::of(entry, client, &scope);
-        let authority = self.read_role_claims(work, entry, &family, &rights).await?;
+        let authority = self.read_role_claims(work, entry, (user.id, &family.amr), &rights).await?;
         let grant = AuthorizedGrant {
             view,
             entry,

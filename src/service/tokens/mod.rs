@@ -103,6 +103,8 @@ pub struct AuthorizedGrant<'a> {
 pub struct RoleClaims {
     /// The roles in the tenant.
     pub roles: Vec<Role>,
+    /// Those of them that are groups.
+    pub groups: Vec<Role>,
     /// What the roles allow. `None` if that is too much for a token.
     pub permissions: Option<Vec<Permission>>,
     /// Roles in the whole installation, for the claim `custom`.

@@ -18,7 +18,10 @@ const MAX_ATTRIBUTE: usize = 2048;
 
 /// The claims of the granted scopes, and what they are made of.
 #[derive(Debug)]
-pub(crate) struct RightsClaims<'a>(BTreeMap<&'a str, SourcedClaim<'a>>);
+pub(crate) struct RightsClaims<'a> {
+    pub(crate) client: &'a Client,
+    claims: BTreeMap<&'a str, SourcedClaim<'a>>,
+}
 
 #[derive(Debug, Clone, Copy)]
 struct SourcedClaim<'a> {
@@ -47,12 +50,12 @@ impl<'a> RightsClaims<'a> {
                 claims.insert(claim, SourcedClaim { source, only_for_apis: false });
             }
         }
-        Self(claims)
+        Self { client, claims }
     }
 
     /// Whether a claim is made of this.
     pub(crate) fn need(&self, source: &ClaimSource) -> bool {
-        self.0.values().any(|claim| claim.source == source)
+        self.claims.values().any(|claim| claim.source == source)
     }
 
     /// The claims for an access token. Somebody without roles has an empty list: some applications refuse a person
@@ -60,15 +63,19 @@ impl<'a> RightsClaims<'a> {
     pub(super) fn of_access_token(&self, user: &User, rights: &RoleClaims) -> Map<String, Value> {
         let value = |source: &ClaimSource| match source {
             ClaimSource::Roles => Some(json!(rights.roles)),
+            ClaimSource::Groups => Some(json!(rights.groups)),
             ClaimSource::Permissions => rights.permissions.as_ref().map(|permissions| json!(permissions)),
             ClaimSource::Custom(name) => attribute(user, name),
         };
-        self.0.iter().filter_map(|(name, claim)| Some(((*name).to_owned(), value(claim.source)?))).collect()
+        self.claims
+            .iter()
+            .filter_map(|(name, claim)| Some(((*name).to_owned(), value(claim.source)?)))
+            .collect()
     }
 
     /// Those of the access token's claims that ID token and userinfo have, too.
     pub(crate) fn of_person(&self, in_access_token: &Map<String, Value>) -> Map<String, Value> {
-        let names = self.0.iter().filter(|(_, claim)| !claim.only_for_apis).map(|(name, _)| *name);
+        let names = self.claims.iter().filter(|(_, claim)| !claim.only_for_apis).map(|(name, _)| *name);
         names.filter_map(|name| Some((name.to_owned(), in_access_token.get(name)?.clone()))).collect()
     }
 }

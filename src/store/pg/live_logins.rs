@@ -1,15 +1,15 @@
 //! Pages through all sessions of a tenant, so that the caller can end those whose login method is closed.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::held_roles::HeldRoles;
 use hellojohn_domain::refresh_token::RevocationReason;
-use hellojohn_domain::role::Role;
 use hellojohn_domain::user::User;
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
 use uuid::Uuid;
 
 use super::live_clients::LiveSessions;
-use super::rows::{DomainRow as _, to_db, undecodable};
+use super::rows::{DomainRow as _, to_db};
 use super::statement::statement;
 use super::users::user_columns;
 use super::{browser_sessions, refresh_tokens};
@@ -34,7 +34,7 @@ pub struct SessionOrigin {
 #[derive(Debug)]
 pub struct AccountWithLinks {
     pub user: User,
-    pub roles: Vec<Role>,
+    pub roles: HeldRoles,
     pub providers: Vec<String>,
 }
 
@@ -48,10 +48,12 @@ macro_rules! page {
         )
     };
 }
+const OF_USERS: &str = "SELECT id, user_id, client_id, amr, false AS is_revoked FROM token_families \
+    WHERE tenant = $1 AND user_id = ANY($2) AND client_uuid = ANY($3) AND revoked_at IS NULL";
 const ACCOUNTS: &str = concat!(
     "SELECT ",
     user_columns!(),
-    ", ARRAY(SELECT role FROM user_roles WHERE tenant = $1 AND user_id = users.id) AS roles, \
+    ", held_roles($1, id) AS roles, \
      ARRAY(SELECT provider FROM identities WHERE tenant = $1 AND user_id = users.id AND provider IS NOT NULL) AS providers \
      FROM users WHERE tenant = $1 AND id = ANY($2)"
 );
@@ -66,14 +68,21 @@ impl LiveLogins<'_> {
         statement!(self.0, "live_logins.page", query_as(page), [after], fetch_all)
     }
 
+    /// The token families of these users at these clients, unless they are revoked.
+    pub async fn families_of(
+        &mut self,
+        users: &[Uuid],
+        clients: &[Uuid],
+    ) -> Result<Vec<SessionOrigin>, StoreError> {
+        statement!(self.0, "live_logins.families_of", query_as(OF_USERS), [users, clients], fetch_all)
+    }
+
     /// These accounts, as far as they exist.
     pub async fn accounts(&mut self, users: &[Uuid]) -> Result<Vec<AccountWithLinks>, StoreError> {
         let read = |row: &PgRow| {
-            let names: Vec<String> = row.try_get("roles")?;
-            let roles = names.iter().map(|name| Role::parse(name).map_err(|why| undecodable("roles", why)));
             Ok(AccountWithLinks {
                 user: User::read(row)?,
-                roles: roles.collect::<sqlx::Result<_>>()?,
+                roles: HeldRoles::read(row)?,
                 providers: row.try_get("providers")?,
             })
         };

@@ -31,6 +31,7 @@ pub mod provider_logins;
 pub mod recovery_codes;
 pub mod refresh_rotation;
 pub mod refresh_tokens;
+pub mod role_holders;
 pub mod roles;
 mod rows;
 pub mod saml;

@@ -1,8 +1,11 @@
 //! Roles of accounts and permissions of roles.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::held_roles::HeldRoles;
 use hellojohn_domain::role::{Permission, Role};
 use hellojohn_domain::user::UserId;
+use sqlx::types::Json;
+use uuid::Uuid;
 
 use super::rows::to_db;
 use super::statement::statement;
@@ -12,6 +15,16 @@ use crate::unit_of_work::UnitOfWork;
 /// The roles of the unit of work's tenant.
 #[derive(Debug)]
 pub struct Roles<'a>(pub(crate) &'a mut UnitOfWork);
+
+/// What a unit of work remembers about roles.
+#[derive(Debug, Default)]
+pub(crate) struct RoleNotes {
+    pub(crate) read_with_lock: bool,
+    /// Every change of roles locks the account, so only this unit of work can make them stale.
+    pub(crate) of_locked_user: Option<(UserId, HeldRoles)>,
+    /// The users who have lost a role.
+    pub(crate) losers: Vec<Uuid>,
+}
 
 // Changes lock the account or role first, because limits are counted under the lock. An account has a row to lock. A
 // role is only a name, so an advisory lock stands for it until the commit.
@@ -34,24 +47,9 @@ const ALLOW: &str = "INSERT INTO role_permissions (tenant, role, permission, gra
 const DISALLOW: &str =
     "DELETE FROM role_permissions WHERE tenant = $1 AND role = $2 AND permission = ANY($3)";
 
-// A role `r` counts if an administrator has given it, or one of the sources in `$3` maps it.
-macro_rules! counts {
-    () => {
-        "COALESCE((SELECT bool_or(m.source = ANY($3)) FROM mapped_roles m \
-         WHERE m.tenant = $1 AND m.user_id = $2 AND m.role = r.role), true)"
-    };
-}
-const OF_SESSION: &str = concat!(
-    "SELECT role FROM user_roles r WHERE tenant = $1 AND user_id = $2 AND ",
-    counts!(),
-    " ORDER BY role COLLATE \"C\""
-);
-const PERMISSIONS_OF_SESSION: &str = concat!(
-    "SELECT DISTINCT p.permission COLLATE \"C\" AS permission FROM user_roles r \
-     JOIN role_permissions p ON p.tenant = r.tenant AND p.role = r.role WHERE r.tenant = $1 AND r.user_id = $2 AND ",
-    counts!(),
-    " ORDER BY permission LIMIT $4"
-);
+const HELD: &str = "SELECT held_roles($1, $2)";
+const OF_ROLES: &str = "SELECT DISTINCT permission COLLATE \"C\" AS permission FROM role_permissions \
+    WHERE tenant = $1 AND role = ANY($2) ORDER BY permission LIMIT $3";
 
 // A role that an administrator has given is not recorded as mapped, so it stays when the group goes. One that another
 // source maps stays, too.
@@ -66,11 +64,12 @@ const MAP: &str = "WITH dropped AS ( \
         ON CONFLICT DO NOTHING RETURNING role), \
     recorded AS ( \
         INSERT INTO mapped_roles (tenant, user_id, source, role) SELECT $1, $2, $3, role \
-        FROM (SELECT role FROM granted UNION SELECT role FROM others WHERE role = ANY($4)) given ON CONFLICT DO NOTHING) \
-    SELECT EXISTS (SELECT 1 FROM withdrawn) OR EXISTS (SELECT 1 FROM granted)";
+        FROM (SELECT role FROM granted UNION SELECT role FROM others WHERE role = ANY($4)) given ON CONFLICT DO NOTHING \
+        RETURNING role) \
+    SELECT EXISTS (TABLE dropped), EXISTS (TABLE recorded)";
 
 impl Roles<'_> {
-    /// Makes these the roles that the account has by the groups of `source`. Whether its roles changed. The account's row must
+    /// Makes these the roles that the account has by the groups of `source`. Whether those changed. The account's row must
     /// be locked.
     pub async fn map(
         &mut self,
@@ -80,13 +79,25 @@ impl Roles<'_> {
         now: Timestamp,
     ) -> Result<bool, StoreError> {
         let names: Vec<&str> = roles.iter().map(Role::as_str).collect();
-        statement!(
+        let (has_lost, has_gained): (bool, bool) = statement!(
             self.0,
             "roles.map",
-            sqlx::query_scalar(MAP),
+            sqlx::query_as(MAP),
             [user.0, source, names, to_db(now)],
             fetch_one
-        )
+        )?;
+        if has_lost || has_gained {
+            self.note_change(has_lost.then_some(user.0))?;
+        }
+        Ok(has_lost || has_gained)
+    }
+
+    /// Every statement that changes the roles of users calls this.
+    pub(super) fn note_change(&mut self, losers: impl IntoIterator<Item = Uuid>) -> Result<(), StoreError> {
+        let notes = &mut self.0.session("roles.note_change")?.roles;
+        notes.of_locked_user = None;
+        notes.losers.extend(losers);
+        Ok(())
     }
 
     /// The account's roles, by name.
@@ -100,35 +111,28 @@ impl Roles<'_> {
             .collect()
     }
 
-    /// The account's roles by name, without those that only other sources than these map.
-    pub async fn of_session(&mut self, user: UserId, sources: &[String]) -> Result<Vec<Role>, StoreError> {
-        let rows: Vec<String> = statement!(
-            self.0,
-            "roles.of_session",
-            sqlx::query_scalar(OF_SESSION),
-            [user.0, sources],
-            fetch_all
-        )?;
-        rows.iter()
-            .map(|row| {
-                Role::parse(row).map_err(|why| StoreError::internal("roles.of_session", why.to_string()))
-            })
-            .collect()
+    /// The account's roles with their sources.
+    pub async fn held(&mut self, user: UserId) -> Result<HeldRoles, StoreError> {
+        if let Some((locked, roles)) = &self.0.session("roles.held")?.roles.of_locked_user
+            && *locked == user
+        {
+            return Ok(roles.clone());
+        }
+        statement!(self.0, "roles.held", sqlx::query_scalar(HELD), [user.0], fetch_one)
+            .map(|Json(roles)| roles)
     }
 
     /// The permissions of these roles, by name; at most `limit`.
-    pub async fn permissions_of_session(
+    pub async fn permissions_of(
         &mut self,
-        user: UserId,
-        sources: &[String],
+        roles: &[&str],
         limit: usize,
     ) -> Result<Vec<Permission>, StoreError> {
         const NAME: &str = "roles.permissions_of_session";
         let (connection, tenant, call) = self.0.call(NAME)?;
-        let query = sqlx::query_scalar(PERMISSIONS_OF_SESSION)
+        let query = sqlx::query_scalar(OF_ROLES)
             .bind(tenant.as_str())
-            .bind(user.0)
-            .bind(sources)
+            .bind(roles)
             .bind(i64::try_from(limit).unwrap_or(i64::MAX));
         let rows: Vec<String> = call.run(query.fetch_all(connection)).await?;
         rows.iter()
@@ -158,6 +162,7 @@ impl Roles<'_> {
         let (connection, tenant, call) = self.0.call("roles.grant")?;
         let query = sqlx::query(GRANT).bind(tenant.as_str()).bind(user.0).bind(names(add)).bind(to_db(now));
         call.run(query.execute(connection)).await?;
+        self.note_change((!remove.is_empty()).then_some(user.0))?;
         self.of_user(user).await.map(Some)
     }
 

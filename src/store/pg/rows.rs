@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::email::Email;
+use hellojohn_domain::held_roles::HeldRoles;
 use hellojohn_domain::refresh_token::{
     FamilyId, RefreshToken, RefreshTokenId, Revocation, SealedSuccessor, TokenFamily, TokenHash,
 };
@@ -118,6 +119,12 @@ impl DomainRow for User {
             updated_at: moment(row, "updated_at")?,
             last_login_at: optional_moment(row, "last_login_at")?,
         })
+    }
+}
+
+impl DomainRow for HeldRoles {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
+        row.try_get("roles").map(|Json(roles)| roles)
     }
 }
 

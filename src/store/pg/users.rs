@@ -5,11 +5,13 @@ use std::time::Duration;
 use hellojohn_control::Timestamp;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::held_roles::HeldRoles;
 use hellojohn_domain::user::{PasswordHash, User, UserId, name_key};
+use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use uuid::Uuid;
 
-use super::rows::{from_db, read_row, to_db};
+use super::rows::{DomainRow as _, from_db, read_row, to_db};
 use super::statement::statement;
 use crate::error::{ErrorContext, StoreError};
 use crate::unit_of_work::UnitOfWork;
@@ -44,6 +46,11 @@ macro_rules! select {
 const FIND_BY_ID: &str = select!("tenant = $1 AND id = $2");
 // The lock of an update, under which other tables can still refer to the row.
 const FIND_FOR_UPDATE: &str = select!("tenant = $1 AND id = $2 FOR NO KEY UPDATE");
+const FIND_WITH_ROLES_FOR_UPDATE: &str = concat!(
+    "SELECT *, held_roles($1, id) AS roles FROM (",
+    select!("tenant = $1 AND id = $2 FOR NO KEY UPDATE"),
+    ") locked"
+);
 const ADDRESSES: &str = "SELECT id, email FROM users WHERE tenant = $1 AND id = ANY($2)";
 const FIND_BY_EMAIL: &str = select!("tenant = $1 AND email_key = $2");
 
@@ -118,9 +125,22 @@ impl Users<'_> {
     /// As [`Users::find_by_id`], and locks the account's row until the unit of work ends, so that changes of the
     /// account, its password and its second factors wait for each other.
     pub async fn find_for_update(&mut self, id: UserId) -> Result<Option<User>, StoreError> {
+        if self.0.session("users.find_for_update")?.roles.read_with_lock {
+            return Box::pin(self.find_with_roles_for_update(id)).await;
+        }
         let (connection, tenant, call) = self.0.call("users.find_for_update")?;
         let query = sqlx::query(FIND_FOR_UPDATE).bind(tenant.as_str()).bind(id.0);
         call.run(query.try_map(read_row).fetch_optional(connection)).await
+    }
+
+    async fn find_with_roles_for_update(&mut self, id: UserId) -> Result<Option<User>, StoreError> {
+        const NAME: &str = "users.find_for_update";
+        let (connection, tenant, call) = self.0.call(NAME)?;
+        let query = sqlx::query(FIND_WITH_ROLES_FOR_UPDATE).bind(tenant.as_str()).bind(id.0);
+        let query = query.try_map(|row: PgRow| Ok((User::read(&row)?, (id, HeldRoles::read(&row)?))));
+        let (user, roles) = call.run(query.fetch_optional(connection)).await?.unzip();
+        self.0.session(NAME)?.roles.of_locked_user = roles;
+        Ok(user)
     }
 
     /// The account with this address, ignoring case.

@@ -10,7 +10,7 @@ use crate::openapi::instances::{Members, Place, instance, places, with, without}
 use crate::openapi::requests::{RequestParameters, TENANT};
 
 /// Operations whose examples are refused, because they need something that no example can have.
-const REFUSED: [(&str, &str); 22] = [
+const REFUSED: [(&str, &str); 23] = [
     ("startSocialLogin", "provider_not_allowed"),
     ("finishSocialLogin", "invalid_login_state"),
     ("exchangeSocialLogin", "invalid_login_code"),
@@ -28,6 +28,7 @@ const REFUSED: [(&str, &str); 22] = [
     ("migrateUserStore", "tenant_db_missing"),
     ("rotateTenantKeys", "issuer_mode_global"),
     ("getChange", "change_not_found"),
+    ("changeGroupMembers", "user_not_found"),
     ("revertChange", "change_not_found"),
     ("stepDown", "no_successor"),
     ("addMember", "member_not_ready"),
@@ -47,6 +48,7 @@ impl GeneratedClient {
     async fn new() -> Self {
         let world = World::new().await;
         world.admin().await;
+        world.wait_for_newest_format().await;
         let scopes = json!(["openid", "profile", "email", "profile:read"]);
         world.put_client("acme", "web", json!({"scopes": scopes})).await;
         Self { world, people: std::cell::Cell::default() }
@@ -55,6 +57,7 @@ impl GeneratedClient {
     /// Restores everything that the examples name.
     async fn prepare(&self) {
         self.world.put_tenant(TENANT, json!({"settings": null})).await;
+        self.world.put_tenant(TENANT, json!({"settings": {"groups": {"finance": {}}}})).await;
         let secret = json!({"client_type": "confidential"});
         self.world.put_client(TENANT, "web", secret).await;
         self.world.sql("DELETE FROM users WHERE tenant = 'acme'").await;

@@ -62,11 +62,14 @@ async fn a_seed_with_sub_makes_each_account_once_under_that_id() {
     let (url, _) = serve(world.router.clone(), &[]).await;
     let seed = async |users: &str| seed(&world, &url, &admin, users).await;
     let ann = format!("{{sub: {SUB}, email: ann@example.com, password: {PASSWORD}, email_verified: true}}");
+    world.wait_for_newest_format().await;
+    world.put_tenant("acme", json!({"settings": {"groups": {"all": {"default": true}}}})).await;
     let first = seed(&ann).await;
     assert_eq!(first.code, 0, "{}", first.err);
     assert_eq!(results(&first.json()), ["kept", "kept", "created"]);
     let tokens = TokenPair::of(&world.try_login("acme", "ann@example.com", PASSWORD).await);
     assert_eq!(tokens.claims().sub, SUB);
+    assert_eq!(world.count("SELECT count(*) FROM user_roles WHERE role = 'all'").await, 1);
 
     let again = seed(&ann.replace("sub:", "id:").replace(PASSWORD, "another horse and staple")).await;
     assert_eq!((again.code, results(&again.json())), (0, vec!["kept"; 3]));

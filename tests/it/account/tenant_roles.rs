@@ -34,6 +34,12 @@ const ALLOWED: &str = "
     A POST /v1/admin/tenants/{slug}/clients/{client_id}/revoke
     AR GET /v1/admin/tenants/{slug}/scopes
     A PUT /v1/admin/tenants/{slug}/scopes
+    ASR GET /v1/admin/tenants/{slug}/groups
+    ASR GET /v1/admin/tenants/{slug}/groups/{name}
+    A PUT /v1/admin/tenants/{slug}/groups/{name}
+    A DELETE /v1/admin/tenants/{slug}/groups/{name}
+    ASR GET /v1/admin/tenants/{slug}/groups/{name}/members
+    A POST /v1/admin/tenants/{slug}/groups/{name}/members
     AR GET /v1/admin/tenants/{slug}/keys
     A POST /v1/admin/tenants/{slug}/keys/rotate
     AR GET /v1/admin/audit
@@ -56,6 +62,8 @@ const ALLOWED: &str = "
     AS DELETE /v1/admin/users/{user_id}/mfa
     ASR GET /v1/admin/users/{user_id}/sessions
     AS DELETE /v1/admin/users/{user_id}/sessions
+    ASR GET /v1/admin/users/{user_id}/access
+    ASR GET /v1/admin/rbac/roles
     ASR GET /v1/admin/rbac/users/{user_id}/roles
     A POST /v1/admin/rbac/users/{user_id}/roles
     AR GET /v1/admin/rbac/roles/{role}/perms
@@ -93,6 +101,7 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
         ("{client_id}", "gone"),
         ("{user_id}", user),
         ("{role}", "editor"),
+        ("{name}", "staff"),
         ("{link_id}", NOBODY),
         ("{id}", "n3"),
         ("{change_id}", "1-000000"),
@@ -110,9 +119,10 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
         _ => json!({}),
     };
     let body = if route.verb.mutates() { body.to_string() } else { String::new() };
+    let client = if path.ends_with("/access") { "&client_id=web" } else { "" };
     // Unchecked, because some routes ignore the parameter.
     let request =
-        call(route.verb.method().as_str(), &format!("{path}?tenant_id={tenant}"), Some(token), &body);
+        call(route.verb.method().as_str(), &format!("{path}?tenant_id={tenant}{client}"), Some(token), &body);
     send_unchecked(&world.router, request).await
 }
 

@@ -13,6 +13,7 @@ mod dead_database;
 mod files;
 mod follower_writes;
 mod forward;
+mod group_members;
 mod handover;
 mod idempotency;
 mod issuer;

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::schema::{SchemaSide, Schemas};
 use super::value::{MemberValue, replaced_as_a_whole};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
 use crate::limits;
 use crate::validate::DocumentErrors;
 
@@ -18,6 +19,8 @@ use crate::validate::DocumentErrors;
 pub enum ClaimSource {
     /// The names of the roles.
     Roles,
+    /// The names of the roles that are groups.
+    Groups,
     /// The names of the permissions that the roles give.
     Permissions,
     /// The attribute of this name.
@@ -27,11 +30,12 @@ pub enum ClaimSource {
 /// A text names no source of a claim.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "a claim comes from `roles`, `permissions` or `custom.NAME`, where NAME is an attribute of the person"
+    "a claim comes from `roles`, `groups`, `permissions` or `custom.NAME`, where NAME is an attribute of the person"
 )]
 pub struct UnknownClaimSource;
 
 const ROLES: &str = "roles";
+pub(super) const GROUPS: &str = "groups";
 const PERMISSIONS: &str = "permissions";
 const CUSTOM: &str = "custom.";
 
@@ -106,6 +110,7 @@ impl ClaimSource {
     pub fn parse(text: &str) -> Result<Self, UnknownClaimSource> {
         match text {
             ROLES => Ok(Self::Roles),
+            GROUPS => Ok(Self::Groups),
             PERMISSIONS => Ok(Self::Permissions),
             _ => {
                 let name = text.strip_prefix(CUSTOM).ok_or(UnknownClaimSource)?;
@@ -129,6 +134,7 @@ impl From<ClaimSource> for String {
     fn from(source: ClaimSource) -> String {
         match source {
             ClaimSource::Roles => ROLES.to_owned(),
+            ClaimSource::Groups => GROUPS.to_owned(),
             ClaimSource::Permissions => PERMISSIONS.to_owned(),
             ClaimSource::Custom(name) => format!("{CUSTOM}{name}"),
         }
@@ -139,10 +145,14 @@ impl MemberValue for ClaimSource {
     type Rule = ();
     replaced_as_a_whole!();
 
+    fn patch_format(source: &Self) -> u16 {
+        if *source == Self::Groups { ACCESS_FORMAT } else { APPLICATIONS_FORMAT }
+    }
+
     fn check(&self, (): (), _: &str, _: &mut DocumentErrors) {}
 
     fn schema((): (), _: SchemaSide, _: &mut Schemas) -> Value {
-        json!({"type": "string", "pattern": r"^(roles|permissions|custom\..+)$", "example": "roles"})
+        json!({"type": "string", "pattern": r"^(roles|groups|permissions|custom\..+)$", "example": "roles"})
     }
 }
 

@@ -9,8 +9,8 @@ use super::claim_source::check_claims;
 use super::declare::document;
 use super::saml::SamlApplication;
 use super::value::{TextRule, choices};
-use super::{Alg, ClaimSource, ClientJwks, Patch, Scope, SecretHash, TenantRole};
-use crate::format::{APPLICATIONS_FORMAT, OIDC_FORMAT};
+use super::{Alg, ClaimSource, ClientAccess, ClientJwks, Patch, Scope, SecretHash, TenantRole};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, OIDC_FORMAT};
 use crate::validate::{DocumentError, DocumentErrors};
 use crate::{ClientId, ScopeName, Timestamp, limits, redirect_uri_matches};
 
@@ -210,6 +210,10 @@ document! {
                 [TextRule::Short("finance")] = Vec::new(), since APPLICATIONS_FORMAT;
             /// The settings that make the client a SAML service provider (SP).
             saml: Option<SamlApplication> = None, since APPLICATIONS_FORMAT;
+            /// Who may use the client. Default: all users of the tenant.
+            access: Option<ClientAccess> = None, since ACCESS_FORMAT;
+            /// The only groups that the client receives in claims and SAML attributes. Default: all groups of the user.
+            visible_groups / "visibleGroups": Option<Vec<String>> [TextRule::Short("engineering")] = None, since ACCESS_FORMAT;
         }
         stored_last {
             /// Counter of changes, from 1, never reused for the name; the ETag.

@@ -235,10 +235,13 @@ macro_rules! document {
 pub(super) use document;
 
 /// Declares an object in a document, as `document!` does. All of its members can be set.
+///
+/// `at most N;` after the struct limits a map of such objects.
 macro_rules! object {
     (
         $(#[$meta:meta])*
         pub struct $name:ident in $case:literal, patch $patch:ident $(<$secret:ident>)? { $($members:tt)* }
+        $(at most $most:expr;)?
     ) => {
         $crate::documents::declare::document! {
             $(#[$meta])*
@@ -248,10 +251,10 @@ macro_rules! object {
                 stored_last {}
             }
         }
-        $crate::documents::declare::object!(@value $name $patch [$(<$secret>)?] $($members)*);
+        $crate::documents::declare::object!(@value $name $patch [$(<$secret>)?] [$($most)?] $($members)*);
     };
     (
-        @value $name:ident $patch:ident [$($generic:tt)*]
+        @value $name:ident $patch:ident [$($generic:tt)*] [$($most:expr)?]
         $(
             $(#[doc = $doc:literal])+
             $field:ident $(/ $camel:literal)?: $ty:ty $([$rule:expr])? = $default:expr
@@ -271,6 +274,7 @@ macro_rules! object {
         }
 
         impl $crate::documents::value::MemberValue for $name {
+            $(const MOST_IN_MAP: usize = $most;)?
             type Rule = ();
             type Patch<S> = $patch $($generic)*;
             type Shown<'a> = $crate::documents::value::ShownObject<'a, Self>;

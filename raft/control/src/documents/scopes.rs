@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::ClaimSource;
-use super::claim_source::check_claims;
+use super::claim_source::{GROUPS, check_claims};
 use super::value::MemberValue as _;
-use crate::format::{APPLICATIONS_FORMAT, FIRST_FORMAT};
+use crate::format::FIRST_FORMAT;
 use crate::validate::{DocumentError, DocumentErrors};
 use crate::{ScopeName, limits};
 
@@ -37,7 +37,7 @@ impl Scope {
 
     /// The lowest format that can carry the scope.
     pub(crate) fn format(&self) -> u16 {
-        if self.claim_sources.is_empty() { FIRST_FORMAT } else { APPLICATIONS_FORMAT }
+        self.claim_sources.values().map(ClaimSource::patch_format).max().unwrap_or(FIRST_FORMAT)
     }
 }
 
@@ -75,6 +75,17 @@ impl ScopeCatalogue {
             scope("profile:read", "Read your profile", &[]),
         ];
         Self { scopes: scopes.into_iter().flatten().collect(), revision: 1 }
+    }
+
+    /// The next revision, with the scope `groups`. `None` if the tenant has a scope of that name, or no room for one.
+    pub(crate) fn with_groups_scope(&self) -> Option<Self> {
+        let scope = Scope {
+            name: ScopeName::parse(GROUPS).ok().filter(|name| !self.contains(name))?,
+            description: "See your groups".to_owned(),
+            claims: Vec::new(),
+            claim_sources: [(GROUPS.to_owned(), ClaimSource::Groups)].into(),
+        };
+        Some(Self { revision: self.revision + 1, ..self.merged(&[scope]).ok()? })
     }
 
     /// Whether the catalogue has a scope of that name.

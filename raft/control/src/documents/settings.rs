@@ -10,8 +10,8 @@ use super::mail::TenantSmtp;
 use super::social::{SocialProvider, check_name};
 use super::value::{TextRule, choices};
 use super::{
-    Alg, Directory, LoginRules, PasskeySettings, Patch, SamlSettings, ScimSource, SecretField, SetupLink,
-    SmsSettings,
+    Alg, Directory, Group, LoginRules, PasskeySettings, Patch, SamlSettings, ScimSource, SecretField,
+    SetupLink, SmsSettings,
 };
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, REGISTRATION_FORMAT};
 use crate::validate::DocumentErrors;
@@ -162,6 +162,8 @@ object! {
         saml: Option<SamlSettings> = None, since APPLICATIONS_FORMAT;
         /// Limits on the shared resources that the tenant may use. Only `sys:admin` can change them.
         budgets: Option<Budgets> = None, since ACCESS_FORMAT;
+        /// The groups by name. `null` deletes a group, and its members leave it.
+        groups: BTreeMap<String, Group> = BTreeMap::new(), since ACCESS_FORMAT;
     }
 }
 

@@ -1,6 +1,6 @@
 //! The tenant document, and when it is valid.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -57,6 +57,8 @@ document! {
             slug: Slug,
             /// The revision in which each identity source was created, from format 6 on. See [`Tenant::source_id`].
             source_revisions: BTreeMap<String, u64> = BTreeMap::new(),
+            /// The names of deleted groups, which count as no role.
+            deleted_groups: BTreeSet<String> = BTreeSet::new(),
         }
         members show_members {
             /// The display name of the tenant. Default: the slug.
@@ -95,7 +97,7 @@ impl Tenant {
     /// A tenant with defaults only. The machine sets its revision.
     pub fn new(slug: Slug, at: Timestamp) -> Self {
         let name = slug.as_str().to_owned();
-        Self { name, ..Self::with_defaults(slug, BTreeMap::new(), 0, at, at) }
+        Self { name, ..Self::with_defaults(slug, BTreeMap::new(), BTreeSet::new(), 0, at, at) }
     }
 
     /// The tenant with the patch merged in, or all errors in the result. `format` is the format of the cluster: a rule that
@@ -112,6 +114,7 @@ impl Tenant {
         }
         tenant.check_members("", &mut errors);
         tenant.settings.check_rules(&mut errors);
+        tenant.finish_groups(self, &mut errors);
         errors.into_result()?;
         Ok(tenant)
     }

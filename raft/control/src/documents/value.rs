@@ -16,6 +16,9 @@ use crate::{ClientId, ScopeName, Sealed, limits};
 
 /// The value of a member of a document.
 pub trait MemberValue: Clone + PartialEq {
+    /// Most entries in a map of such values.
+    const MOST_IN_MAP: usize = limits::LIST;
+
     /// What limits the value.
     type Rule: Clone;
     /// What a merge patch sets. `S` is the form of a secret: plaintext from a caller, [`Sealed`] in a command.
@@ -346,8 +349,8 @@ impl<T: MemberValue> MemberValue for BTreeMap<String, T> {
     }
 
     fn check(&self, rule: T::Rule, field: &str, errors: &mut DocumentErrors) {
-        if self.len() > limits::LIST {
-            errors.add(field, "too_many", format!("must have at most {} items", limits::LIST));
+        if self.len() > T::MOST_IN_MAP {
+            errors.add(field, "too_many", format!("must have at most {} items", T::MOST_IN_MAP));
         }
         for (name, value) in self {
             value.check(rule.clone(), &format!("{field}.{name}"), errors);
@@ -369,7 +372,7 @@ impl<T: MemberValue> MemberValue for BTreeMap<String, T> {
             SchemaSide::Answer => value,
             SchemaSide::Patch => nullable(value),
         };
-        json!({"type": "object", "maxProperties": limits::LIST, "additionalProperties": value})
+        json!({"type": "object", "maxProperties": T::MOST_IN_MAP, "additionalProperties": value})
     }
 }
 

@@ -39,6 +39,9 @@ impl Machine {
         if tenant.settings.issuer_override != base.settings.issuer_override {
             self.check_issuer_is_free(&tenant)?;
         }
+        if let Some(entry) = existing.as_ref().filter(|_| tenant.deleted_groups != base.deleted_groups) {
+            check_deleted_groups(entry, &tenant)?;
+        }
         let old_keys = existing.as_ref().map_or_else(KeyRing::default, |entry| entry.keys.clone());
         let (keys, keys_changed) = add_needed_keys(&old_keys, &tenant, new_keys, at)?;
         if existing.is_some() && tenant == base && !keys_changed {
@@ -50,13 +53,19 @@ impl Machine {
             tenant.identify_sources(&base);
         }
         let tenant = Arc::new(tenant);
-        let entry = if let Some(entry) = &existing {
+        let mut entry = if let Some(entry) = &existing {
             entry.with_tenant(&self.issuer, Arc::clone(&tenant), keys)
         } else {
             let revision = self.next_revision(None, &scopes_name(slug));
             let scopes = Arc::new(ScopeCatalogue { revision, ..ScopeCatalogue::standard() });
             TenantEntry::new(&self.issuer, Arc::clone(&tenant), OrdMap::new(), scopes, keys)
         };
+        if base.settings.groups.is_empty()
+            && !tenant.settings.groups.is_empty()
+            && let Some(scopes) = entry.scopes.with_groups_scope()
+        {
+            entry = entry.with_scopes(&self.issuer, Arc::new(scopes));
+        }
         self.state.deleted_revisions.forget(&tenant_name(slug));
         self.state.deleted_revisions.forget(&scopes_name(slug));
         self.store(slug, entry);
@@ -139,6 +148,25 @@ impl Machine {
         }
         Ok(())
     }
+}
+
+/// Deleting a group that a client allows would shut its members out of that application.
+fn check_deleted_groups(before: &TenantEntry, after: &Tenant) -> Result<(), Reject> {
+    let is_deleted = |name: &&String| {
+        before.tenant.settings.groups.contains_key(*name) && after.deleted_groups.contains(*name)
+    };
+    let mut errors = DocumentErrors::default();
+    for client in before.clients.values() {
+        if let Some(name) = client.access.iter().flat_map(|access| &access.allow).find(is_deleted) {
+            let message = format!(
+                "the client {} allows this group; take it out of its access.allow first",
+                client.client_id
+            );
+            errors.add(format!("settings.groups.{name}"), "group_in_use", message);
+            break;
+        }
+    }
+    errors.into_result().map_err(invalid)
 }
 
 /// Adds the keys that a tenant with its own issuer needs and does not have yet. The flag says whether any was added.

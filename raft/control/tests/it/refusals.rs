@@ -32,8 +32,15 @@ fn with_an_unknown_member(document: &Value) -> Vec<(String, Value)> {
 
 /// Objects whose members are names, not fields: an unknown member fails by its value.
 fn is_map(path: &str) -> bool {
-    let ways =
-        ["/directories", "/scimSources", "/setupLinks", "/groupRoles", "/saml/keys", "/saml/attributes"];
+    let ways = [
+        "/directories",
+        "/scimSources",
+        "/setupLinks",
+        "/groups",
+        "/groupRoles",
+        "/saml/keys",
+        "/saml/attributes",
+    ];
     ["/members", "/socialProviders", "/tombstones", "/precondition", "/source_revisions"]
         .iter()
         .chain(&ways)

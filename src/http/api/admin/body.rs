@@ -3,7 +3,7 @@
 //! What a GET answers can be sent back as it is: `revision`, times, ids and the marks of secrets
 //! (`dsnSet`, …) are ignored, a name must be the one in the path, anything else is refused by name.
 
-use hellojohn_control::documents::ClientPatch;
+use hellojohn_control::documents::{ClientPatch, GroupPatch};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::catalogue::TenantInput;
@@ -67,6 +67,12 @@ pub(super) fn client(mut body: Object, client_id: &ClientId) -> Result<(ClientPa
     drop_members(&mut body, &["id", "version", "secrets"]);
     same_name(&mut body, &["client_id", "clientId"], client_id.as_str())?;
     Ok((json::from_value(Value::Object(body))?, client_secret))
+}
+
+/// A group's patch.
+pub(super) fn group(mut body: Object, name: &str) -> Result<GroupPatch> {
+    same_name(&mut body, &["name"], name)?;
+    json::from_value(Value::Object(body))
 }
 
 fn drop_members(object: &mut Object, names: &[&str]) {

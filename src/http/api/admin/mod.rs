@@ -11,6 +11,7 @@ mod clients;
 mod cluster;
 pub mod consents;
 mod explain;
+mod groups;
 mod import_line;
 mod import_users;
 mod keys;
@@ -88,6 +89,7 @@ pub fn surface() -> Surface<AppState> {
         .merge(import_users::surface())
         .merge(user_store::surface())
         .merge(users::surface())
+        .merge(groups::surface())
         .merge(rbac::surface())
         .merge(consents::surface())
 }

@@ -5,12 +5,12 @@ use axum::extract::State;
 use hellojohn_domain::role::{Permission, Role};
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::{NameChanges, PeopleService};
+use hellojohn_service::people::{CountedRole, NameChanges, PeopleService};
 use serde::{Deserialize, Serialize};
 
 use super::tenant_or_own::TenantOrOwn;
 use super::{FIND_PEOPLE, MANAGE, READ};
-use crate::server::extract::{Extracted, JsonBody, Segment};
+use crate::server::extract::{Extracted, JsonBody, Page, PageOf, Segment};
 use crate::server::state::AppState;
 use crate::{ApiResult, Plane, Surface, Verb};
 
@@ -19,6 +19,7 @@ pub fn surface() -> Surface<AppState> {
     const ROLES: &str = "/v1/admin/rbac/users/{user_id}/roles";
     const PERMISSIONS: &str = "/v1/admin/rbac/roles/{role}/perms";
     Surface::new()
+        .route(Verb::Get, "/v1/admin/rbac/roles", Plane::User, FIND_PEOPLE, list_roles)
         .route(Verb::Get, ROLES, Plane::User, FIND_PEOPLE, roles)
         .route(Verb::Post, ROLES, Plane::User, MANAGE, change_roles)
         .route(Verb::Get, PERMISSIONS, Plane::User, READ, permissions)
@@ -27,7 +28,7 @@ pub fn surface() -> Surface<AppState> {
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct ChangeBody<T> {
+pub(super) struct ChangeBody<T> {
     #[serde(default = "Vec::new")]
     add: Vec<T>,
     #[serde(default = "Vec::new")]
@@ -48,6 +49,16 @@ struct RolesAnswer {
 #[derive(Serialize)]
 struct PermissionsAnswer {
     permissions: Vec<Permission>,
+}
+
+async fn list_roles(
+    State(people): State<PeopleService>,
+    Extracted(by): Extracted<Administrator>,
+    TenantOrOwn(tenant): TenantOrOwn,
+    page: Page,
+) -> ApiResult<Json<PageOf<CountedRole>>> {
+    let roles = people.list_roles(&by, &tenant, page.after(Role::parse)?.as_ref(), page.limit + 1).await?;
+    Ok(Json(page.answer(roles, |role| &role.name)))
 }
 
 async fn roles(

@@ -9,7 +9,8 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::mfa::LOA_TWO;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::{
-    AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentPrompt, LoginPrompt, OAuthService, Params,
+    AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentPrompt, LoginPrompt, NamedClient,
+    OAuthService, Params,
 };
 use hellojohn_service::{Code, Error, Result};
 use hellojohn_texts::Language;
@@ -117,9 +118,10 @@ pub(crate) fn client_response(
             back.params.splice(0..0, [("error", name.to_owned()), ("error_description", described(&error))]);
             Ok((back, Some(ApiError::from(error).of_client(Some(client)))))
         }
-        AuthorizeOutcome::LogIn(_) | AuthorizeOutcome::ConfirmAddress(_) | AuthorizeOutcome::Consent(_) => {
-            Err(decision)
-        }
+        AuthorizeOutcome::LogIn(_)
+        | AuthorizeOutcome::NotAllowed(..)
+        | AuthorizeOutcome::ConfirmAddress(_)
+        | AuthorizeOutcome::Consent(_) => Err(decision),
     }
 }
 
@@ -140,6 +142,12 @@ pub(crate) fn outcome_response(
         AuthorizeOutcome::LogIn(_) if program => Err(ApiError::from(Code::LoginRequired)),
         AuthorizeOutcome::ConfirmAddress(_) if program => Err(ApiError::from(Code::EmailUnverified)),
         AuthorizeOutcome::Consent(_) if program => Err(ApiError::from(Code::ConsentRequired)),
+        AuthorizeOutcome::NotAllowed(_, error) if program => Err(error.into()),
+        AuthorizeOutcome::NotAllowed(page, error) => {
+            let response = redirect(&relative_address(from, &page_address("account/denied", &page)))?;
+            let client = NamedClient { tenant: Some(page.tenant), client_id: page.client_id };
+            Ok(ApiError::from(error).of_client(Some(client)).told_by(response))
+        }
         AuthorizeOutcome::LogIn(page) => {
             let name = if page.create { "register" } else { "login" };
             Ok(redirect(&relative_address(from, &page_address(name, &page)))?)

@@ -38,7 +38,7 @@ paths:
       security: []
       x-codes:
         [unauthorized_client, consent_required, tenant_not_found, client_not_found, tenant_suspended, client_disabled, provider_not_allowed, invalid_credentials,
-         account_disabled, account_locked, email_unverified, invalid_mfa_code, provider_failed, email_taken, unmet_authentication_requirements,
+         account_disabled, account_locked, email_unverified, invalid_mfa_code, provider_failed, email_taken, unmet_authentication_requirements, access_denied,
          tenant_db_missing, tenant_db_error]
       requestBody:
         required: true

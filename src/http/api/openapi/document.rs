@@ -30,6 +30,7 @@ const AREAS: &[(&str, &str)] = &[
     ("cluster.yaml", include_str!("cluster.yaml")),
     ("users.yaml", include_str!("users.yaml")),
     ("import.yaml", include_str!("import.yaml")),
+    ("groups.yaml", include_str!("groups.yaml")),
     ("rbac.yaml", include_str!("rbac.yaml")),
     ("consents.yaml", include_str!("consents.yaml")),
     ("audit.yaml", include_str!("audit.yaml")),

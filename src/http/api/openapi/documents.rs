@@ -1,6 +1,6 @@
 //! The schemas of tenants, clients and their parts, which follow from the declarations of the documents.
 
-use hellojohn_control::documents::{Client, MemberSchemas, SchemaSide, Schemas, Tenant};
+use hellojohn_control::documents::{Client, Group, MemberSchemas, SchemaSide, Schemas, Tenant};
 use serde_json::{Map, Value};
 
 /// Adds the members that can be set to the schemas of documents and patches, and the schemas that these refer to. The
@@ -15,6 +15,8 @@ pub(super) fn add_members(described: &mut Map<String, Value>) -> Result<(), &'st
             describe(side, &mut schemas).extend(described.get_mut(name).ok_or(name)?);
         }
     }
+    Group::describe(SchemaSide::Answer, &mut schemas)
+        .extend(described.get_mut("NamedGroup").ok_or("NamedGroup")?);
     described.extend(schemas.0);
     Ok(())
 }

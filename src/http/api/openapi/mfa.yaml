@@ -70,7 +70,7 @@ paths:
         for origin and content type of that operation apply.
       security: []
       x-codes:
-        [consent_required, invalid_mfa_token, invalid_mfa_code, csrf_refused, account_disabled, account_locked, email_unverified, tenant_suspended, client_disabled,
+        [access_denied, consent_required, invalid_mfa_token, invalid_mfa_code, csrf_refused, account_disabled, account_locked, email_unverified, tenant_suspended, client_disabled,
          provider_not_allowed, tenant_db_missing, tenant_db_error]
       requestBody:
         required: true

@@ -98,7 +98,7 @@ components:
       maxProperties: 100
       description: >-
         Claims that the scope adds to ID tokens, access tokens and userinfo, under names that applications expect. Each
-        contains the user's `roles`, `permissions`, or an attribute: `custom.NAME`. Claims with a fixed meaning, such as `sub`
+        contains the user's `roles`, `groups`, `permissions`, or an attribute: `custom.NAME`. Claims with a fixed meaning, such as `sub`
         and `email`, cannot be among them.
-      additionalProperties: {type: string, pattern: '^(roles|permissions|custom\..+)$'}
+      additionalProperties: {type: string, pattern: '^(roles|groups|permissions|custom\..+)$'}
       example: {groups: roles}

@@ -163,7 +163,7 @@ paths:
       security: []
       x-codes:
         [consent_required, invalid_login_code, tenant_suspended, client_disabled, provider_not_allowed, account_disabled, account_locked, email_unverified, tenant_db_missing,
-         unmet_authentication_requirements,
+         unmet_authentication_requirements, access_denied,
          tenant_db_error]
       requestBody:
         required: true

@@ -73,9 +73,10 @@ impl FromRequestParts<AppState> for AccountPage {
             (None, Some(_)) => visit.find_tenant().ok().map(|hosted| hosted.slug().clone()),
             (named, _) => named,
         };
-        // Nobody needs a way back to the overview. `/account/email` is part of a login, which leads there again.
-        let is_target =
-            |here: &ReturnTo| !["/account", "/account/email"].iter().any(|page| here.path().ends_with(page));
+        // Nobody needs a way back to the overview. The other two are part of a login, which leads there again.
+        let is_target = |here: &ReturnTo| {
+            !["/account", "/account/email", "/account/denied"].iter().any(|page| here.path().ends_with(page))
+        };
         let here = parts.uri.path().parse::<ReturnTo>().ok().filter(is_target);
         let sessions = visit.sessions();
         // Only sessions of the named tenant count. If none is named, the latest session does.

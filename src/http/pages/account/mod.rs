@@ -8,6 +8,7 @@ mod account_page;
 mod address;
 mod apps;
 mod delete;
+mod denied;
 mod email;
 mod passkeys;
 mod password;
@@ -28,10 +29,11 @@ use minijinja::{Value, context};
 
 use self::account_page::{AccountPage, HOME, account_error};
 use crate::pages::html_page::HtmlPage;
+use crate::pages::page_route::PageHandler;
 use crate::server::extract::Extracted;
 use crate::server::router::tenant_paths;
 use crate::server::state::AppState;
-use crate::{ApiResult, Surface};
+use crate::{ApiResult, Surface, Verb};
 
 /// The routes.
 pub(super) fn surface() -> Surface<AppState> {
@@ -47,6 +49,7 @@ pub(super) fn surface() -> Surface<AppState> {
         .form_page(tenant_paths!("/account/sessions"), sessions::show, sessions::submit)
         .form_page(tenant_paths!("/account/apps"), apps::show, apps::submit)
         .form_page(tenant_paths!("/account/providers"), providers::show, providers::submit)
+        .public(Verb::Get, tenant_paths!("/account/denied"), PageHandler::plain(denied::show))
         .form_page(tenant_paths!("/account/delete"), delete::show, delete::submit)
 }
 

@@ -15,6 +15,7 @@ use super::route::has_domain;
 use crate::account_fields::valid_name;
 use crate::account_linker::EmailClaim;
 use crate::audit::AccountAction;
+use crate::login::login_target::LoginTarget;
 use crate::login::{BUSY_RETRY, LoginService};
 use crate::usernames::{AddressSource, give_usernames};
 use crate::{Error, Result};
@@ -29,14 +30,16 @@ impl LoginService {
     /// `email_taken` if an account that may not be linked has the address; `account_disabled`, `account_locked`.
     pub(super) async fn account_of_entry(
         &self,
-        entry: &TenantEntry,
+        target: &LoginTarget,
         access: &DirectoryAccess,
         person: &DirectoryPerson,
         typed_name: &str,
     ) -> Result<(UnitOfWork, User, Option<AccountAction>)> {
+        let entry = target.entry();
         let name = truncate_visible(person.login_name.as_deref().unwrap_or(typed_name), 256);
         for _ in 0..ATTEMPTS {
             let mut work = self.0.stores.begin(&entry.tenant).await?;
+            work.read_roles_with_lock(target.is_restricted());
             let found = match work.directory_entries().find(&access.id, &person.entry_id).await? {
                 Some(id) => work.users().find_for_update(id).await?.map(|user| (user, None)),
                 None => self.admit_entry(&mut work, entry, access, person, &name).await?,
@@ -72,6 +75,7 @@ impl LoginService {
             if !work.users().insert_unless_taken(&user).await? {
                 return Ok(None);
             }
+            work.roles().join_groups(&[id], &entry.tenant.default_groups(), now).await?;
             // An address that its owner could choose freely gets no plain username.
             let is_own = !access.settings.domains.is_empty()
                 || user.email.is_placeholder()

@@ -70,8 +70,7 @@ impl LoginService {
                 return Err(Error::new(Code::AccountLocked).detail(detail).into());
             }
         };
-        let (work, user, action) =
-            self.account_of_entry(target.entry(), &access, &person, route.name()).await?;
+        let (work, user, action) = self.account_of_entry(target, &access, &person, route.name()).await?;
         event.actor = Some(user.id);
         let login = VerifiedLogin {
             target,

@@ -250,6 +250,7 @@ impl LoginService {
         if !arrival.add_link(&mut work, id, now).await? {
             return Ok(None);
         }
+        work.roles().join_groups(&[id], &arrival.entry.tenant.default_groups(), now).await?;
         let mut mail = None;
         if is_doubtful {
             let (tenant, to) = (

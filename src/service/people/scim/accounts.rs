@@ -187,6 +187,7 @@ impl PeopleService {
         let mut user =
             User { email_verified: address.is_some(), ..User::new(UserId(person.id), email, None, now) };
         work.users().insert(&user).await?;
+        work.roles().join_groups(&[user.id], &caller.entry.tenant.default_groups(), now).await?;
         // A source for some domains is one company among several, and must not take the plain names.
         let source =
             if caller.settings.domains.is_empty() { AddressSource::Tenant } else { AddressSource::Anybody };

@@ -62,7 +62,7 @@ impl PeopleService {
             let mut work = self.0.stores.begin(tenant).await?;
             work.scim().begin(&id, true).await?;
             is_due = self.map_group_roles(&mut work, &id, source).await?;
-            work.commit().await?;
+            self.0.stores.commit(work).await?;
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! What came with format 6: ids of identity sources, and budgets.
+//! What came with format 6: ids of identity sources, budgets and groups.
 
 use serde_json::json;
 
@@ -43,4 +43,54 @@ fn a_tenant_does_not_grow_beyond_its_budget_and_keeps_what_it_has() {
     let mut restarted = Machine::new(Issuer::new("https://id.example"));
     restarted.install(machine.machine.image()).unwrap();
     assert_eq!(bytes(&restarted), bytes(&machine.machine));
+}
+
+fn groups(groups: &serde_json::Value) -> serde_json::Value {
+    json!({"settings": {"groups": groups}})
+}
+
+#[test]
+fn groups_and_access_wait_for_the_format() {
+    let mut machine = raised(&[APPLICATIONS_FORMAT]);
+    assert!(matches!(
+        machine.try_tenant(ACME, groups(&json!({"a": {}}))),
+        Err(Reject::UpgradePending { .. })
+    ));
+    for patch in [
+        json!({"access": {}}),
+        json!({"visible_groups": []}),
+        json!({"claim_sources": {"profile": {"teams": "groups"}}}),
+    ] {
+        assert!(matches!(machine.try_client("web", patch, 1), Err(Reject::UpgradePending { .. })));
+    }
+}
+
+#[test]
+fn groups_form_no_cycle_and_stay_while_they_are_named() {
+    let mut machine = raised(&[ACCESS_FORMAT]);
+    let diamond = json!({"a": {"roles": ["b", "c"]}, "b": {"roles": ["d"]}, "c": {"roles": ["d"]}, "d": {"roles": ["x"]}});
+    let (tenant, _) = machine.tenant(ACME, groups(&diamond));
+    assert_eq!(Vec::from_iter(tenant.with_included_roles(["b", "y"])), ["b", "d", "x", "y"]);
+    machine.client("web", json!({"access": {"allow": ["a"]}, "scopes": ["groups"]}), 1);
+    for (patch, code) in [
+        (groups(&json!({"d": {"roles": ["a"]}})), "cycle"),
+        (groups(&json!({"e": {"roles": ["e"]}})), "cycle"),
+        (groups(&json!({"d": null})), "group_in_use"),
+        (groups(&json!({"a": null})), "group_in_use"),
+        (json!({"settings": null}), "group_in_use"),
+    ] {
+        let refused = machine.try_tenant(ACME, patch);
+        assert!(matches!(&refused, Err(Reject::Invalid { errors }) if errors[0].code == code), "{refused:?}");
+    }
+    machine.client("web", json!({"access": null}), 1);
+    assert!(machine.tenant(ACME, groups(&json!({"a": null}))).0.with_included_roles(["a"]).is_empty());
+    assert!(machine.tenant(ACME, groups(&json!({"a": {}}))).0.deleted_groups.is_empty());
+}
+
+#[test]
+fn a_chain_of_groups_may_be_as_long_as_their_limit() {
+    let (mut machine, most) = (raised(&[ACCESS_FORMAT]), crate::limits::GROUPS_PER_TENANT);
+    let chain = (0..most).map(|n| (format!("g{n}"), json!({"roles": [format!("g{}", n + 1)]}))).collect();
+    assert_eq!(machine.tenant(ACME, groups(&chain)).0.with_included_roles(["g0"]).len(), most + 1);
+    assert!(machine.try_tenant(ACME, groups(&json!({"more": {}}))).is_err());
 }

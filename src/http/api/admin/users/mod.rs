@@ -1,5 +1,6 @@
 //! The accounts of a tenant, for administrators. User plane: every node answers.
 
+mod access;
 mod create;
 mod edit;
 mod links;
@@ -45,6 +46,7 @@ pub fn surface() -> Surface<AppState> {
         .route(Delete, "/v1/admin/users/{user_id}/mfa", User, HELP_PEOPLE, mfa::reset)
         .route(Get, "/v1/admin/users/{user_id}/links", User, FIND_PEOPLE, links::list)
         .route(Delete, "/v1/admin/users/{user_id}/links/{link_id}", User, MANAGE, links::remove)
+        .route(Get, "/v1/admin/users/{user_id}/access", User, FIND_PEOPLE, access::get)
         .route(Get, SESSIONS, User, FIND_PEOPLE, sessions::list)
         .route(Delete, SESSIONS, User, HELP_PEOPLE, sessions::end_all)
 }

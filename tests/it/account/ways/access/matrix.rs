@@ -60,6 +60,7 @@ fn is_open(method: &FirstFactor, point: AccessPoint, reason: Reason) -> bool {
         | AccessRefusal::UserLocked
         | AccessRefusal::DirectoryOnly => false,
         AccessRefusal::ClientDisabled => matches!(point, AccountPages | Console),
+        AccessRefusal::NotAllowed => matches!(point, BrowserLogin | AccountPages | Console),
         AccessRefusal::SsoOnly => is_directory,
         // A login at a provider or directory that vouches for the email address confirms it again.
         AccessRefusal::EmailUnverified if point == TokenLogin => *method != FirstFactor::Password,
@@ -271,6 +272,14 @@ impl Matrix {
                 for client in ["app", "wiki"] {
                     world.put_client("acme", client, json!({"enabled": !holds})).await;
                 }
+            }
+            AccessRefusal::NotAllowed => {
+                let join = "INSERT INTO user_roles SELECT tenant, id, 'member', now() FROM users ON CONFLICT DO NOTHING";
+                world.sql(join).await;
+                for client in ["app", "wiki"] {
+                    world.put_client("acme", client, json!({"access": {"allow": ["member"]}})).await;
+                }
+                sql("DELETE FROM user_roles WHERE role = 'member'", join).await;
             }
             AccessRefusal::MethodClosed => {
                 let settings = match method {

@@ -3,10 +3,13 @@
 mod budgets;
 mod company;
 mod factors;
+mod groups;
 mod guards;
 mod links;
+mod lost_access;
 mod matrix;
 mod model;
+mod restricted_clients;
 mod sessions;
 
 use serde_json::{Value, json};

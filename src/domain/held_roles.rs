@@ -1,0 +1,56 @@
+//! The roles that are stored for a user, and which roles follow from them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hellojohn_control::documents::{Client, SourceKind, Tenant};
+use serde::Deserialize;
+
+use crate::first_factor::FirstFactor;
+use crate::role::Role;
+
+/// A user's stored roles and groups, each with the sources that map it. One that an administrator has given has no source.
+#[derive(Debug, Clone, Default, Deserialize)]
+pub struct HeldRoles(BTreeMap<Role, Vec<String>>);
+
+impl HeldRoles {
+    /// The stored roles. No group includes a `sys:` role, so all of those are here.
+    pub fn stored(&self) -> impl Iterator<Item = &Role> {
+        self.0.keys()
+    }
+
+    /// The roles of all sessions together, with those that groups include.
+    pub fn of_account<'a>(&'a self, tenant: &'a Tenant) -> BTreeSet<&'a str> {
+        tenant.with_included_roles(self.stored().map(Role::as_str))
+    }
+
+    /// The roles of one session, with those that groups include. A provider sends groups only at a login, so its roles count only
+    /// in the sessions that began there.
+    pub fn of_session<'a>(&'a self, tenant: &'a Tenant, amr: &[String]) -> BTreeSet<&'a str> {
+        let provider = match FirstFactor::from_amr(amr) {
+            Some(FirstFactor::Provider(name)) => {
+                Some((SourceKind::Provider, tenant.source_id(SourceKind::Provider, &name)))
+            }
+            _ => None,
+        };
+        let others = [SourceKind::Directory, SourceKind::Scim].into_iter();
+        let others = others.flat_map(|kind| tenant.source_ids(kind).map(move |id| (kind, id)));
+        let present: Vec<_> = others.chain(provider).map(|(kind, id)| kind.qualify(&id)).collect();
+        let counts =
+            |sources: &[String]| sources.is_empty() || sources.iter().any(|source| present.contains(source));
+        tenant.with_included_roles(
+            self.0.iter().filter(|(_, sources)| counts(sources)).map(|(role, _)| role.as_str()),
+        )
+    }
+}
+
+/// Those of a session's roles that the client receives.
+pub fn visible_roles(roles: &BTreeSet<&str>, tenant: &Tenant, client: &Client) -> Vec<Role> {
+    let is_hidden = |name: &str| {
+        tenant.settings.groups.contains_key(name)
+            && client
+                .visible_groups
+                .as_ref()
+                .is_some_and(|visible| !visible.iter().any(|group| group == name))
+    };
+    roles.iter().filter(|name| !is_hidden(name)).filter_map(|name| Role::parse(name).ok()).collect()
+}

@@ -1,0 +1,142 @@
+//! Groups, which are replicated, and their members, which are in the user database.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+use hellojohn_control::Slug;
+use hellojohn_control::documents::{Group, Patch, Tenant, source_name};
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::catalogue::{CatalogueService, DeletedDocument, TokenCleanup};
+use hellojohn_service::people::PeopleService;
+use hellojohn_service::user_store::UserStores;
+use hellojohn_service::{Code, WriteContext};
+use hellojohn_store::pg::role_holders::RoleHolder;
+use serde::Serialize;
+
+use super::answer::{AdminAnswer, deletion_answer};
+use super::body::{self, Object};
+use super::rbac::ChangeBody;
+use super::{FIND_PEOPLE, MANAGE};
+use crate::server::extract::{Caller, Extracted, JsonBody, Page, PageOf, PathParam, Segment};
+use crate::server::read_view::ReadView;
+use crate::server::state::AppState;
+use crate::{ApiResult, Plane, Surface, Verb};
+
+pub(super) fn surface() -> Surface<AppState> {
+    const GROUP: &str = "/v1/admin/tenants/{slug}/groups/{name}";
+    const MEMBERS: &str = "/v1/admin/tenants/{slug}/groups/{name}/members";
+    Surface::new()
+        .route(Verb::Get, "/v1/admin/tenants/{slug}/groups", Plane::Control, FIND_PEOPLE, list)
+        .route(Verb::Get, GROUP, Plane::Control, FIND_PEOPLE, get)
+        .route(Verb::Put, GROUP, Plane::Control, MANAGE, put)
+        .route(Verb::Delete, GROUP, Plane::Control, MANAGE, delete)
+        .route(Verb::Get, MEMBERS, Plane::User, FIND_PEOPLE, members)
+        .route(Verb::Post, MEMBERS, Plane::User, MANAGE, change_members)
+}
+
+struct GroupName(Role);
+
+impl PathParam for GroupName {
+    const NAME: &'static str = "name";
+    const CODE: Code = Code::InvalidParameter;
+    fn parse(text: &str) -> Result<Self, String> {
+        Role::parse(text).map(Self).map_err(|error| format!("the group's name {error}"))
+    }
+}
+
+#[derive(Serialize)]
+struct NamedGroup {
+    name: String,
+    #[serde(flatten)]
+    group: Group,
+}
+
+#[derive(Serialize)]
+struct GroupMember {
+    id: String,
+    email: String,
+    name: Option<String>,
+    sources: Vec<String>,
+}
+
+fn answer(index: u64, tenant: &Tenant, name: Role) -> ApiResult<AdminAnswer<NamedGroup>> {
+    let group = tenant.settings.groups.get(name.as_str()).cloned().ok_or(Code::GroupNotFound)?;
+    Ok(AdminAnswer::at(index, tenant.revision, NamedGroup { name: name.into(), group }))
+}
+
+async fn list(
+    ReadView(view): ReadView,
+    Caller(caller): Caller,
+    Segment(slug): Segment<Slug>,
+    page: Page,
+) -> ApiResult<AdminAnswer<PageOf<NamedGroup>>> {
+    let groups = &caller.rights.tenant(&view, &slug)?.tenant.settings.groups;
+    let after = page.after(Role::parse)?.map(String::from).unwrap_or_default();
+    let found = groups.iter().filter(|(name, _)| **name > after).take(page.limit + 1);
+    let items = found.map(|(name, group)| NamedGroup { name: name.clone(), group: group.clone() }).collect();
+    Ok(AdminAnswer::list(view.applied_index(), page.answer(items, |item: &NamedGroup| &item.name)))
+}
+
+async fn get(
+    ReadView(view): ReadView,
+    Caller(caller): Caller,
+    Segment(slug): Segment<Slug>,
+    Segment(GroupName(name)): Segment<GroupName>,
+) -> ApiResult<AdminAnswer<NamedGroup>> {
+    answer(view.applied_index(), &caller.rights.tenant(&view, &slug)?.tenant, name)
+}
+
+async fn put(
+    State(catalogue): State<CatalogueService>,
+    State(stores): State<UserStores>,
+    Segment(slug): Segment<Slug>,
+    Segment(GroupName(name)): Segment<GroupName>,
+    Extracted(context): Extracted<WriteContext>,
+    JsonBody(body): JsonBody<Object>,
+) -> ApiResult<AdminAnswer<NamedGroup>> {
+    let patch = Patch::Set(body::group(body, name.as_str())?);
+    let (tenant, created, index) = catalogue.write_group(&context, &slug, &name, patch, &stores).await?;
+    Ok(answer(index, &tenant, name)?.created(created))
+}
+
+async fn delete(
+    State(catalogue): State<CatalogueService>,
+    State(stores): State<UserStores>,
+    Segment(slug): Segment<Slug>,
+    Segment(GroupName(name)): Segment<GroupName>,
+    Extracted(context): Extracted<WriteContext>,
+) -> ApiResult<Response> {
+    let (.., index) = catalogue.write_group(&context, &slug, &name, Patch::Clear, &stores).await?;
+    Ok(deletion_answer(&DeletedDocument { index, cleanup: TokenCleanup::Done }))
+}
+
+async fn members(
+    State(people): State<PeopleService>,
+    Extracted(by): Extracted<Administrator>,
+    Segment(slug): Segment<Slug>,
+    Segment(GroupName(name)): Segment<GroupName>,
+    page: Page,
+) -> ApiResult<Json<PageOf<GroupMember>>> {
+    let found = people.list_members(&by, &slug, &name, page.after(str::parse)?, page.limit + 1).await?;
+    let member = |RoleHolder { user, sources }| GroupMember {
+        id: user.id.to_string(),
+        email: user.label().to_owned(),
+        name: user.name(),
+        sources: sources.iter().map(|id| source_name(id).to_owned()).collect(),
+    };
+    Ok(Json(page.answer(found.into_iter().map(member).collect(), |item: &GroupMember| &item.id)))
+}
+
+async fn change_members(
+    State(people): State<PeopleService>,
+    Extracted(by): Extracted<Administrator>,
+    Segment(slug): Segment<Slug>,
+    Segment(GroupName(name)): Segment<GroupName>,
+    JsonBody(body): JsonBody<ChangeBody<UserId>>,
+) -> ApiResult<StatusCode> {
+    people.change_members(&by, &slug, &name, &body.into()).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,27 @@
+//! Whether a user may open an application.
+
+use axum::Json;
+use axum::extract::State;
+use hellojohn_control::ClientId;
+use hellojohn_domain::user::UserId;
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::people::{PeopleService, UserAccess};
+use serde::Deserialize;
+
+use crate::ApiResult;
+use crate::server::extract::{Extracted, Query, QueryTenant, Segment};
+
+#[derive(Deserialize)]
+pub(super) struct AccessQuery {
+    client_id: ClientId,
+}
+
+pub(super) async fn get(
+    State(people): State<PeopleService>,
+    Extracted(by): Extracted<Administrator>,
+    QueryTenant(tenant): QueryTenant,
+    Segment(id): Segment<UserId>,
+    Query(query): Query<AccessQuery>,
+) -> ApiResult<Json<UserAccess>> {
+    Ok(Json(people.access_of_user(&by, &tenant, id, &query.client_id).await?))
+}

@@ -1,0 +1,108 @@
+//! The holders of a role, which are the members of a group of that name.
+
+use hellojohn_control::Timestamp;
+use hellojohn_domain::user::{User, UserId};
+use sqlx::postgres::PgRow;
+use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
+use uuid::Uuid;
+
+use super::roles::Roles;
+use super::rows::{DomainRow as _, to_db};
+use super::statement::statement;
+use super::users::user_columns;
+use crate::error::StoreError;
+
+/// A user for whom a role is stored.
+#[derive(Debug)]
+pub struct RoleHolder {
+    pub user: User,
+    /// The sources that map the role. None if an administrator has given it.
+    pub sources: Vec<String>,
+}
+
+impl FromRow<'_, PgRow> for RoleHolder {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self { user: User::read(row)?, sources: row.try_get("sources")? })
+    }
+}
+
+// The comparison of rows fits only the index of holders. With `role = $2`, a plan could walk the primary key through all users.
+const PAGE: &str = concat!(
+    "SELECT u.*, ARRAY(SELECT source FROM mapped_roles m WHERE m.tenant = $1 AND m.user_id = u.id AND m.role = $2 ORDER BY 1) AS sources \
+     FROM (SELECT role, user_id FROM user_roles WHERE tenant = $1 AND (role, user_id) > ($2, $3) ORDER BY role, user_id LIMIT $4) r \
+     CROSS JOIN LATERAL (SELECT ",
+    user_columns!(),
+    " FROM users WHERE tenant = $1 AND id = r.user_id OFFSET 0) u WHERE r.role = $2 ORDER BY u.id"
+);
+
+// Jumps from one role to the next in the index.
+const COUNTS: &str = "WITH RECURSIVE held AS ( \
+        SELECT min(role) AS role FROM user_roles WHERE tenant = $1 AND role > $2 \
+        UNION ALL SELECT (SELECT min(role) FROM user_roles WHERE tenant = $1 AND role > held.role) FROM held WHERE role IS NOT NULL), \
+    names AS ((SELECT role FROM held WHERE role <> ALL($4) LIMIT $5) UNION SELECT unnest($3::text[]) \
+        UNION SELECT role FROM role_permissions WHERE tenant = $1) \
+    SELECT role, (SELECT count(*) FROM user_roles r WHERE r.tenant = $1 AND r.role = page.role) \
+    FROM (SELECT role FROM names WHERE role > $2 AND role <> ALL($4) ORDER BY role LIMIT $5) page ORDER BY role";
+
+const GRANT: &str = "INSERT INTO user_roles (tenant, user_id, role, granted_at) \
+    SELECT $1, id, role, $4 FROM users, unnest($3::text[]) AS role WHERE tenant = $1 AND id = ANY($2) ON CONFLICT DO NOTHING";
+
+const LOCK_SOME: &str = "SELECT id FROM users WHERE tenant = $1 \
+    AND id = ANY(ARRAY(SELECT user_id FROM user_roles WHERE tenant = $1 AND role = $2 LIMIT 1000)) ORDER BY id FOR NO KEY UPDATE";
+const ERASE: &str = "WITH unmapped AS (DELETE FROM mapped_roles WHERE tenant = $1 AND role = $2 AND user_id = ANY($3)), \
+    disallowed AS (DELETE FROM role_permissions WHERE tenant = $1 AND role = $2) \
+    DELETE FROM user_roles WHERE tenant = $1 AND role = $2 AND user_id = ANY($3)";
+
+impl Roles<'_> {
+    /// The next holders of a role, by id.
+    pub async fn page_of_holders(
+        &mut self,
+        role: &str,
+        after: Option<UserId>,
+        limit: usize,
+    ) -> Result<Vec<RoleHolder>, StoreError> {
+        let (after, limit) = (after.map_or(Uuid::nil(), |id| id.0), i64::try_from(limit).unwrap_or(i64::MAX));
+        statement!(self.0, "roles.page_of_holders", query_as(PAGE), [role, after, limit], fetch_all)
+    }
+
+    /// The next roles with their number of holders: those that are `declared` or have a holder or a permission, unless `deleted`.
+    pub async fn count_holders(
+        &mut self,
+        [declared, deleted]: [&[&str]; 2],
+        after: &str,
+        limit: usize,
+    ) -> Result<Vec<(String, i64)>, StoreError> {
+        let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+        statement!(
+            self.0,
+            "roles.count_holders",
+            query_as(COUNTS),
+            [after, declared, deleted, limit],
+            fetch_all
+        )
+    }
+
+    /// Puts accounts that this unit of work has made into these groups. Ignores an account that does not exist.
+    pub async fn join_groups(
+        &mut self,
+        users: &[UserId],
+        groups: &[&str],
+        now: Timestamp,
+    ) -> Result<(), StoreError> {
+        if groups.is_empty() {
+            return Ok(());
+        }
+        let ids: Vec<_> = users.iter().map(|id| id.0).collect();
+        statement!(self.0, "roles.join_groups", query(GRANT), [ids, groups, to_db(now)], execute)?;
+        self.note_change([])
+    }
+
+    /// Removes the permissions and some holders of a role. False if it had no holder left.
+    pub async fn erase_some(&mut self, role: &str) -> Result<bool, StoreError> {
+        let users: Vec<Uuid> =
+            statement!(self.0, "roles.lock_holders", query_scalar(LOCK_SOME), [role], fetch_all)?;
+        statement!(self.0, "roles.erase", query(ERASE), [role, &users], execute)?;
+        let had_holders = !users.is_empty();
+        self.note_change(users).map(|()| had_holders)
+    }
+}
