@@ -48,6 +48,8 @@ pub(super) struct TokenOwner {
     pub(super) principal: Principal,
     /// The token's claims for applications, such as `roles`.
     pub(super) rights: Map<String, Value>,
+    /// How the session was authenticated (RFC 8176).
+    pub(super) amr: Vec<String>,
     /// Their tenant.
     pub(super) entry: Arc<TenantEntry>,
     /// Their account.
@@ -162,9 +164,9 @@ impl Authenticator {
         let verified = verify_for_us(&view, token, self.clock.now())?;
         let LiveToken { user, delegated, .. } = self.check_live(&verified, point).await?;
         let VerifiedToken { mut claims, entry, .. } = verified;
-        let rights = mem::take(&mut claims.rights);
+        let (rights, amr) = (mem::take(&mut claims.rights), mem::take(&mut claims.amr));
         let principal = principal_of(claims, delegated);
-        Ok(TokenOwner { principal, rights, entry, user })
+        Ok(TokenOwner { principal, rights, amr, entry, user })
     }
 
     /// Logs the use of a break-glass token once a minute. Each write made with it has its own audit record.

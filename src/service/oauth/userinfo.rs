@@ -19,7 +19,7 @@ impl OAuthService {
     /// # Errors
     /// `invalid_token`; `insufficient_scope` without `openid`; `storage_unavailable`.
     pub async fn userinfo(&self, path: Option<&Slug>, bearer: &str) -> Result<Map<String, Value>> {
-        let TokenOwner { principal, rights, entry, user } =
+        let TokenOwner { principal, rights, amr, entry, user } =
             self.0.authenticator.find_owner(bearer, AccessPoint::Userinfo).await?;
         if path.is_some_and(|path| path.as_str() != principal.tenant) {
             return Err(Error::new(Code::InvalidToken).context("the token is of another tenant"));
@@ -32,7 +32,12 @@ impl OAuthService {
         let mut told = person_claims::claims(&entry, &scope, &user);
         let client = principal.client_id.as_deref().and_then(|client_id| entry.clients.get(client_id));
         let client = client.ok_or_else(|| Error::internal("a live token is of an unknown client"))?;
-        told.extend(RightsClaims::of(&entry, client, &scope).of_person(&rights));
+        let claims = RightsClaims::of(&entry, client, &scope);
+        told.extend(claims.of_person(&rights));
+        if let Some(left_out) = claims.left_out_of(&rights) {
+            let roles = self.0.sessions.read_role_claims_alone(&entry, (user.id, &amr), &left_out).await?;
+            told.extend(left_out.of_access_token(&user, &roles));
+        }
         told.insert("sub".to_owned(), Value::from(principal.subject));
         Ok(told)
     }

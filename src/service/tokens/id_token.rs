@@ -6,8 +6,7 @@ use hellojohn_crypto::jwt::{IdClaims, TokenType, at_hash};
 use hellojohn_crypto::secret::SecretString;
 use serde_json::{Map, Value};
 
-use super::{AccessToken, AuthorizedGrant, TokenIssuer, acr_of, default_alg, person_claims};
-use crate::{Error, Result};
+use super::{AccessToken, AuthorizedGrant, IssueError, TokenIssuer, acr_of, default_alg, person_claims};
 
 /// The scope that asks for an ID token (OpenID Connect Core §3.1.2.1).
 const OPENID: &str = "openid";
@@ -23,7 +22,7 @@ impl TokenIssuer {
         rights: Map<String, Value>,
         access: &AccessToken,
         now: Timestamp,
-    ) -> Result<Option<SecretString>> {
+    ) -> Result<Option<SecretString>, IssueError> {
         let AuthorizedGrant { view, entry, client, user, family, scope, nonce, .. } = *grant;
         if !scope.iter().any(|scope| ScopeName::as_str(scope) == OPENID) {
             return Ok(None);
@@ -49,8 +48,8 @@ impl TokenIssuer {
             tid: entry.tenant.slug.as_str().to_owned(),
             person,
         };
-        let token =
-            self.signing_key(view, entry, alg)?.sign(TokenType::Id, &claims).map_err(Error::internal)?;
+        let key = self.signing_key(view, entry, alg).map_err(IssueError::Key)?;
+        let token = key.sign(TokenType::Id, &claims).map_err(IssueError::Sign)?;
         metrics::counter!("hellojohn_tokens_issued_total", "kind" => "id").increment(1);
         Ok(Some(SecretString::from(token)))
     }

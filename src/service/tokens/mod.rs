@@ -16,7 +16,7 @@ use hellojohn_control::documents::{Alg, Client, KeySet};
 use hellojohn_control::{ScopeName, Slug, TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::AccessClaims;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_crypto::signer::{KeyOpener, SigningKeyHandle};
+use hellojohn_crypto::signer::{KeyOpener, SignError, SigningKeyHandle};
 use hellojohn_domain::mfa::{AMR_MFA, LOA_ONE, LOA_TWO};
 use hellojohn_domain::refresh_token::TokenFamily;
 use hellojohn_domain::rng::{self, Rng};
@@ -135,6 +135,21 @@ pub struct TokenSet {
     pub id: Option<SecretString>,
 }
 
+/// Why a token was not signed.
+enum IssueError {
+    Key(Error),
+    Sign(SignError),
+}
+
+impl From<IssueError> for Error {
+    fn from(error: IssueError) -> Self {
+        match error {
+            IssueError::Key(error) => error,
+            IssueError::Sign(error) => Self::internal(error),
+        }
+    }
+}
+
 /// Signs access tokens, ID tokens and logout tokens.
 #[derive(Debug)]
 pub struct TokenIssuer {
@@ -183,11 +198,19 @@ impl TokenIssuer {
         now: Timestamp,
     ) -> Result<TokenSet> {
         let lifetime = self.lifetimes.access_of(grant.entry, grant.client);
-        let claims = self.claims(grant, now, now.plus(lifetime));
-        let rights = grant.rights.of_person(&claims.rights);
-        let access = self.sign_access_token(grant.view, grant.entry, grant.client, claims, lifetime, now)?;
-        let id = self.id_token(grant, rights, &access, now)?;
-        Ok(TokenSet { access, refresh, id })
+        let mut claims = self.claims(grant, now, now.plus(lifetime));
+        loop {
+            let signed = self
+                .sign_access_token(grant.view, grant.entry, grant.client, &claims, lifetime, now)
+                .and_then(|access| {
+                    Ok((self.id_token(grant, grant.rights.of_person(&claims.rights), &access, now)?, access))
+                });
+            match signed {
+                Ok((id, access)) => return Ok(TokenSet { access, refresh, id }),
+                Err(IssueError::Sign(SignError::TooLarge(_))) if drop_longest_right(&mut claims) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
     }
 
     fn sign_access_token(
@@ -195,18 +218,18 @@ impl TokenIssuer {
         view: &View,
         entry: &TenantEntry,
         client: &Client,
-        claims: AccessClaims,
+        claims: &AccessClaims,
         lifetime: Duration,
         now: Timestamp,
-    ) -> Result<AccessToken> {
-        let key = self.signing_key(view, entry, access_alg(entry, client))?;
-        let token = key.sign_access(&claims).map_err(Error::internal)?;
+    ) -> std::result::Result<AccessToken, IssueError> {
+        let key = self.signing_key(view, entry, access_alg(entry, client)).map_err(IssueError::Key)?;
+        let token = key.sign_access(claims).map_err(IssueError::Sign)?;
         metrics::counter!("hellojohn_tokens_issued_total", "kind" => "access").increment(1);
         Ok(AccessToken {
             token: SecretString::from(token),
             expires_in: lifetime.as_secs(),
             expires_at: now.plus(lifetime),
-            scope: claims.scope,
+            scope: claims.scope.clone(),
         })
     }
 
@@ -254,7 +277,7 @@ impl TokenIssuer {
             custom: None,
             rights: Map::new(),
         };
-        self.sign_access_token(view, entry, client, claims, lifetime, now)
+        Ok(self.sign_access_token(view, entry, client, &claims, lifetime, now)?)
     }
 
     fn claims(&self, grant: &AuthorizedGrant<'_>, now: Timestamp, expires_at: Timestamp) -> AccessClaims {
@@ -302,6 +325,20 @@ impl TokenIssuer {
             Map::from_iter([(SYS_CLAIM.to_owned(), rights)])
         })
     }
+}
+
+/// Leaves a whole claim out, because an application would take a shortened list for the whole one. False if none is left.
+fn drop_longest_right(claims: &mut AccessClaims) -> bool {
+    let longest = claims.rights.iter().max_by_key(|(_, value)| value.to_string().len());
+    let Some(claim) = longest.map(|(name, _)| name.clone()) else { return false };
+    tracing::warn!(
+        user = claims.sub,
+        client_id = claims.client_id,
+        claim,
+        "a claim is left out, because the token would be too long"
+    );
+    metrics::counter!("hellojohn_claims_left_out_total").increment(1);
+    claims.rights.remove(&claim).is_some()
 }
 
 /// The algorithm of access tokens: the client's choice, otherwise EdDSA if the tenant has it, otherwise the

@@ -53,6 +53,15 @@ impl<'a> RightsClaims<'a> {
         Self { client, claims }
     }
 
+    /// The claims with roles or groups that did not fit into this access token, if there are any.
+    pub(crate) fn left_out_of(mut self, in_access_token: &Map<String, Value>) -> Option<Self> {
+        self.claims.retain(|name, claim| {
+            matches!(claim.source, ClaimSource::Roles | ClaimSource::Groups)
+                && !in_access_token.contains_key(*name)
+        });
+        (!self.claims.is_empty()).then_some(self)
+    }
+
     /// Whether a claim is made of this.
     pub(crate) fn need(&self, source: &ClaimSource) -> bool {
         self.claims.values().any(|claim| claim.source == source)
@@ -60,7 +69,7 @@ impl<'a> RightsClaims<'a> {
 
     /// The claims for an access token. Somebody without roles has an empty list: some applications refuse a person
     /// without the claim.
-    pub(super) fn of_access_token(&self, user: &User, rights: &RoleClaims) -> Map<String, Value> {
+    pub(crate) fn of_access_token(&self, user: &User, rights: &RoleClaims) -> Map<String, Value> {
         let value = |source: &ClaimSource| match source {
             ClaimSource::Roles => Some(json!(rights.roles)),
             ClaimSource::Groups => Some(json!(rights.groups)),

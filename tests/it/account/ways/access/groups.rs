@@ -8,7 +8,7 @@ use super::{ACME, ADA};
 use crate::account::mail::Mailing;
 use crate::account::scim::Source;
 use crate::account::tenant_roles::ADMIN;
-use crate::account::world::{Choice, PASSWORD, TestAnswer, World, call, send, slug};
+use crate::account::world::{Choice, PASSWORD, TestAnswer, TokenPair, World, call, send, slug};
 
 async fn on_group(world: &World, method: &str, path: &str, body: Value) -> TestAnswer {
     world.wait_for_newest_format().await;
@@ -234,5 +234,26 @@ async fn a_role_can_be_removed_from_a_user_with_more_than_64_mapped_roles() {
     }
     let left = world.change_role(&world.root(), &id, json!({"remove": ["editor"]})).await.json();
     assert_eq!(left["roles"].as_array().map(Vec::len), Some(66), "{left}");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn claims_that_do_not_fit_are_left_out_and_userinfo_has_the_groups() {
+    let world = World::new().await;
+    let id = with_staff(&world).await;
+    let names: Vec<_> = (0..200).map(|number| format!("n{number:060}")).collect();
+    permit(&world, "viewer", json!(names)).await;
+    let tokens = world.login("acme", ANN).await;
+    assert_eq!(tokens.rights(), json!({"groups": ["staff"], "roles": ["staff", "viewer"]}));
+
+    let groups: Value = names.iter().map(|name| (name.as_str(), json!({}))).collect();
+    world.set(json!({"groups": groups})).await;
+    for some in names.chunks(50) {
+        assert_eq!(world.change_role(&world.root(), &id, json!({"add": some})).await.status, 200);
+    }
+    let tokens = TokenPair::of(&world.refresh(&tokens.refresh).await);
+    assert_eq!(tokens.rights(), json!({}));
+    let userinfo = world.get("/userinfo", &tokens.access).await.json();
+    assert_eq!(["groups", "roles"].map(|claim| userinfo[claim].as_array().unwrap().len()), [201, 202]);
     world.end().await;
 }
