@@ -12,11 +12,28 @@ use crate::state::ReplicatedState;
 /// What stands for a secret.
 const HIDDEN: &str = "changed";
 /// Members that hellojohn sets.
-const STAMPS: [&str; 8] =
-    ["slug", "id", "client_id", "version", "revision", "created_at", "updated_at", "source_revisions"];
+const STAMPS: [&str; 9] = [
+    "slug",
+    "id",
+    "client_id",
+    "version",
+    "revision",
+    "created_at",
+    "updated_at",
+    "source_revisions",
+    "deleted_groups",
+];
 /// Settings whose members are independent of each other, so that the first one to be set is a member like the others.
-const GROUPS: [&str; 7] =
-    ["tokens", "passwordPolicy", "branding", "socialProviders", "directories", "scimSources", "setupLinks"];
+const GROUPS: [&str; 8] = [
+    "tokens",
+    "passwordPolicy",
+    "branding",
+    "socialProviders",
+    "directories",
+    "scimSources",
+    "setupLinks",
+    "groups",
+];
 
 /// What happened to the document as a whole.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

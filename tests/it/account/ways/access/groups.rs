@@ -257,3 +257,23 @@ async fn claims_that_do_not_fit_are_left_out_and_userinfo_has_the_groups() {
     assert_eq!(["groups", "roles"].map(|claim| userinfo[claim].as_array().unwrap().len()), [201, 202]);
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_revert_touches_only_its_group_and_brings_no_member_back() {
+    let world = World::new().await;
+    let last_change = async || {
+        let changes = world.get("/v1/admin/changes?tenant_id=acme", &world.root()).await.json();
+        format!("/v1/admin/changes/{}/revert", changes["items"][0]["id"].as_str().unwrap())
+    };
+    put_group(&world, "first", json!({})).await;
+    let creation = last_change().await;
+    with_staff(&world).await;
+    on_group(&world, "DELETE", "staff", Value::Null).await;
+    for revert in [last_change().await, creation] {
+        let answer = world.ask("POST", &revert, &world.root(), Value::Null).await;
+        assert_eq!(answer.status, 200, "{}", answer.text());
+    }
+    assert_eq!(all_pages(&world, &format!("{ACME}/groups?limit=2"), "roles").await, json!([["viewer"]]));
+    assert_eq!(members(&world, "staff", "id").await, json!([]));
+    world.end().await;
+}
