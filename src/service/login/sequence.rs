@@ -97,6 +97,11 @@ impl LoginService {
             match self.0.access.check(&mut work, &target.access_request(user, &first.amr(&[]))).await? {
                 Ok(_) => false,
                 Err(AccessRefusal::MfaRequired) => true,
+                Err(refusal @ AccessRefusal::NotAllowed) => {
+                    // What a directory has said stays: a lost group ends older tokens, and a new account can be given a group.
+                    self.0.stores.commit_with_audit(work, preceding.as_slice()).await?;
+                    return Err(refusal.into());
+                }
                 Err(refusal) => return Err(refusal.into()),
             };
 

@@ -117,3 +117,21 @@ async fn a_directory_gives_and_takes_access() {
     assert_ended(world, &listener, &tokens).await;
     mailing.end().await;
 }
+
+#[tokio::test]
+async fn a_directory_login_that_is_refused_keeps_what_the_directory_said() {
+    let Some(ldap) = OpenLdap::start() else { return };
+    let groups = json!({"staff": {"roles": ["finance"]}});
+    let mailing =
+        Mailing::with_ways(json!({"directories": {"ldap": ldap.settings()}, "groups": groups})).await;
+    let world = &mailing.world;
+    restrict(world, "web").await;
+    let tokens = TokenPair::of(&world.try_login("acme", "ada", DIRECTORY_PASSWORD).await);
+    ldap.change(DELETE_LDAP_GROUP);
+    for name in ["ada", "bob"] {
+        assert_eq!(world.try_login("acme", name, DIRECTORY_PASSWORD).await.refusal().1, "access_denied");
+    }
+    assert_eq!(world.refresh(&tokens.refresh).await.status, 401);
+    assert_eq!(world.count("SELECT count(*) FROM directory_entries").await, 2, "Bob can be added to a group");
+    mailing.end().await;
+}
