@@ -40,6 +40,18 @@ fn allows_more(old: &Client, new: &Client) -> bool {
     new.access.as_ref().is_none_or(|new| new.allow.iter().any(|name| !old.allow.contains(name)))
 }
 
+/// Whether a group begins to include a role that a client allows.
+fn groups_allow_more(before: &TenantEntry, after: &TenantEntry) -> bool {
+    let mut added = Vec::new();
+    for (name, old) in &before.tenant.settings.groups {
+        let roles = after.tenant.settings.groups.get(name).into_iter().flat_map(|new| &new.roles);
+        added.extend(roles.filter(|role| !old.roles.contains(role)).map(String::as_str));
+    }
+    let added = after.tenant.with_included_roles(added);
+    let rules = after.clients.values().filter_map(|client| client.access.as_ref());
+    rules.flat_map(|access| &access.allow).any(|name| added.contains(name.as_str()))
+}
+
 impl CatalogueService {
     /// Prepares a write that turns `before` into `after`: of the tenant, or of the one `client`.
     ///
@@ -62,7 +74,8 @@ impl CatalogueService {
             check_tenant(&entry.tenant).is_ok() && client.is_none_or(|client| client.enabled)
         };
         let activates = !is_active(before, old) && is_active(after, new);
-        let widens = old.zip(new).is_some_and(|(old, new)| allows_more(old, new));
+        let widens =
+            old.zip(new).map_or_else(|| groups_allow_more(before, after), |(old, new)| allows_more(old, new));
         if !activates && !widens && !self.opens_method([before, after], client) {
             return Ok(());
         }

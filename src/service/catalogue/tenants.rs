@@ -45,7 +45,8 @@ impl CatalogueService {
         Box::pin(check_passkey_domain(&input, current.as_deref(), stores)).await?;
         Box::pin(generate_keys(&mut input, slug, current.as_deref(), self.plane.now())).await?;
         let changes_methods = current.is_some() && touches_login_methods(&input) && !self.was_done(context);
-        if changes_methods {
+        let touches_groups = input.settings.as_set().is_some_and(|settings| !settings.groups.is_keep());
+        if changes_methods || current.is_some() && touches_groups && !self.was_done(context) {
             Box::pin(self.prepare_tenant_opening(&context.principal.rights, slug, input.clone(), stores))
                 .await?;
         }

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::super::{ANN, LOGIN};
 use super::ADA;
 use super::company::IN_FINANCE;
-use super::groups::{change_members, members, put_group};
+use super::groups::{change_members, members, put_group, write_without_cleanup};
 use super::restricted_clients::{make_member, restrict};
 use crate::account::mail::Mailing;
 use crate::account::oauth::ASK;
@@ -133,5 +133,19 @@ async fn a_directory_login_that_is_refused_keeps_what_the_directory_said() {
     }
     assert_eq!(world.refresh(&tokens.refresh).await.status, 401);
     assert_eq!(world.count("SELECT count(*) FROM directory_entries").await, 2, "Bob can be added to a group");
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn a_group_that_includes_a_role_again_revives_no_token() {
+    let mailing = Mailing::with_ways(json!({"groups": {"interns": {"roles": ["finance"]}}})).await;
+    let world = &mailing.world;
+    let listener = restrict_and_listen(world).await;
+    world.give_role("interns").await;
+    let tokens = world.tokens_for_app(&world.browser("acme", ANN).await).await;
+    write_without_cleanup(world, json!({"interns": {"roles": []}})).await;
+    assert!(!world.accepts(&tokens.access).await);
+    put_group(world, "interns", json!({"roles": ["finance"]})).await;
+    assert_ended(world, &listener, &tokens).await;
     mailing.end().await;
 }
