@@ -6,6 +6,7 @@
 
 mod common;
 mod context;
+mod predictable;
 
 use std::collections::HashSet;
 use std::fmt;
@@ -28,6 +29,8 @@ pub struct PasswordPolicy {
     pub require_digit: bool,
     /// At least one character that is neither letter nor digit; a space counts.
     pub require_symbol: bool,
+    /// No sequence, no repetition, and no common password with digits or symbols appended.
+    pub refuse_predictable: bool,
 }
 
 impl Default for PasswordPolicy {
@@ -39,6 +42,7 @@ impl Default for PasswordPolicy {
             require_lower: false,
             require_digit: false,
             require_symbol: false,
+            refuse_predictable: false,
         }
     }
 }
@@ -62,6 +66,8 @@ pub enum PasswordViolation {
     Blacklisted,
     /// One of the most common passwords.
     Common,
+    /// A sequence, a repetition, or a common password with digits or symbols appended.
+    Predictable,
     /// The e-mail address, its local part or the tenant's name.
     SameAsAccount,
     /// Little else than parts of the e-mail address or of the tenant's name.
@@ -80,6 +86,7 @@ impl PasswordViolation {
             PasswordViolation::NeedsSymbol => "needs_symbol",
             PasswordViolation::Blacklisted => "blacklisted",
             PasswordViolation::Common => "common",
+            PasswordViolation::Predictable => "predictable",
             PasswordViolation::SameAsAccount => "same_as_account",
             PasswordViolation::ContainsContext => "contains_context",
         }
@@ -97,6 +104,9 @@ impl fmt::Display for PasswordViolation {
             PasswordViolation::NeedsSymbol => f.write_str("must contain a symbol"),
             PasswordViolation::Blacklisted => f.write_str("is too common"),
             PasswordViolation::Common => f.write_str("is one of the most common passwords"),
+            PasswordViolation::Predictable => {
+                f.write_str("is a sequence, a repetition, or a common password with an ending")
+            }
             PasswordViolation::SameAsAccount => {
                 f.write_str("must not be the e-mail address or the tenant's name")
             }
@@ -120,6 +130,8 @@ impl PasswordPolicy {
         let has = |kind: fn(char) -> bool| normal.chars().any(kind);
         let folded = fold(password);
         let blacklisted = blacklist.holds(&folded);
+        let is_common = common::contains(&folded);
+        let is_predictable = self.refuse_predictable && predictable::is_predictable(&folded);
         let named = context.is_name(&folded);
         let rules = [
             (length < self.min_length, PasswordViolation::TooShort(self.min_length)),
@@ -129,7 +141,8 @@ impl PasswordPolicy {
             (self.require_digit && !has(char::is_numeric), PasswordViolation::NeedsDigit),
             (self.require_symbol && !has(|c| !c.is_alphanumeric()), PasswordViolation::NeedsSymbol),
             (blacklisted, PasswordViolation::Blacklisted),
-            (!blacklisted && common::contains(&folded), PasswordViolation::Common),
+            (!blacklisted && is_common, PasswordViolation::Common),
+            (!blacklisted && !is_common && is_predictable, PasswordViolation::Predictable),
             (named, PasswordViolation::SameAsAccount),
             (!named && context.is_mostly_names(&folded), PasswordViolation::ContainsContext),
         ];

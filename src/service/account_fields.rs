@@ -159,6 +159,7 @@ pub fn password_policy_of(base: &PasswordPolicy, own: Option<&PasswordRules>) ->
         require_lower: own.require_lower.unwrap_or(base.require_lower),
         require_digit: own.require_digit.unwrap_or(base.require_digit),
         require_symbol: own.require_symbol.unwrap_or(base.require_symbol),
+        refuse_predictable: own.refuse_predictable,
     }
 }
 

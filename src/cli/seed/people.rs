@@ -235,6 +235,7 @@ mod tests {
             require_lower: true,
             require_digit: true,
             require_symbol: true,
+            refuse_predictable: true,
         };
         let (one, other) = (generate_password(&OsRng), generate_password(&OsRng));
         strict.check(one.expose(), &PasswordContext::default(), &Blacklist::default()).unwrap();

@@ -14,6 +14,20 @@ pub(super) fn contains(folded: &str) -> bool {
     COMMON.contains(folded)
 }
 
+/// The list has no short passwords, but it has `summer99` and `admin123`.
+static STEMS: LazyLock<HashSet<&'static str>> =
+    LazyLock::new(|| COMMON.iter().copied().map(stem_of).filter(|stem| stem.len() >= 3).collect());
+
+/// Whether a folded text is one of them, with or without its ending.
+pub(super) fn contains_stem(folded: &str) -> bool {
+    contains(folded) || STEMS.contains(folded)
+}
+
+/// A password without the digits and symbols at its end.
+pub(super) fn stem_of(password: &str) -> &str {
+    password.trim_end_matches(|c: char| !c.is_alphabetic())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -130,7 +130,59 @@ fn debug_does_not_list_the_passwords() {
     assert_eq!(format!("{:?}", Blacklist::parse("hunter2\n")), "Blacklist(1 passwords)");
 }
 
+fn unpredictable() -> PasswordPolicy {
+    PasswordPolicy { refuse_predictable: true, ..PasswordPolicy::default() }
+}
+
+#[test]
+fn endings_sequences_and_repetitions_are_refused_on_request() {
+    for bad in [
+        "password1234",
+        "123456789012",
+        "Password123!",
+        "Summer2026!",
+        "P@ssw0rd#1",
+        "welcome1234567890",
+        "zyxwvutsrq",
+        "mnop6789!",
+        "x7!x7!x7!x7",
+        "monkeymonkey1",
+        "ññññññññ",
+    ] {
+        assert_eq!(codes(&unpredictable(), bad), ["predictable"], "{bad}");
+        assert_eq!(codes(&PasswordPolicy::default(), bad), [""; 0], "{bad}");
+    }
+    for good in ["correct horse battery", "password1 is not enough", "739182640517", "summer-8305-1749-62"] {
+        assert_eq!(codes(&unpredictable(), good), [""; 0], "{good}");
+    }
+    assert_eq!(codes(&unpredictable(), "password1"), ["common"]);
+    assert_eq!(codes(&unpredictable(), ""), ["too_short"]);
+}
+
 proptest! {
+    #[test]
+    fn random_passwords_are_not_predictable(password in "[!-~]{12,40}|[a-zA-Z0-9]{14,32}|[a-z]{16,32}") {
+        prop_assert!(broken(&unpredictable(), &password).is_empty());
+    }
+
+    #[test]
+    fn phrases_are_not_predictable_even_of_common_words(
+        words in proptest::sample::subsequence(
+            vec!["summer", "dragon", "tree", "were", "password", "mañana", "horse", "welcome"],
+            3..=6,
+        ).prop_shuffle(),
+        joint in "[ .-]?",
+        ending in "[0-9!]{0,4}",
+    ) {
+        let phrase = words.join(joint.as_str()) + ending.as_str();
+        prop_assert!(broken(&unpredictable(), &phrase).is_empty());
+    }
+
+    #[test]
+    fn no_short_ending_saves_a_common_password(password in "(Password|iloveyou|trustno1|12345678)[ -@]{1,8}") {
+        prop_assert!(!broken(&unpredictable(), &password).is_empty());
+    }
+
     #[test]
     fn whatever_is_on_the_list_is_found_in_any_case_and_form(password in "[^\n\r#][^\n\r]{0,20}") {
         prop_assume!(!password.trim().is_empty() && !password.starts_with('\u{feff}'));

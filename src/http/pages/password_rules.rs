@@ -15,7 +15,13 @@ pub(super) fn describe_password_rules(language: Language, policy: &PasswordPolic
     let kinds: Vec<_> =
         kinds.iter().filter(|(needed, _)| *needed).map(|(_, name)| text(language, name)).collect();
     let name = if kinds.is_empty() { "password_hint" } else { "password_hint_with" };
-    fill(language, name, &[("n", &policy.min_length.to_string()), ("kinds", &list(language, &kinds))])
+    let hint =
+        fill(language, name, &[("n", &policy.min_length.to_string()), ("kinds", &list(language, &kinds))]);
+    if policy.refuse_predictable {
+        format!("{hint} {}", text(language, "password_hint_predictable"))
+    } else {
+        hint
+    }
 }
 
 /// The rules that a new password breaks, as text.

@@ -112,6 +112,7 @@ impl AccountSettings {
                 require_lower: rules.require_lower,
                 require_digit: rules.require_digit,
                 require_symbol: rules.require_symbol,
+                refuse_predictable: false,
             },
             blacklist,
             public_url: config.server.public_url.as_str().to_owned(),

@@ -91,6 +91,9 @@ object! {
         require_digit / "requireDigit": Option<bool> = None;
         /// Whether a password must contain a symbol.
         require_symbol / "requireSymbol": Option<bool> = None;
+        /// Whether sequences, repetitions, and common passwords with digits or symbols appended are refused. Default:
+        /// false.
+        refuse_predictable / "refusePredictable": bool = false, since ACCESS_FORMAT;
     }
 }
 

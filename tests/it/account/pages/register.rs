@@ -128,3 +128,23 @@ async fn an_enumeration_safe_registration_gives_one_answer() {
     assert_eq!((world.count(USERS).await, world.count(LIVE).await), (1, 0));
     world.end().await;
 }
+
+#[tokio::test]
+async fn the_page_names_the_rule_against_predictable_passwords() {
+    let world = World::with_apps().await;
+    world.wait_for_newest_format().await;
+    world
+        .put_tenant("acme", serde_json::json!({"settings": {"passwordPolicy": {"refusePredictable": true}}}))
+        .await;
+    let mut ann = world.visitor();
+    let page = ann.open("/register?tenant_id=acme&client_id=app").await;
+    assert!(page.text().contains("Avoid sequences"), "{}", page.text());
+    let refused = ann.submit(&page, &[("email", "ann@example.com"), ("password", "Password123!")]).await;
+    assert!(
+        refused.answer.status == 422 && refused.text().contains("it is a sequence"),
+        "{}",
+        refused.text()
+    );
+    world.register("acme", "ann@example.com").await;
+    world.end().await;
+}
