@@ -129,6 +129,8 @@ pub struct User {
     pub status: UserStatus,
     /// Whether the owner verified the address.
     pub email_verified: bool,
+    /// Whether it could register only because of the domain of its email address, which it must therefore confirm once.
+    pub must_confirm_email: bool,
     /// Whether it administers this installation. Has no effect outside the tenants of `ADMIN_TENANTS`.
     pub sys_admin: bool,
     /// Failed logins in a row since the last success or the end of the last lockout.
@@ -160,6 +162,7 @@ impl User {
             custom: serde_json::Map::new(),
             status: UserStatus::Active,
             email_verified: false,
+            must_confirm_email: false,
             sys_admin: false,
             failed_logins: 0,
             locked_until: None,
@@ -167,6 +170,11 @@ impl User {
             updated_at: now,
             last_login_at: None,
         }
+    }
+
+    /// Whether it still has to prove the email address that allowed it to register.
+    pub fn is_registration_unconfirmed(&self) -> bool {
+        self.must_confirm_email && !self.email_verified
     }
 
     /// What its owner types to log in, for pages.

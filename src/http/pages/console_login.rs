@@ -39,6 +39,10 @@ pub(super) async fn hand_over(
         Some(login) => state.console.check_access(login).await?.err(),
         None => None,
     };
+    let here = format!("{}?{}", request.path, query.unwrap_or_default()).parse::<ReturnTo>().ok();
+    if refusal == Some(AccessRefusal::RegistrationUnconfirmed) {
+        return Ok(redirect(&request.link_and_return("account/email", None, here.as_ref()))?);
+    }
     let is_weak = refusal == Some(AccessRefusal::MfaRequired);
     // The console itself tells a user that they administer nothing.
     let is_enough = matches!(refusal, None | Some(AccessRefusal::NoAdministrator));
@@ -51,7 +55,6 @@ pub(super) async fn hand_over(
         }
         Some(login) if is_enough && (!must_be_fresh || state.console.is_fresh(&login).await?) => login,
         former => {
-            let here = format!("{}?{}", request.path, query.unwrap_or_default()).parse::<ReturnTo>().ok();
             request.two_factors = must_be_fresh || is_weak;
             request.login_hint = former.map(|former| former.user.label().to_owned());
             return Ok(redirect(&request.link_and_return("login", None, here.as_ref()))?);

@@ -148,7 +148,12 @@ fn show_error(
             let beside = |name: &str, words: &str| {
                 let found = others.iter().find(|field| field.field == name);
                 found.map_or("", |field| {
-                    text(language, if field.code == "required" { "name_missing" } else { words })
+                    let words = match &*field.code {
+                        "required" => "name_missing",
+                        "domain_not_allowed" => "email_domain_wrong",
+                        _ => words,
+                    };
+                    text(language, words)
                 })
             };
             let wrong = RegisterErrors {

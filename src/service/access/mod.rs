@@ -87,6 +87,10 @@ impl AccessPolicy {
         self.check_method(entry, client, &first)?;
         check_status(user)?;
         self.decide_account_method(&entry.tenant, user, &first, facts)?;
+        // The user needs a browser session to enter the mailed code.
+        if point.uses_client() && user.is_registration_unconfirmed() {
+            return Err(AccessRefusal::RegistrationUnconfirmed);
+        }
         if let Some(client) = client.filter(|_| point.uses_client()) {
             check_allowed(&entry.tenant, client, &facts.roles, amr)?;
         }

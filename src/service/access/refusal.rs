@@ -17,6 +17,8 @@ pub enum AccessRefusal {
     DirectoryOnly,
     /// The account belongs to a provider with `ssoOnly`, and the login was not there.
     SsoOnly,
+    /// The user registered under `registrationDomains`, and has not confirmed the email address.
+    RegistrationUnconfirmed,
     /// The user has no group or role that the client's `access` allows.
     NotAllowed,
     /// The client needs a confirmed email address.
@@ -28,7 +30,7 @@ pub enum AccessRefusal {
 }
 
 impl AccessRefusal {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::TenantSuspended,
         Self::ClientDisabled,
         Self::MethodClosed,
@@ -36,6 +38,7 @@ impl AccessRefusal {
         Self::UserLocked,
         Self::DirectoryOnly,
         Self::SsoOnly,
+        Self::RegistrationUnconfirmed,
         Self::NotAllowed,
         Self::EmailUnverified,
         Self::MfaRequired,
@@ -64,7 +67,7 @@ impl AccessRefusal {
             Self::DirectoryOnly => "the user logs in at their directory only",
             Self::SsoOnly => "the user logs in at their identity provider only",
             Self::NotAllowed => "the user has no group or role that the application allows",
-            Self::EmailUnverified => "the email address is not confirmed",
+            Self::RegistrationUnconfirmed | Self::EmailUnverified => "the email address is not confirmed",
             Self::MfaRequired => "a role of the user needs a second factor",
             Self::NoAdministrator => "not an administrator",
         }
@@ -93,7 +96,7 @@ impl AccessRefusal {
             Self::UserDisabled => Code::AccountDisabled,
             Self::UserLocked => Code::AccountLocked,
             Self::NotAllowed => Code::AccessDenied,
-            Self::EmailUnverified => Code::EmailUnverified,
+            Self::RegistrationUnconfirmed | Self::EmailUnverified => Code::EmailUnverified,
             Self::MfaRequired => Code::UnmetAuthenticationRequirements,
             Self::NoAdministrator => Code::Forbidden,
         }
@@ -107,6 +110,9 @@ impl From<AccessRefusal> for Error {
         match refusal {
             AccessRefusal::DirectoryOnly | AccessRefusal::SsoOnly | AccessRefusal::NotAllowed => {
                 error.detail(refusal.explanation())
+            }
+            AccessRefusal::RegistrationUnconfirmed => {
+                error.detail("the user must first enter the mailed code at /account/email")
             }
             AccessRefusal::EmailUnverified => error.detail(
                 "the e-mail address must be confirmed first: `/v1/auth/verify-email/start` mails a new link",

@@ -1,8 +1,10 @@
 //! Register: a new account in a tenant.
 
+use hellojohn_control::documents::Tenant;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::email::Email;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::return_to::ReturnTo;
@@ -90,6 +92,9 @@ impl LoginService {
         let policy = password_policy_of(&settings.password_policy, tenant.settings.password_policy.as_ref());
         let mut findings = FieldErrors::default();
         let email = findings.email(&input.email);
+        if email.as_ref().is_some_and(|email| !is_in_registration_domains(tenant, email)) {
+            findings.add("email", "domain_not_allowed", "is not in a domain that can register".to_owned());
+        }
         findings.new_password("password", &password, &input.email, tenant, &policy, settings);
         let given_name = findings.name("given_name", input.given_name.as_deref());
         let family_name = findings.name("family_name", input.family_name.as_deref());
@@ -117,7 +122,8 @@ impl LoginService {
         let now = self.0.clock.now();
         let id = UserId(rng::uuid(self.0.rng.as_ref()));
         let new = User::new(id, email, Some(PasswordHash::new(hash)), now);
-        let mut user = User { given_name, family_name, ..new };
+        let must_confirm_email = !tenant.settings.registration_domains.is_empty();
+        let mut user = User { given_name, family_name, must_confirm_email, ..new };
 
         if settings.enumeration_safe {
             return self.register_without_revealing(requester, input, &tenant_client, &user).await;
@@ -141,7 +147,7 @@ impl LoginService {
         }
         work.roles().join_groups(&[user.id], &tenant.default_groups(), now).await?;
         let to = Recipient::of(Some(&user), &user.email, requester.language);
-        let link = self.0.mails.link(tenant, MailKind::Verify, &to, Some(&input.client_id), now)?;
+        let link = self.0.mails.link(tenant, confirmation_mail(&user), &to, Some(&input.client_id), now)?;
         let issued = work.mail_tokens().issue(&link.token, now).await?;
         let started = match self.optional_login(&mut work, first, &user).await? {
             Some(target) => {
@@ -208,7 +214,7 @@ impl LoginService {
         let made = work.users().insert_unless_taken(new).await?;
         work.roles().join_groups(&[new.id], &tenant.default_groups(), now).await?;
         let user = work.users().find_by_email(&new.email).await?;
-        let kind = if made { MailKind::Verify } else { MailKind::Registered };
+        let kind = if made { confirmation_mail(new) } else { MailKind::Registered };
         let to = Recipient::of(user.as_ref(), &new.email, requester.language);
         let link = self.0.mails.link(tenant, kind, &to, Some(&input.client_id), now)?;
         let issued = work.mail_tokens().issue(&link.token, now).await?;
@@ -227,4 +233,16 @@ impl LoginService {
         }
         Ok(RegistrationOutcome::ToldByMail)
     }
+}
+
+/// Whether `registrationDomains` allows this email address. A subdomain is another domain.
+pub(super) fn is_in_registration_domains(tenant: &Tenant, email: &Email) -> bool {
+    let (domains, own) =
+        (&tenant.settings.registration_domains, email.key().rsplit('@').next().unwrap_or_default());
+    domains.is_empty() || domains.iter().any(|domain| domain.eq_ignore_ascii_case(own))
+}
+
+/// With a link, one click of the mailbox's owner would let in a stranger who chose the password.
+fn confirmation_mail(user: &User) -> MailKind {
+    if user.must_confirm_email { MailKind::VerifyCode } else { MailKind::Verify }
 }

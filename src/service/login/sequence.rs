@@ -68,8 +68,8 @@ pub(super) enum SecondFactorInput<'a> {
 }
 
 impl LoginService {
-    /// The target of the login that follows a registration or a password reset. `None` if the user lacks a group or a second
-    /// factor for its tokens, because that must not undo the new account or password.
+    /// The target of the login that follows a registration or a password reset. `None` if the user lacks a group, a second
+    /// factor or a confirmation for its tokens, because that must not undo the new account or password.
     pub(super) async fn optional_login(
         &self,
         work: &mut UnitOfWork,
@@ -79,7 +79,13 @@ impl LoginService {
         let Some(wanted @ LoginTarget::Tokens(_)) = &target else { return Ok(target) };
         let verdict =
             self.0.access.check(work, &wanted.access_request(user, &FirstFactor::Password.amr(&[]))).await?;
-        Ok(target.filter(|_| !matches!(verdict, Err(AccessRefusal::MfaRequired | AccessRefusal::NotAllowed))))
+        let must_wait = matches!(
+            verdict,
+            Err(AccessRefusal::MfaRequired
+                | AccessRefusal::NotAllowed
+                | AccessRefusal::RegistrationUnconfirmed)
+        );
+        Ok(target.filter(|_| !must_wait))
     }
 
     /// Checks account state and second factor, then starts the session or stores a pending login. Commits `work`.

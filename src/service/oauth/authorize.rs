@@ -287,7 +287,8 @@ impl OAuthService {
         if let Err(refusal) = self.0.access.check(&mut work, &access).await? {
             work.rollback();
             match refusal {
-                AccessRefusal::EmailUnverified if !request.prompt.none => {}
+                AccessRefusal::RegistrationUnconfirmed | AccessRefusal::EmailUnverified
+                    if !request.prompt.none => {}
                 AccessRefusal::NotAllowed => {
                     let error = self.0.stores.refuse_at_client(&event, client).await;
                     if request.prompt.none {

@@ -42,7 +42,7 @@ impl OwnAccountService {
     ///
     /// # Errors
     /// `forbidden` unless [`Self::owns_address`]; `reauthentication_required`, `too_many_requests`, `invalid_token`,
-    /// `upgrade_pending`, `storage_unavailable`.
+    /// `email_unverified`, `upgrade_pending`, `storage_unavailable`.
     pub async fn begin_address_change(
         &self,
         requester: &Requester,
@@ -62,6 +62,10 @@ impl OwnAccountService {
         let FreshAccount { mut work, entry, user, .. } = self.begin_fresh(principal).await?;
         if self.is_address_managed(&mut work, &entry.tenant, &user).await? {
             return Err(Error::new(Code::Forbidden).detail("the address is set where the account comes from"));
+        }
+        // Another email address does not prove the one that allowed the registration.
+        if user.is_registration_unconfirmed() {
+            return Err(Code::EmailUnverified.into());
         }
         let (tenant, old) = (&entry.tenant, Recipient::of(Some(&user), &user.email, requester.language));
         // Without the name, which would be the sender's own text to a stranger.

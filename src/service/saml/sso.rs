@@ -345,7 +345,10 @@ fn attributes_of(settings: &SamlApplication) -> Vec<(&str, SamlValue)> {
 fn is_unconfirmed(client: &Client, settings: &SamlApplication, user: &User) -> bool {
     let is_told = settings.name_id == SamlValue::Email
         || attributes_of(settings).iter().any(|(_, value)| *value == SamlValue::Email);
-    !user.email_verified && (client.require_verified_email || is_told && !user.email.is_placeholder())
+    !user.email_verified
+        && (user.must_confirm_email
+            || client.require_verified_email
+            || is_told && !user.email.is_placeholder())
 }
 
 fn values_of(user: &User, roles: &[Role], value: SamlValue) -> Vec<String> {

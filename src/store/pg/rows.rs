@@ -112,6 +112,7 @@ impl DomainRow for User {
             custom: custom.0,
             status: parsed(row, "status")?,
             email_verified: row.try_get("email_verified")?,
+            must_confirm_email: row.try_get("must_confirm_email")?,
             sys_admin: row.try_get("sys_admin")?,
             failed_logins: unsigned(row, "failed_logins")?,
             locked_until: optional_moment(row, "locked_until")?,

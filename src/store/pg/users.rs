@@ -32,7 +32,7 @@ pub struct FailedLogins {
 macro_rules! user_columns {
     () => {
         "id, email, username, password_hash, given_name, family_name, picture, locale, custom, status, email_verified, sys_admin, \
-         failed_logins, locked_until, created_at, updated_at, last_login_at, directory, login_name"
+         failed_logins, locked_until, created_at, updated_at, last_login_at, directory, login_name, must_confirm_email"
     };
 }
 pub(super) use user_columns;
@@ -57,13 +57,18 @@ const FIND_BY_EMAIL: &str = select!("tenant = $1 AND email_key = $2");
 const IS_MANAGED: &str = "SELECT EXISTS (SELECT 1 FROM users WHERE tenant = $1 AND id = $2 AND directory IS NOT NULL) \
     OR EXISTS (SELECT 1 FROM scim_users WHERE tenant = $1 AND user_id = $2)";
 
+const CONFIRMS_BY_CODE: &str = "SELECT EXISTS (SELECT 1 FROM users WHERE tenant = $1 AND id = $2 \
+        AND (directory IS NOT NULL OR must_confirm_email)) \
+    OR EXISTS (SELECT 1 FROM scim_users WHERE tenant = $1 AND user_id = $2)";
+
 macro_rules! insert {
     ($conflict:literal) => {
         concat!(
             "INSERT INTO users (tenant, id, email, email_key, password_hash, given_name, family_name, picture, ",
             "locale, custom, status, email_verified, failed_logins, locked_until, created_at, updated_at, ",
-            "last_login_at, sys_admin, given_key, family_key) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, ",
-            "$12, $13, $14, $15, $16, $17, $18, $19, $20)",
+            "last_login_at, sys_admin, given_key, family_key, must_confirm_email) ",
+"VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, ",
+            "$12, $13, $14, $15, $16, $17, $18, $19, $20, $21)",
             $conflict
         )
     };
@@ -73,8 +78,10 @@ const INSERT: &str = insert!("");
 const INSERT_UNLESS_TAKEN: &str = insert!(" ON CONFLICT (tenant, email_key) DO NOTHING");
 
 // `updated_at` serves as version. It always grows, even within one millisecond.
+// A registration that was confirmed stays so when the email address changes.
 const UPDATE: &str = "UPDATE users SET email = $3, email_key = $4, given_name = $5, family_name = $6, \
     picture = $7, locale = $8, custom = $9, status = $10, email_verified = $11, given_key = $14, family_key = $15, \
+    must_confirm_email = must_confirm_email AND NOT email_verified, \
     updated_at = GREATEST($13, updated_at + interval '1 millisecond') \
     WHERE tenant = $1 AND id = $2 AND updated_at = $12 RETURNING updated_at";
 
@@ -155,6 +162,11 @@ impl Users<'_> {
         statement!(self.0, "users.is_managed", sqlx::query_scalar(IS_MANAGED), [id.0], fetch_one)
     }
 
+    /// Whether the account [is managed](Self::is_managed), or must confirm its registration.
+    pub async fn confirms_by_code(&mut self, id: UserId) -> Result<bool, StoreError> {
+        statement!(self.0, "users.confirms_by_code", sqlx::query_scalar(CONFIRMS_BY_CODE), [id.0], fetch_one)
+    }
+
     /// Adds an account. `EmailTaken` if the tenant has one with this address. The database decides, so of two
     /// concurrent registrations one succeeds.
     pub async fn insert(&mut self, user: &User) -> Result<(), StoreError> {
@@ -192,7 +204,8 @@ impl Users<'_> {
             .bind(user.last_login_at.map(to_db))
             .bind(user.sys_admin)
             .bind(user.given_name.as_deref().map(name_key))
-            .bind(user.family_name.as_deref().map(name_key));
+            .bind(user.family_name.as_deref().map(name_key))
+            .bind(user.must_confirm_email);
         Ok(call.run(query.execute(connection)).await?.rows_affected() == 1)
     }
 

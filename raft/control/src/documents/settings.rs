@@ -142,6 +142,10 @@ object! {
         social_providers / "socialProviders": BTreeMap<String, SocialProvider> = BTreeMap::new();
         /// Whether users can create their own accounts. If this is false, administrators create them. Default: true.
         self_registration / "selfRegistration": bool = true, since REGISTRATION_FORMAT;
+        /// The domains whose email addresses can register, also by a first login at an identity provider. Such a user
+        /// must confirm the email address before using any application. Default: any domain, without confirmation.
+        registration_domains / "registrationDomains": Vec<String>
+            [TextRule::Domain("corp.example")] = Vec::new(), since ACCESS_FORMAT;
         /// The defaults of new clients. With `compatible`, PKCE is optional for a confidential client, and a client
         /// without `scopes` gets the usual scopes. With `strict`, a new client requires PKCE and has no scopes. A new
         /// tenant gets the value of `CLIENT_DEFAULTS`.

@@ -7,7 +7,8 @@ paths:
       description: >-
         A password that violates the tenant's password policy is answered with 422 and one error for each rule: `too_short`,
         `too_long`, `needs_upper`, `needs_lower`, `needs_digit`, `needs_symbol`, `blacklisted`, `common`, `same_as_account`,
-        `contains_context`, `predictable`.
+        `contains_context`, `predictable`. An email address outside the tenant's `registrationDomains` gets the error
+        `domain_not_allowed`. With that setting, the user gets tokens only after confirming the email address.
       security: []
       x-codes: [unauthorized_client, tenant_not_found, client_not_found, tenant_suspended, client_disabled, provider_not_allowed, registration_closed, email_taken, tenant_db_missing, tenant_db_error]
       requestBody:

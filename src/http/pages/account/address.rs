@@ -51,6 +51,7 @@ pub(super) async fn submit(
                 Code::ValidationFailed => Some((StatusCode::BAD_REQUEST, "email_wrong")),
                 Code::InvalidMailToken => Some((StatusCode::BAD_REQUEST, "email_code_wrong")),
                 Code::EmailTaken => Some((StatusCode::CONFLICT, "email_taken")),
+                Code::EmailUnverified => Some((StatusCode::FORBIDDEN, "address_unconfirmed")),
                 Code::Forbidden => Some((StatusCode::FORBIDDEN, "address_managed")),
                 _ => factor_error(&error),
             };

@@ -114,8 +114,9 @@ async fn overview(state: &AppState, page: &AccountPage) -> Result<Value> {
         let title = text(visit.language, &format!("account_{name}_title"));
         context! { to => visit.link_to(&format!("account/{name}")), title, about => text(visit.language, about) }
     });
-    let by_code =
-        has_links && !user.email_verified && state.own_account.confirms_by_code(&page.principal()).await?;
+    let by_code = (has_links || user.must_confirm_email)
+        && !user.email_verified
+        && state.own_account.confirms_by_code(&page.principal()).await?;
     Ok(context! {
         name => user.name(),
         has_address => !user.email.is_placeholder(),

@@ -22,6 +22,7 @@ use crate::audit::{AccountAction, AccountEvent};
 use crate::delivery::mail::Recipient;
 use crate::limits::LimitedAction;
 use crate::login::LoginService;
+use crate::login::register::is_in_registration_domains;
 use crate::{Code, Error, Result};
 
 /// Attempts when others change the account at the same time.
@@ -122,10 +123,16 @@ impl LoginService {
                 return Ok(LinkedAccount { work, user, action: None, mail: None });
             }
             let (email, doubt) = self.address_of_newcomer(arrival)?;
-            let closed = !arrival.entry.tenant.settings.self_registration;
-            let is_closed = || {
-                arrival.refuse(Code::RegistrationClosed, "selfRegistration is off, and no account is linked")
+            let tenant = &arrival.entry.tenant;
+            let (closed, why_closed) = if tenant.settings.self_registration {
+                (
+                    !is_in_registration_domains(tenant, &email),
+                    "the email address is outside registrationDomains, and no account is linked",
+                )
+            } else {
+                (true, "selfRegistration is off, and no account is linked")
             };
+            let is_closed = || arrival.refuse(Code::RegistrationClosed, why_closed);
             // Refuse before looking up the address: a provider that is not trusted with addresses must not learn which ones
             // have an account.
             if closed && (doubt.is_some() || !arrival.provider.settings.link_by_email) {
@@ -182,10 +189,10 @@ impl LoginService {
     }
 
     /// An address from a provider or a directory that nobody vouched for gets a code in place of a link. Else anybody could name a victim's
-    /// address at a lax provider, and the victim's click would make it true.
+    /// address at a lax provider, and the victim's click would make it true. The same holds for `registrationDomains`.
     pub(crate) async fn confirms_by_code(&self, work: &mut UnitOfWork, user: UserId) -> Result<bool> {
         Ok(self.all_nodes_know_codes()
-            && (work.identities().has_unproven(user).await? || work.users().is_managed(user).await?))
+            && (work.identities().has_unproven(user).await? || work.users().confirms_by_code(user).await?))
     }
 
     /// A node of e250931 would mail a link in place of a code, and knows neither the notices nor ended links.
@@ -242,7 +249,8 @@ impl LoginService {
         let id = UserId(rng::uuid(self.0.rng.as_ref()));
         // Only a provider that is trusted with addresses verifies one.
         let email_verified = arrival.provider.settings.link_by_email && !is_doubtful;
-        let mut user = User { email_verified, ..User::new(id, email, None, now) };
+        let must_confirm_email = !arrival.entry.tenant.settings.registration_domains.is_empty();
+        let mut user = User { email_verified, must_confirm_email, ..User::new(id, email, None, now) };
         describe(&mut user, arrival.identity);
         if !work.users().insert_unless_taken(&user).await? {
             return Ok(None);
@@ -252,7 +260,7 @@ impl LoginService {
         }
         work.roles().join_groups(&[id], &arrival.entry.tenant.default_groups(), now).await?;
         let mut mail = None;
-        if is_doubtful {
+        if is_doubtful || user.is_registration_unconfirmed() {
             let (tenant, to) = (
                 &arrival.entry.tenant,
                 Recipient::of(Some(&user), &user.email, arrival.event.requester.language),

@@ -66,6 +66,8 @@ impl LoginService {
                 user.email_verified |= had_the_address;
                 last.email = told.email;
             }
+            // Another email address does not prove the one that allowed the registration.
+            Some(_) if user.is_registration_unconfirmed() => {}
             // Somebody else has confirmed the address, and the account is theirs.
             Some(_) if user.email_verified && work.identities().has_unproven(user.id).await? => {}
             Some(email) if had_the_address => match work.users().find_by_email(&email).await? {

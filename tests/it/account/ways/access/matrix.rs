@@ -63,7 +63,10 @@ fn is_open(method: &FirstFactor, point: AccessPoint, reason: Reason) -> bool {
         AccessRefusal::NotAllowed => matches!(point, BrowserLogin | AccountPages | Console),
         AccessRefusal::SsoOnly => is_directory,
         // A login at a provider or directory that vouches for the email address confirms it again.
-        AccessRefusal::EmailUnverified if point == TokenLogin => *method != FirstFactor::Password,
+        AccessRefusal::RegistrationUnconfirmed | AccessRefusal::EmailUnverified if point == TokenLogin => {
+            *method != FirstFactor::Password
+        }
+        AccessRefusal::RegistrationUnconfirmed => matches!(point, BrowserLogin | AccountPages),
         AccessRefusal::EmailUnverified => !matches!(point, Authorize | CodeExchange | Saml),
         // The user sets MFA up on the account pages, and needs a session for that.
         AccessRefusal::MfaRequired => method.is_two_factors() || matches!(point, AccountPages | BrowserLogin),
@@ -310,6 +313,13 @@ impl Matrix {
                 sqlx::query(link).bind(owner).execute(&mut world.db.connection().await).await.unwrap();
             }
             AccessRefusal::SsoOnly => drop(world.sql("DELETE FROM identities WHERE issuer = 'owner'").await),
+            AccessRefusal::RegistrationUnconfirmed => {
+                sql(
+                    "UPDATE users SET must_confirm_email = true, email_verified = false",
+                    "UPDATE users SET must_confirm_email = false, email_verified = true",
+                )
+                .await;
+            }
             AccessRefusal::EmailUnverified => {
                 sql("UPDATE users SET email_verified = false", "UPDATE users SET email_verified = true")
                     .await;

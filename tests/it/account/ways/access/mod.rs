@@ -9,6 +9,7 @@ mod links;
 mod lost_access;
 mod matrix;
 mod model;
+mod registration_domains;
 mod restricted_clients;
 mod sessions;
 
