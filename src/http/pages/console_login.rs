@@ -51,7 +51,7 @@ pub(super) async fn hand_over(
         Some(login)
             if is_weak && state.own_account.mfa_status(&login.principal()).await?.methods.is_empty() =>
         {
-            return Ok(redirect(&request.link_and_return("account/security", None, None))?);
+            return Ok(redirect(&request.link_and_return("account/mfa", None, here.as_ref()))?);
         }
         Some(login) if is_enough && (!must_be_fresh || state.console.is_fresh(&login).await?) => login,
         former => {

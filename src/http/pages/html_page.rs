@@ -43,6 +43,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "account_delete.html",
     "account_denied.html",
     "account_email.html",
+    "account_mfa.html",
     "account_passkeys.html",
     "account_password.html",
     "account_phone.html",
@@ -70,6 +71,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "register.html",
     "reset.html",
     "setup.html",
+    "totp_secret.html",
     "verify_email.html",
 ];
 

@@ -128,6 +128,7 @@ async fn go_on(
             ("login", client_id)
         }
         SsoOutcome::NotAllowed(client_id) => ("account/denied", client_id),
+        SsoOutcome::NeedsMfa(client_id) => ("account/mfa", client_id),
         SsoOutcome::ConfirmAddress(client_id) => ("account/email", client_id),
     };
     let here = format!("{}?{}", visit.path, query.unwrap_or_default()).parse::<ReturnTo>();

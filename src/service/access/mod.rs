@@ -103,7 +103,9 @@ impl AccessPolicy {
         let is_admin = self.holds_admin_role(&entry.tenant, user, &facts.roles);
         let roles = facts.roles.of_account(&entry.tenant);
         let holds = |name: &String| is_admin && name == Role::ADMIN || roles.contains(name.as_str());
-        if roles_that_lack_mfa(request).any(holds) {
+        if entry.tenant.settings.requires_mfa() && lacks_mfa(request)
+            || roles_that_lack_mfa(request).any(holds)
+        {
             return Err(AccessRefusal::MfaRequired);
         }
         if !point.administers() {
@@ -203,9 +205,13 @@ impl AccessPolicy {
     }
 }
 
+fn lacks_mfa(request: &AccessRequest<'_>) -> bool {
+    !request.point.is_open_without_mfa() && !has_both_factors(request.amr)
+}
+
 /// The roles whose holders need a second factor that this session lacks.
 fn roles_that_lack_mfa<'a>(request: &AccessRequest<'a>) -> impl Iterator<Item = &'a String> {
-    let is_lacking = !request.point.is_open_without_mfa() && !has_both_factors(request.amr);
+    let is_lacking = lacks_mfa(request);
     let of_tenant = request.entry.tenant.settings.logins.iter().flat_map(|logins| &logins.two_factor_roles);
     let of_client = request.client.into_iter().flat_map(|client| &client.two_factor_roles);
     of_tenant.chain(of_client).filter(move |_| is_lacking)

@@ -23,7 +23,7 @@ pub enum AccessRefusal {
     NotAllowed,
     /// The client needs a confirmed email address.
     EmailUnverified,
-    /// A role of the user needs a second factor, and the session has none.
+    /// The tenant or a role of the user needs a second factor, and the session has none.
     MfaRequired,
     /// The user administers nothing.
     NoAdministrator,
@@ -68,7 +68,7 @@ impl AccessRefusal {
             Self::SsoOnly => "the user logs in at their identity provider only",
             Self::NotAllowed => "the user has no group or role that the application allows",
             Self::RegistrationUnconfirmed | Self::EmailUnverified => "the email address is not confirmed",
-            Self::MfaRequired => "a role of the user needs a second factor",
+            Self::MfaRequired => "the tenant or a role of the user needs a second factor",
             Self::NoAdministrator => "not an administrator",
         }
     }
@@ -117,9 +117,9 @@ impl From<AccessRefusal> for Error {
             AccessRefusal::EmailUnverified => error.detail(
                 "the e-mail address must be confirmed first: `/v1/auth/verify-email/start` mails a new link",
             ),
-            AccessRefusal::MfaRequired => error.detail(
-                "a role of this account needs a second factor: the person must set one up at /account",
-            ),
+            AccessRefusal::MfaRequired => {
+                error.detail("this account needs a second factor: the user must set one up at /account")
+            }
             AccessRefusal::NoAdministrator => error.detail("this account has no administrator's role"),
             _ => error,
         }

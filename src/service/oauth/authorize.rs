@@ -153,7 +153,7 @@ impl OAuthService {
 
     async fn decide(&self, asked: &AuthorizeInput<'_>, proven: &CheckedClient) -> Result<AuthorizeOutcome> {
         let (params, tenant_client) = (asked.params, &proven.tenant_client);
-        let mut request = proven.parse(params)?;
+        let request = proven.parse(params)?;
         let now = self.0.clock.now();
         let begun = self.began_at(asked, tenant_client, now);
         let login = self.current_login(asked, tenant_client).await?;
@@ -163,12 +163,10 @@ impl OAuthService {
             return Err(another_person_expected());
         }
         let login = login.filter(|login| !another(login));
-        if login.as_ref().is_some_and(|login| login.lacks_mfa) {
-            request.two_factors = TwoFactors::Required;
-        }
         // The person has just shown every factor they have. Another login would not help.
-        let weak =
-            |login: &CurrentLogin| request.two_factors == TwoFactors::Required && !login.has_two_factors();
+        let weak = |login: &CurrentLogin| {
+            request.two_factors == TwoFactors::Required && !login.has_two_factors() && !login.lacks_mfa
+        };
         let answered = login.as_ref().is_some_and(|login| login.began_after(begun));
         if answered && login.as_ref().is_some_and(weak) {
             let detail = "the application insists on a second factor: the person must set one up at /account";
@@ -284,7 +282,9 @@ impl OAuthService {
             user: &user,
             amr: &login.amr,
         };
-        if let Err(refusal) = self.0.access.check(&mut work, &access).await? {
+        let verdict = self.0.access.check(&mut work, &access).await?;
+        // A login that lacks MFA was not compared with the request's `acr`, and the user may have lost the role since.
+        if let Some(refusal) = verdict.err().or(login.lacks_mfa.then_some(AccessRefusal::MfaRequired)) {
             work.rollback();
             match refusal {
                 AccessRefusal::RegistrationUnconfirmed | AccessRefusal::EmailUnverified
@@ -296,6 +296,14 @@ impl OAuthService {
                     }
                     let prompt = self.login_prompt(asked, proven, request, begun.unwrap_or(now))?;
                     return Ok(AuthorizeOutcome::NotAllowed(prompt, error));
+                }
+                AccessRefusal::MfaRequired if request.prompt.none => {
+                    let detail = "the user needs a second factor: ask again without prompt=none";
+                    return Err(Error::new(Code::LoginRequired).detail(detail));
+                }
+                AccessRefusal::MfaRequired => {
+                    let prompt = self.login_prompt(asked, proven, request, begun.unwrap_or(now))?;
+                    return Ok(AuthorizeOutcome::NeedsMfa(prompt));
                 }
                 AccessRefusal::UserDisabled | AccessRefusal::UserLocked => {
                     return Err(Code::LoginRequired.into());

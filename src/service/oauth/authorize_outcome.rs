@@ -92,6 +92,8 @@ pub enum AuthorizeOutcome {
     LogIn(LoginPrompt),
     /// The person must confirm their e-mail address first.
     ConfirmAddress(LoginPrompt),
+    /// The user must set up or show a second factor first.
+    NeedsMfa(LoginPrompt),
     /// The client does not allow the user, who can log in with another account.
     NotAllowed(LoginPrompt, Error),
     /// The person must consent first.

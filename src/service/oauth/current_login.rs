@@ -33,7 +33,7 @@ pub(super) struct CurrentLogin {
     /// When the person was authenticated. A provider may have done so before the session began.
     auth_time: Timestamp,
     pub(super) amr: Vec<String>,
-    /// Whether a role of the user needs a second factor that the login lacks.
+    /// Whether the user needs a second factor that the login lacks. The decision about the code then asks for it.
     pub(super) lacks_mfa: bool,
 }
 
@@ -113,7 +113,10 @@ impl CurrentLogin {
         let again = !request.prompt.login || shown;
         let new = !request.prompt.create || answered;
         // A person without a second factor was asked once and is let in.
-        let strong = request.two_factors == TwoFactors::NotRequested || answered || self.has_two_factors();
+        let strong = request.two_factors == TwoFactors::NotRequested
+            || answered
+            || self.lacks_mfa
+            || self.has_two_factors();
         young && again && new && strong
     }
 

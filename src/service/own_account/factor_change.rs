@@ -30,7 +30,7 @@ pub(super) struct FreshAccount {
     pub(super) entry: Arc<TenantEntry>,
     pub(super) person: TokenPerson,
     pub(super) user: User,
-    had_factor: bool,
+    pub(super) had_factor: bool,
 }
 
 impl OwnAccountService {
@@ -123,6 +123,11 @@ impl OwnAccountService {
         self.end_other_logins(&mut work, person).await?;
         let has_another = self.has_factor(&mut work, tenant, user).await?;
         if !has_another {
+            // The first factor alone could then set up the next one.
+            if tenant.settings.requires_mfa() {
+                return Err(Error::new(Code::UnmetAuthenticationRequirements)
+                    .detail("the tenant requires MFA: add another second factor first"));
+            }
             work.recovery_codes().delete(user.id).await?;
         }
         let kind = if has_another { MailKind::FactorRemoved } else { MailKind::MfaOff };
@@ -149,7 +154,12 @@ impl OwnAccountService {
         drop_pending_logins_and_trust(work, person.user).await
     }
 
-    async fn has_factor(&self, work: &mut UnitOfWork, tenant: &Tenant, user: &User) -> Result<bool> {
+    pub(super) async fn has_factor(
+        &self,
+        work: &mut UnitOfWork,
+        tenant: &Tenant,
+        user: &User,
+    ) -> Result<bool> {
         self.0.factors.of_account(work, tenant, user).await?.has_own_factor().await
     }
 

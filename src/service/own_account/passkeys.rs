@@ -58,7 +58,18 @@ impl OwnAccountService {
         answer: &PasskeyAnswer,
         name: Option<&str>,
     ) -> Result<NewRecoveryCodes> {
-        let mut account = self.begin_fresh(principal).await?;
+        let account = self.begin_fresh(principal).await?;
+        Box::pin(self.commit_passkey(account, requester, principal, answer, name)).await
+    }
+
+    pub(super) async fn commit_passkey(
+        &self,
+        mut account: FreshAccount,
+        requester: &Requester,
+        principal: &Principal,
+        answer: &PasskeyAnswer,
+        name: Option<&str>,
+    ) -> Result<NewRecoveryCodes> {
         let name = name
             .and_then(clean)
             .unwrap_or_else(|| device(requester.language, requester.user_agent.as_deref()));

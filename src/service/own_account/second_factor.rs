@@ -164,10 +164,22 @@ impl OwnAccountService {
         code: &TotpCode,
         form: RecoveryCodeForm,
     ) -> Result<Vec<SecretString>> {
+        self.verify_first_code(requester, principal, code, form, false).await
+    }
+
+    /// With `completes_login`, an account without a second factor also gets the code counted for its browser session.
+    pub(super) async fn verify_first_code(
+        &self,
+        requester: &Requester,
+        principal: &Principal,
+        code: &TotpCode,
+        form: RecoveryCodeForm,
+        completes_login: bool,
+    ) -> Result<Vec<SecretString>> {
         let person = person_of(principal)?;
         let event = event(requester, AccountAction::MfaEnable, &person, principal);
         let account = LimitedAccount::User(&person.tenant, person.user);
-        let activated = Box::pin(self.activate_totp(&event, &person, code, form));
+        let activated = Box::pin(self.activate_totp(&event, &person, code, form, completes_login));
         let activated =
             self.0.login.guess_within_limits(LimitedAction::MfaVerify, requester, account, activated).await;
         self.0.login.audit_result(&event, activated).await
@@ -179,6 +191,7 @@ impl OwnAccountService {
         person: &TokenPerson,
         code: &TotpCode,
         form: RecoveryCodeForm,
+        completes_login: bool,
     ) -> AuditedResult<Vec<SecretString>> {
         let view = self.0.plane.view();
         let tenant = &view.tenant(&person.tenant).ok_or(Code::InvalidToken)?.tenant;
@@ -198,6 +211,9 @@ impl OwnAccountService {
         // Sessions before devices, in the same order as all other code, to prevent deadlocks.
         let reason = RevocationReason::MfaChanged;
         work.refresh_tokens().revoke_others_of_user(user.id, person.session, now, reason).await?;
+        if completes_login && !self.has_factor(&mut work, tenant, &user).await? {
+            self.add_factor_to_session(&mut work, person, TotpKind::AMR).await?;
+        }
         work.totp().activate(user.id, enrolment.id, &enrolment.secret, step, now).await?;
         drop_pending_logins_and_trust(&mut work, user.id).await?;
         let mut account = self.0.factors.of_account(&mut work, tenant, &user).await?;

@@ -70,6 +70,8 @@ pub enum SsoOutcome {
     LogIn { client_id: ClientId, two_factors: bool },
     /// It comes back after the person has confirmed their address.
     ConfirmAddress(ClientId),
+    /// It comes back after the user has set up or shown a second factor.
+    NeedsMfa(ClientId),
     /// It shows that the application does not allow the user.
     NotAllowed(ClientId),
 }
@@ -177,6 +179,9 @@ impl SamlService<'_> {
                     Err(error) if error.code() == Code::AccessDenied => {
                         SsoOutcome::NotAllowed(client_id.clone())
                     }
+                    Err(error) if error.code() == Code::UnmetAuthenticationRequirements => {
+                        SsoOutcome::NeedsMfa(client_id.clone())
+                    }
                     answered => return answered,
                 },
             },
@@ -223,7 +228,8 @@ impl SamlService<'_> {
                     .detail("the person's provider did not ask them to log in again"),
             ));
         }
-        let is_weak = lacks_mfa || request.two_factors && !login.has_both_factors();
+        // The decision about the assertion asks for a factor that the tenant or a role requires.
+        let is_weak = !lacks_mfa && request.two_factors && !login.has_both_factors();
         let detail = "the application insists on a second factor: the person must set one up at /account";
         Ok(is_weak.then(|| Error::new(Code::UnmetAuthenticationRequirements).detail(detail)))
     }
@@ -257,6 +263,10 @@ impl SamlService<'_> {
             return Err(self.parts.stores.refuse_at_client(&event, client).await);
         }
         verdict?;
+        // The user may have lost the role that needs MFA since `shortcoming` left this to the verdict.
+        if checked.request.two_factors && !login.has_both_factors() {
+            return Err(AccessRefusal::MfaRequired.into());
+        }
         let user = &if user.username.is_some() {
             user.clone()
         } else {

@@ -31,6 +31,8 @@ const INSERT: &str = "INSERT INTO browser_sessions (tenant, id, token_hash, user
 const EXTEND: &str = "UPDATE browser_sessions SET expires_at = GREATEST(expires_at, $3) \
     WHERE tenant = $1 AND token_hash = $2 AND revoked_at IS NULL";
 
+const SET_AMR: &str = "UPDATE browser_sessions SET amr = $3 WHERE tenant = $1 AND id = $2";
+
 const FIND: &str = "SELECT b.tenant, b.id, COALESCE(b.sid, b.id) AS sid, b.user_id, b.client_uuid, b.client_id, b.amr, b.auth_time, b.created_at, \
     b.expires_at FROM browser_sessions b \
     WHERE b.tenant = $1 AND b.token_hash = $2 AND b.revoked_at IS NULL AND b.expires_at > $3";
@@ -149,6 +151,13 @@ impl BrowserSessions<'_> {
         let (connection, tenant, call) = self.0.call("browser_sessions.extend")?;
         let query = sqlx::query(EXTEND).bind(tenant.as_str()).bind(hash.0.as_slice()).bind(to_db(end));
         call.run(query.execute(connection)).await?;
+        Ok(())
+    }
+
+    /// Replaces the factors that a session has shown.
+    pub async fn set_amr(&mut self, id: FamilyId, amr: &[String]) -> Result<(), StoreError> {
+        let (connection, tenant, call) = self.0.call("browser_sessions.set_amr")?;
+        call.run(sqlx::query(SET_AMR).bind(tenant.as_str()).bind(id.0).bind(amr).execute(connection)).await?;
         Ok(())
     }
 

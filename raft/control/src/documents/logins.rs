@@ -6,6 +6,7 @@ use super::SecretField;
 use super::declare::object;
 use super::value::{TextRule, choices};
 use crate::Sealed;
+use crate::format::ACCESS_FORMAT;
 use crate::validate::DocumentErrors;
 
 object! {
@@ -15,6 +16,9 @@ object! {
         password: bool = true;
         /// Whether users can log in with a code that they receive by email. Default: false.
         mail_code / "mailCode": bool = false;
+        /// Whether all users need MFA at every application and in the console. A user without a second factor sets one
+        /// up during the login. Default: false.
+        require_mfa / "requireMfa": bool = false, since ACCESS_FORMAT;
         /// The roles whose users need MFA at every application and in the console.
         two_factor_roles / "twoFactorRoles": Vec<String> [TextRule::Short("finance")] = Vec::new();
     }

@@ -200,6 +200,11 @@ impl TenantSettings {
         self.budgets.clone().unwrap_or_default()
     }
 
+    /// Whether all users need MFA.
+    pub fn requires_mfa(&self) -> bool {
+        self.logins.as_ref().is_some_and(|logins| logins.require_mfa)
+    }
+
     /// The domain that passkeys are made for, if they are switched on.
     pub fn passkey_domain(&self) -> Option<&str> {
         self.passkeys.as_ref().filter(|passkeys| passkeys.enabled)?.rp_id.as_deref()

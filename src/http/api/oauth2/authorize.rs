@@ -121,6 +121,7 @@ pub(crate) fn client_response(
         AuthorizeOutcome::LogIn(_)
         | AuthorizeOutcome::NotAllowed(..)
         | AuthorizeOutcome::ConfirmAddress(_)
+        | AuthorizeOutcome::NeedsMfa(_)
         | AuthorizeOutcome::Consent(_) => Err(decision),
     }
 }
@@ -139,7 +140,9 @@ pub(crate) fn outcome_response(
         {
             Err(error.into())
         }
-        AuthorizeOutcome::LogIn(_) if program => Err(ApiError::from(Code::LoginRequired)),
+        AuthorizeOutcome::LogIn(_) | AuthorizeOutcome::NeedsMfa(_) if program => {
+            Err(ApiError::from(Code::LoginRequired))
+        }
         AuthorizeOutcome::ConfirmAddress(_) if program => Err(ApiError::from(Code::EmailUnverified)),
         AuthorizeOutcome::Consent(_) if program => Err(ApiError::from(Code::ConsentRequired)),
         AuthorizeOutcome::NotAllowed(_, error) if program => Err(error.into()),
@@ -154,6 +157,9 @@ pub(crate) fn outcome_response(
         }
         AuthorizeOutcome::ConfirmAddress(page) => {
             Ok(redirect(&relative_address(from, &page_address("account/email", &page)))?)
+        }
+        AuthorizeOutcome::NeedsMfa(page) => {
+            Ok(redirect(&relative_address(from, &page_address("account/mfa", &page)))?)
         }
         AuthorizeOutcome::Consent(page) => Ok(redirect(&relative_address(from, &consent_page(&page)))?),
         answer => match client_response(answer) {

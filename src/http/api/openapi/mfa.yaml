@@ -108,7 +108,7 @@ paths:
       description: This also deletes the recovery codes. All other sessions end, and no device is trusted any more.
       security: [{owner: []}]
       x-codes:
-        [insufficient_scope, mfa_not_enabled, invalid_credentials, invalid_mfa_code, account_locked, account_disabled, tenant_db_missing,
+        [unmet_authentication_requirements, insufficient_scope, mfa_not_enabled, invalid_credentials, invalid_mfa_code, account_locked, account_disabled, tenant_db_missing,
          tenant_db_error]
       requestBody:
         required: true

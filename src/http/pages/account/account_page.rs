@@ -73,9 +73,11 @@ impl FromRequestParts<AppState> for AccountPage {
             (None, Some(_)) => visit.find_tenant().ok().map(|hosted| hosted.slug().clone()),
             (named, _) => named,
         };
-        // Nobody needs a way back to the overview. The other two are part of a login, which leads there again.
+        // Nobody needs a way back to the overview. The others are part of a login, which leads there again.
         let is_target = |here: &ReturnTo| {
-            !["/account", "/account/email", "/account/denied"].iter().any(|page| here.path().ends_with(page))
+            !["/account", "/account/email", "/account/mfa", "/account/denied"]
+                .iter()
+                .any(|page| here.path().ends_with(page))
         };
         let here = parts.uri.path().parse::<ReturnTo>().ok().filter(is_target);
         let sessions = visit.sessions();
@@ -214,6 +216,7 @@ pub(super) fn account_error(error: &Error) -> Option<FormError> {
         Code::InvalidMfaCode => Some((StatusCode::UNAUTHORIZED, "mfa_wrong")),
         Code::MfaRequired => Some((StatusCode::UNAUTHORIZED, "code_needed")),
         Code::ReauthenticationRequired => Some((StatusCode::UNAUTHORIZED, "confirm_yourself")),
+        Code::UnmetAuthenticationRequirements => Some((StatusCode::FORBIDDEN, "factor_is_last")),
         Code::AccountLocked => Some(locked(error)),
         Code::TooManyRequests => Some((StatusCode::TOO_MANY_REQUESTS, "too_many")),
         Code::Busy => Some((StatusCode::SERVICE_UNAVAILABLE, "busy")),

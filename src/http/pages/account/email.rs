@@ -70,7 +70,7 @@ pub(super) async fn submit(
     Ok(if by_code { shown } else { look_again(&page, shown)? })
 }
 
-fn go_on(page: &AccountPage) -> Result<Response> {
+pub(super) fn go_on(page: &AccountPage) -> Result<Response> {
     let (language, to) = (page.request.language, page.request.target());
     let title = text(language, "one_moment");
     HtmlPage { go_to: Some(&to), ..HtmlPage::new(language, Some(&page.tenant), title) }.show_message("")

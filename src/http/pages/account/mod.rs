@@ -10,6 +10,7 @@ mod apps;
 mod delete;
 mod denied;
 mod email;
+mod mfa;
 mod passkeys;
 mod password;
 mod phone;
@@ -43,6 +44,7 @@ pub(super) fn surface() -> Surface<AppState> {
         .form_page(tenant_paths!("/account/email"), email::show, email::submit)
         .form_page(tenant_paths!("/account/password"), password::show, password::submit)
         .form_page(tenant_paths!("/account/security"), security::show, security::submit)
+        .form_page(tenant_paths!("/account/mfa"), mfa::show, mfa::submit)
         .form_page(tenant_paths!("/account/address"), address::show, address::submit)
         .form_page(tenant_paths!("/account/passkeys"), passkeys::show, passkeys::submit)
         .form_page(tenant_paths!("/account/phone"), phone::show, phone::submit)

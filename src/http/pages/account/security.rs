@@ -138,7 +138,7 @@ async fn submit_form(
 }
 
 /// What the page shows of the secret in an `otpauth` link, whose set-up `began` then.
-fn secret_values(link: &str, began: Timestamp) -> Result<Value> {
+pub(super) fn secret_values(link: &str, began: Timestamp) -> Result<Value> {
     let url = Url::parse(link).ok().filter(|url| url.scheme() == "otpauth").ok_or_else(nothing_to_do)?;
     let (_, secret) = url.query_pairs().find(|(name, _)| name == "secret").ok_or_else(nothing_to_do)?;
     Ok(

@@ -38,6 +38,8 @@ macro_rules! every {
 enum Reason {
     None,
     Refusal(AccessRefusal),
+    /// `requireMfa`, which refuses as a role that needs MFA does.
+    MfaForAll,
     /// An administrator removes the link. It stands last, because it is not undone.
     LinkRemoved,
 }
@@ -52,6 +54,7 @@ fn is_open(method: &FirstFactor, point: AccessPoint, reason: Reason) -> bool {
         Reason::None => return true,
         Reason::LinkRemoved => return !is_directory && !matches!(method, FirstFactor::Provider(_)),
         Reason::Refusal(refusal) => refusal,
+        Reason::MfaForAll => AccessRefusal::MfaRequired,
     };
     match refusal {
         AccessRefusal::TenantSuspended
@@ -342,6 +345,7 @@ impl Matrix {
         let (world, held) = (&self.mailing.world, self.credentials(method).await);
         match reason {
             Reason::None => {}
+            Reason::MfaForAll => world.set(json!({"logins": {"requireMfa": true}})).await,
             Reason::Refusal(refusal) => self.set(method, refusal, true).await,
             Reason::LinkRemoved => {
                 for kind in ["provider", "ldap"] {
@@ -364,6 +368,9 @@ impl Matrix {
                 wrong.push(format!("{method:?} at {point:?} with {reason:?}: accepted is {accepted:?}"));
             }
         }
+        if reason == Reason::MfaForAll {
+            world.set(json!({"logins": {"requireMfa": false}})).await;
+        }
         if let Reason::Refusal(refusal) = reason {
             self.set(method, refusal, false).await;
         }
@@ -377,8 +384,10 @@ async fn every_login_method_meets_every_access_point_with_every_reason_to_refuse
     let methods = every!(FirstFactor: Password, Provider("corp"), Directory("ldap"), Passkey, MailCode);
     let matrix = Box::pin(Matrix::new(&ldap, &methods)).await;
     let mut wrong = Vec::new();
-    for reason in
-        [Reason::None].into_iter().chain(AccessRefusal::ALL.map(Reason::Refusal)).chain([Reason::LinkRemoved])
+    for reason in [Reason::None, Reason::MfaForAll]
+        .into_iter()
+        .chain(AccessRefusal::ALL.map(Reason::Refusal))
+        .chain([Reason::LinkRemoved])
     {
         for method in &methods {
             wrong.extend(Box::pin(matrix.wrong_cells(method, reason)).await);

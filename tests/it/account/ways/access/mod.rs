@@ -8,6 +8,7 @@ mod guards;
 mod links;
 mod lost_access;
 mod matrix;
+mod mfa_setup;
 mod model;
 mod registration_domains;
 mod restricted_clients;

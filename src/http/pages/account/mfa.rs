@@ -1,0 +1,108 @@
+//! `/account/mfa`: the step of a login in which a user sets up a required second factor. It then goes on with the login.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+use hellojohn_crypto::webauthn::PasskeyAnswer;
+use hellojohn_domain::mfa::TotpCode;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::oauth::Params;
+use hellojohn_service::own_account::{MfaSetupStep, OwnAccountService};
+use hellojohn_service::{Code, Result};
+use minijinja::{Value, context};
+
+use super::account_page::{AccountPage, account_error};
+use super::email::go_on;
+use super::nothing_to_do;
+use super::security::{codes_values, secret_values};
+use crate::ApiResult;
+use crate::pages::redirect;
+use crate::server::extract::Extracted;
+
+const PAGE: &str = "account_mfa";
+
+pub(super) async fn show(
+    State(account): State<OwnAccountService>,
+    mut page: AccountPage,
+) -> ApiResult<Response> {
+    let step = account.mfa_setup_step(&page.login, page.tenant.client()).await?;
+    Ok(match step {
+        MfaSetupStep::Continue => redirect(&page.request.target()),
+        MfaSetupStep::LogIn => {
+            page.request.two_factors = true;
+            redirect(&page.request.link_to("login"))
+        }
+        MfaSetupStep::SetUp => page.show(PAGE, choices(&account, &page).await?),
+    }?)
+}
+
+pub(super) async fn submit(
+    State(account): State<OwnAccountService>,
+    Extracted(requester): Extracted<Requester>,
+    page: AccountPage,
+    Extracted(params): Extracted<Params>,
+) -> ApiResult<Response> {
+    let error = match Box::pin(submit_form(&account, &requester, &page, &params)).await {
+        Ok(values) => return Ok(page.show(PAGE, values)?),
+        Err(error) => error,
+    };
+    // The form was open for too long, or another tab has finished. The login knows what comes next.
+    if error.code() == Code::ReauthenticationRequired || page.login.has_both_factors() {
+        return Ok(go_on(&page)?);
+    }
+    let has_code = params.get("do") == Some("verify");
+    let told = match error.code() {
+        Code::MfaEnrolmentNotFound => Some((StatusCode::CONFLICT, "enrol_over")),
+        Code::InvalidMfaCode if !has_code => Some((StatusCode::BAD_REQUEST, "passkey_failed")),
+        Code::InvalidParameter => None,
+        _ => account_error(&error),
+    };
+    let values = if has_code && matches!(error.code(), Code::InvalidMfaCode | Code::TooManyRequests) {
+        // The secret comes back from the form, because the server tells it once.
+        let secret = params.get("otpauth").and_then(|link| secret_values(link, page.login.at).ok());
+        secret.unwrap_or(context! { waits => true })
+    } else {
+        choices(&account, &page).await?
+    };
+    Ok(page.show_error(PAGE, values, error, told)?)
+}
+
+async fn submit_form(
+    account: &OwnAccountService,
+    requester: &Requester,
+    page: &AccountPage,
+    params: &Params,
+) -> Result<Value> {
+    page.check(params)?;
+    let (login, client) = (&page.login, page.tenant.client());
+    let codes = match params.get("do") {
+        Some("enrol") => {
+            let secret = account.begin_totp_setup(requester, login, client).await?;
+            return secret_values(secret.otpauth_url.expose(), login.at);
+        }
+        Some("verify") => {
+            let code = params
+                .get("code")
+                .and_then(|text| text.parse::<TotpCode>().ok())
+                .ok_or(Code::InvalidMfaCode)?;
+            account.finish_totp_setup(requester, login, &code).await?
+        }
+        Some(_) => return Err(nothing_to_do()),
+        None => {
+            let answer = params.get("passkey").and_then(PasskeyAnswer::parse).ok_or(Code::InvalidMfaCode)?;
+            account.set_up_passkey(requester, login, client, &answer, params.get("name")).await?
+        }
+    };
+    Ok(codes_values(page, &codes))
+}
+
+async fn choices(account: &OwnAccountService, page: &AccountPage) -> Result<Value> {
+    let options = match page.tenant.document().settings.passkey_domain() {
+        Some(_) => account.list_passkeys(&page.principal()).await?.1,
+        None => None,
+    };
+    Ok(context! {
+        passkey => options.map(|options| options.to_string()),
+        another => page.request.link_to("login"),
+    })
+}

@@ -1,0 +1,138 @@
+//! Set up a required second factor inside a login. The browser session then counts as one with two factors.
+//!
+//! Only a session that has just begun may do so, and only for an account without a second factor. The session's start counts in
+//! place of `auth_time`, because an identity provider may have authenticated the user long before, and may never ask again.
+
+use hellojohn_control::documents::Client;
+use hellojohn_crypto::recovery_code::RecoveryCodeForm;
+use hellojohn_crypto::webauthn::PasskeyAnswer;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::mfa::{RECENT_LOGIN, TotpCode};
+use hellojohn_store::UnitOfWork;
+
+use super::factor_change::{FreshAccount, NewRecoveryCodes};
+use super::{OwnAccountService, event};
+use crate::access::{AccessPoint, AccessRefusal};
+use crate::audit::{AccountAction, Requester};
+use crate::authenticator::TokenPerson;
+use crate::limits::{LimitedAccount, LimitedAction};
+use crate::second_factors::SecondFactor as _;
+use crate::second_factors::passkey::PasskeyKind;
+use crate::second_factors::totp::{NewTotpSecret, TotpKind};
+use crate::sessions::BrowserUser;
+use crate::{Code, Result};
+
+/// What a browser session must do about required MFA.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MfaSetupStep {
+    /// It has two factors, or needs only one.
+    Continue,
+    /// It is too old, or the account has a second factor to show.
+    LogIn,
+    SetUp,
+}
+
+impl OwnAccountService {
+    /// The next step on the way to the client, or to the console.
+    ///
+    /// # Errors
+    /// `invalid_token`, `storage_unavailable`.
+    pub async fn mfa_setup_step(&self, login: &BrowserUser, client: Option<&Client>) -> Result<MfaSetupStep> {
+        let (account, step) = self.lock_for_setup(login, client).await?;
+        account.work.rollback();
+        Ok(step)
+    }
+
+    /// Creates a TOTP secret that waits for its first code.
+    ///
+    /// # Errors
+    /// `reauthentication_required` unless the step is [`MfaSetupStep::SetUp`]; `too_many_requests`, `invalid_token`,
+    /// `storage_unavailable`.
+    pub async fn begin_totp_setup(
+        &self,
+        requester: &Requester,
+        login: &BrowserUser,
+        client: Option<&Client>,
+    ) -> Result<NewTotpSecret> {
+        let limited = LimitedAccount::User(&login.session.tenant, login.user.id);
+        self.0.limits.count_action(LimitedAction::MfaEnroll, requester.ip, Some(limited)).await?;
+        let FreshAccount { mut work, entry, person, user, .. } = self.begin_setup(login, client).await?;
+        let mut account = self.0.factors.of_account(&mut work, &entry.tenant, &user).await?;
+        let secret = TotpKind::enrol(&mut account, ()).await?;
+        let principal = login.principal();
+        let event = event(requester, AccountAction::MfaEnrol, &person, &principal);
+        self.0.stores.commit_with_audit(work, &[event]).await?;
+        Ok(secret)
+    }
+
+    /// Activates the waiting secret. The session may be older by now: only a user who was allowed to create the secret knows it.
+    ///
+    /// # Errors
+    /// Those of [`Self::verify_totp`].
+    pub async fn finish_totp_setup(
+        &self,
+        requester: &Requester,
+        login: &BrowserUser,
+        code: &TotpCode,
+    ) -> Result<NewRecoveryCodes> {
+        self.verify_first_code(requester, &login.principal(), code, RecoveryCodeForm::Digits, true).await
+    }
+
+    /// Adds the account's first passkey.
+    ///
+    /// # Errors
+    /// Those of [`Self::add_passkey`].
+    pub async fn set_up_passkey(
+        &self,
+        requester: &Requester,
+        login: &BrowserUser,
+        client: Option<&Client>,
+        answer: &PasskeyAnswer,
+        name: Option<&str>,
+    ) -> Result<NewRecoveryCodes> {
+        let mut account = self.begin_setup(login, client).await?;
+        // A refused answer rolls this back.
+        self.add_factor_to_session(&mut account.work, &account.person, PasskeyKind::AMR).await?;
+        let principal = login.principal();
+        Box::pin(self.commit_passkey(account, requester, &principal, answer, name)).await
+    }
+
+    pub(super) async fn add_factor_to_session(
+        &self,
+        work: &mut UnitOfWork,
+        person: &TokenPerson,
+        amr: &'static [&'static str],
+    ) -> Result<()> {
+        let shown = self.0.factors.session_authentication(work, person, self.0.clock.now()).await?;
+        let amr = FirstFactor::from_amr(&shown.amr).ok_or(Code::InvalidToken)?.amr(amr);
+        Ok(work.browser_sessions().set_amr(person.session, &amr).await?)
+    }
+
+    async fn begin_setup(&self, login: &BrowserUser, client: Option<&Client>) -> Result<FreshAccount> {
+        let (account, step) = self.lock_for_setup(login, client).await?;
+        if step == MfaSetupStep::SetUp { Ok(account) } else { Err(Code::ReauthenticationRequired.into()) }
+    }
+
+    async fn lock_for_setup(
+        &self,
+        login: &BrowserUser,
+        client: Option<&Client>,
+    ) -> Result<(FreshAccount, MfaSetupStep)> {
+        let (person, mut work) = self.begin(&login.principal()).await?;
+        let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
+        let user = work.users().find_for_update(person.user).await?.ok_or(Code::InvalidToken)?;
+        let now = self.0.clock.now();
+        // The session may have ended while this waited for the lock.
+        self.0.factors.session_authentication(&mut work, &person, now).await?;
+        let had_factor = self.has_factor(&mut work, &entry.tenant, &user).await?;
+        let request = login.access_request(AccessPoint::BrowserLogin, &entry, client);
+        let step = if self.0.access.check(&mut work, &request).await? != Err(AccessRefusal::MfaRequired) {
+            MfaSetupStep::Continue
+        } else if had_factor || now.since(login.session.created_at) > RECENT_LOGIN {
+            MfaSetupStep::LogIn
+        } else {
+            MfaSetupStep::SetUp
+        };
+        Ok((FreshAccount { work, entry, person, user, had_factor }, step))
+    }
+}
