@@ -100,8 +100,25 @@ impl ProviderIdentity {
             picture: text("picture"),
             locale: text("locale"),
             auth_time: claims.get("auth_time").and_then(seconds).map(Timestamp::from_secs),
+            roles: groups_claim(provider)
+                .map(|name| Role::of_groups(&provider.settings.group_roles, &groups_in(claims.get(name)))),
             ..Self::default()
         }
+    }
+}
+
+/// The name of the claim with the user's groups, if the provider maps any.
+pub(super) fn groups_claim(provider: &Provider) -> Option<&str> {
+    let settings = &provider.settings;
+    (!settings.group_roles.is_empty()).then(|| settings.groups_claim.as_deref().unwrap_or("groups"))
+}
+
+/// Some providers send a single group without a list.
+fn groups_in(claim: Option<&Value>) -> Vec<String> {
+    match claim {
+        Some(Value::Array(groups)) => groups.iter().filter_map(Value::as_str).map(str::to_owned).collect(),
+        Some(Value::String(group)) => vec![group.clone()],
+        _ => Vec::new(),
     }
 }
 

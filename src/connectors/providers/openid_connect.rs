@@ -7,6 +7,7 @@ use hellojohn_crypto::secret::SecretString;
 use serde_json::{Map, Value};
 use tokio::time::timeout;
 
+use super::identity::groups_claim;
 use super::issuer_documents::IssuerMetadata;
 use super::token_request::SecretPlace;
 use super::{
@@ -81,7 +82,7 @@ impl ProviderClient {
         let mut claims = self.claims(&metadata, &expect, &tokens.id_token.ok_or_else(no_id_token)?).await?;
         let userinfo = settings.userinfo_endpoint.as_ref().or(metadata.userinfo_endpoint.as_ref());
         if let Some((endpoint, token)) = userinfo.zip(tokens.access_token.as_ref()) {
-            self.complete(&mut claims, endpoint, token).await?;
+            self.complete(provider, &mut claims, endpoint, token).await?;
         }
         Ok(claims)
     }
@@ -108,12 +109,16 @@ impl ProviderClient {
     /// Adds what the ID token lacks. In the code flow any of it may stand in userinfo alone (OpenID Connect Core §5.4).
     async fn complete(
         &self,
+        provider: &Provider,
         claims: &mut Claims,
         endpoint: &str,
         token: &SecretString,
     ) -> ProviderResult<()> {
         let has = |name| claims.contains_key(name);
-        let mut more = if !has("email") {
+        // A login that went on without the groups would take the user's roles away.
+        let is_needed =
+            !has("email") || groups_claim(provider).is_some_and(|name| !claims.contains_key(name));
+        let mut more = if is_needed {
             self.userinfo(endpoint, token).await?
         } else if has("email_verified") && (has("name") || has("given_name")) {
             return Ok(());
@@ -125,7 +130,7 @@ impl ProviderClient {
         // OpenID Connect Core §5.3.2: otherwise the claims may be another person's.
         if more.get("sub") != claims.get("sub") {
             let foreign = ProviderError::invalid_answer("userinfo", "the claims belong to another person");
-            return if has("email") { Ok(()) } else { Err(foreign) };
+            return if is_needed { Err(foreign) } else { Ok(()) };
         }
         // `email_verified` is about the address beside it.
         if has("email") && more.get("email") != claims.get("email") {

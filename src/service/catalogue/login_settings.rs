@@ -73,7 +73,9 @@ pub(super) fn check_group_roles(settings: &SettingsPatch<SecretString>) -> Resul
     let providers = changed(&settings.social_providers).filter_map(|(name, set)| {
         Some((format!("socialProviders.{name}.saml"), &set.saml.as_set()?.group_roles))
     });
-    for (field, roles) in directories.chain(sources).chain(providers) {
+    let issuers = changed(&settings.social_providers)
+        .map(|(name, set)| (format!("socialProviders.{name}"), &set.group_roles));
+    for (field, roles) in directories.chain(sources).chain(providers).chain(issuers) {
         if let Some((group, _)) =
             changed(roles).find(|(_, role)| Role::parse(role).ok().is_none_or(|role| role.is_system()))
         {

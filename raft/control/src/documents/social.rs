@@ -104,6 +104,13 @@ object! {
         /// It also applies to users with an email address in `hostedDomains` or `trustedEmailDomains`, except
         /// administrators. Default: false.
         sso_only / "ssoOnly": bool = false, since ACCESS_FORMAT;
+        /// The claim with the user's groups at an `oidc` or `oauth2` provider. It holds a list or one string.
+        /// Default: `groups`.
+        groups_claim / "groupsClaim": Option<String> [TextRule::Short("groups")] = None, since ACCESS_FORMAT;
+        /// Maps a group in that claim to the role that its users get, such as `{"Finance": "finance"}`. A `saml` provider
+        /// uses `saml.groupRoles` instead.
+        group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new(),
+            since ACCESS_FORMAT;
         /// The settings of a `saml` provider.
         saml: Option<SamlProvider> = None, since APPLICATIONS_FORMAT;
     }

@@ -5,6 +5,7 @@ mod attacks;
 mod choice;
 mod collect;
 mod google;
+mod group_roles;
 mod habits;
 mod links;
 mod login;
