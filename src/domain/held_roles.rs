@@ -43,6 +43,23 @@ impl HeldRoles {
     }
 }
 
+/// The role and all groups that include it. Empty for a deleted group.
+pub fn roles_that_give<'a>(tenant: &'a Tenant, role: &'a str) -> Vec<&'a str> {
+    let mut included_by: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (name, group) in &tenant.settings.groups {
+        for included in &group.roles {
+            included_by.entry(included.as_str()).or_default().push(name.as_str());
+        }
+    }
+    let (mut found, mut open) = (BTreeSet::new(), vec![role]);
+    while let Some(name) = open.pop() {
+        if !tenant.deleted_groups.contains(name) && found.insert(name) {
+            open.extend(included_by.remove(name).unwrap_or_default());
+        }
+    }
+    Vec::from_iter(found)
+}
+
 /// Those of a session's roles that the client receives.
 pub fn visible_roles(roles: &BTreeSet<&str>, tenant: &Tenant, client: &Client) -> Vec<Role> {
     let is_hidden = |name: &str| {

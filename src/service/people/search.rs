@@ -37,7 +37,7 @@ impl PeopleService {
     ) -> Result<Vec<FoundUser>> {
         let entry = self.entry(by, tenant)?;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let users = work.user_search().page(query, after, limit).await?;
+        let users = work.user_search().page(&entry.tenant, query, after, limit).await?;
         work.commit().await?;
         Ok(users)
     }

@@ -7,6 +7,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use hellojohn_control::documents::Tenant;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::user::{User, UserId, UserStatus, name_key};
 use sqlx::postgres::PgRow;
@@ -15,6 +16,7 @@ use unicode_normalization::UnicodeNormalization as _;
 use uuid::Uuid;
 
 use super::rows::DomainRow;
+use super::user_criteria::{SearchFilters, UserCriterion};
 use super::users::user_columns;
 use crate::error::StoreError;
 use crate::unit_of_work::UnitOfWork;
@@ -27,6 +29,8 @@ pub struct UserQuery {
     pub text: Option<String>,
     /// Only accounts of this status.
     pub status: Option<UserStatus>,
+    /// Only accounts that meet all of these.
+    pub criteria: Vec<UserCriterion>,
 }
 
 /// A result and its cursor.
@@ -242,10 +246,12 @@ impl UserSearch<'_> {
     /// At most `limit` accounts, in the order of the search, after `after`.
     pub async fn page(
         &mut self,
+        tenant: &Tenant,
         query: &UserQuery,
         after: Option<&UserCursor>,
         limit: usize,
     ) -> Result<Vec<FoundUser>, StoreError> {
+        let filters = SearchFilters { tenant, criteria: &query.criteria };
         let bounds = SearchBounds::of(query.text.as_deref());
         // All accounts have an address, and two words can only be names.
         let walks: &[SearchIndex] = match (bounds.name.is_empty(), &bounds.given) {
@@ -271,11 +277,11 @@ impl UserSearch<'_> {
             };
             let left = limit.saturating_sub(found.len());
             if left > 0 {
-                found.extend(self.walk(*walk, &bounds, query.status, from, left).await?);
+                found.extend(self.walk(*walk, &bounds, filters, query.status, from, left).await?);
             }
         }
         if found.len() < limit && !bounds.name.is_empty() && bounds.given.is_none() {
-            found.extend(self.by_username(&bounds, query.status).await?);
+            found.extend(self.by_username(&bounds, filters, query.status).await?);
         }
         Ok(found)
     }
@@ -283,17 +289,19 @@ impl UserSearch<'_> {
     async fn by_username(
         &mut self,
         bounds: &SearchBounds,
+        filters: SearchFilters<'_>,
         status: Option<UserStatus>,
     ) -> Result<Option<FoundUser>, StoreError> {
         let (connection, tenant, call) = self.0.call("user_search.by_username")?;
-        let query = sqlx::query_as::<_, UserSearchRow>(BY_USERNAME)
+        let query = filters
+            .narrow::<UserSearchRow>(BY_USERNAME)
             .bind(tenant.as_str())
             .bind(&bounds.name)
             .bind(status.map(UserStatus::as_str))
             .bind(&bounds.email)
             .bind(upper_bound(&bounds.email))
             .bind(upper_bound(&bounds.name));
-        let row = call.run(query.fetch_optional(connection)).await?;
+        let row = call.run(filters.bind_to(query).fetch_optional(connection)).await?;
         Ok(row.map(|UserSearchRow { place, user }| FoundUser { user, place: UserCursor::Username(place) }))
     }
 
@@ -301,6 +309,7 @@ impl UserSearch<'_> {
         &mut self,
         walk: SearchIndex,
         bounds: &SearchBounds,
+        filters: SearchFilters<'_>,
         status: Option<UserStatus>,
         from: Option<(&str, UserId)>,
         limit: usize,
@@ -316,7 +325,7 @@ impl UserSearch<'_> {
         let (connection, tenant, call) = self.0.call(name)?;
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let status = status.map(UserStatus::as_str);
-        let query = sqlx::query_as::<_, UserSearchRow>(statement).bind(tenant.as_str());
+        let query = filters.narrow::<UserSearchRow>(statement).bind(tenant.as_str());
         let query = match walk {
             SearchIndex::Email => {
                 let after = from.map_or("", |(key, _)| key);
@@ -346,7 +355,7 @@ impl UserSearch<'_> {
             SearchIndex::GivenName => query.bind(&bounds.name),
             SearchIndex::Email => query,
         };
-        let rows = call.run(query.fetch_all(connection)).await?;
+        let rows = call.run(filters.bind_to(query).fetch_all(connection)).await?;
         let found = rows.into_iter().map(|UserSearchRow { place, user }| {
             let place = match walk {
                 SearchIndex::Email => UserCursor::Email(place),

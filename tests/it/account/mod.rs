@@ -45,6 +45,7 @@ mod social;
 mod sweeps;
 mod tenant_generations;
 mod tenant_roles;
+mod user_filters;
 mod user_store;
 mod usernames;
 mod users;

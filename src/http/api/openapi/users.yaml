@@ -22,6 +22,36 @@ paths:
           in: query
           schema: {$ref: '#/components/schemas/UserStatus'}
           example: active
+        - name: role
+          in: query
+          description: Holders of this role, also through a group that includes it.
+          schema: {type: string, maxLength: 64}
+          example: editor
+        - name: group
+          in: query
+          description: Members of this group, also through a group that includes it.
+          schema: {type: string, maxLength: 64}
+          example: engineering
+        - name: source
+          in: query
+          description: Users who are linked to `ldap:NAME`, `scim:NAME` or `provider:NAME`. `local` finds users without a link.
+          schema: {type: string, pattern: '^(local|(ldap|scim|provider):[a-z0-9-]+)?$'}
+          example: local
+        - name: mfa
+          in: query
+          description: With `true`, users who have TOTP, a passkey or a phone number. With `false`, all others.
+          schema: {type: boolean}
+          example: false
+        - name: last_login_before
+          in: query
+          description: Users whose last login was before this time (RFC 3339), or who never logged in.
+          schema: {type: string, format: date-time}
+          example: '2027-02-01T00:00:00Z'
+        - name: last_login_after
+          in: query
+          description: Users whose last login was at this time or later.
+          schema: {type: string, format: date-time}
+          example: '2027-01-01T00:00:00Z'
         - {$ref: '#/components/parameters/Limit'}
         - {$ref: '#/components/parameters/Cursor'}
       responses:

@@ -1,11 +1,17 @@
 //! GET /v1/admin/users: search, page by page.
 
+use std::fmt::Display;
+
 use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
+use hellojohn_control::Timestamp;
+use hellojohn_control::documents::SourceKind;
+use hellojohn_domain::role::Role;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::people::PeopleService;
 use hellojohn_service::{Code, Error};
+use hellojohn_store::pg::user_criteria::UserCriterion;
 use hellojohn_store::pg::user_search::{FoundUser, UserQuery};
 use serde::{Deserialize, Serialize};
 
@@ -20,6 +26,12 @@ const MAX_TEXT: usize = 254;
 pub(super) struct UserFilter {
     q: Option<String>,
     status: Option<String>,
+    role: Option<String>,
+    group: Option<String>,
+    source: Option<String>,
+    mfa: Option<String>,
+    last_login_before: Option<String>,
+    last_login_after: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -51,7 +63,39 @@ fn query(filter: UserFilter) -> Result<UserQuery, Error> {
     }
     let status = filter.status.as_deref().filter(|status| !status.is_empty()).map(str::parse).transpose();
     let status = status.map_err(|error| bad(format!("{error}")))?;
-    Ok(UserQuery { text: filter.q, status })
+    let criteria = [
+        parse_filter("role", filter.role, Role::parse)?.map(UserCriterion::Role),
+        parse_filter("group", filter.group, Role::parse)?.map(UserCriterion::Group),
+        parse_filter("source", filter.source, parse_source)?,
+        parse_filter("mfa", filter.mfa, str::parse::<bool>)?.map(UserCriterion::Mfa),
+        parse_filter("last_login_before", filter.last_login_before, str::parse::<Timestamp>)?
+            .map(UserCriterion::LastLoginBefore),
+        parse_filter("last_login_after", filter.last_login_after, str::parse::<Timestamp>)?
+            .map(UserCriterion::LastLoginAfter),
+    ];
+    Ok(UserQuery { text: filter.q, status, criteria: criteria.into_iter().flatten().collect() })
+}
+
+/// An empty value counts as absent, because a form sends all of its fields.
+fn parse_filter<T, E: Display>(
+    name: &str,
+    value: Option<String>,
+    parse: impl Fn(&str) -> Result<T, E>,
+) -> Result<Option<T>, Error> {
+    let parsed = value.filter(|value| !value.is_empty()).map(|value| parse(&value)).transpose();
+    parsed.map_err(|why| Error::bad_input(Code::InvalidParameter, format!("{name}: {why}")))
+}
+
+fn parse_source(text: &str) -> Result<UserCriterion, &'static str> {
+    if text == "local" {
+        return Ok(UserCriterion::Local);
+    }
+    let (kind, name) = text.split_once(':').unwrap_or_default();
+    let is_name =
+        !name.is_empty() && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'));
+    let kind = SourceKind::ALL.into_iter().find(|known| is_name && known.as_str() == kind);
+    kind.map(|kind| UserCriterion::Source(kind, name.to_owned()))
+        .ok_or("must be local, ldap:NAME, scim:NAME or provider:NAME")
 }
 
 fn item(found: FoundUser) -> UserItem {

@@ -1,0 +1,115 @@
+//! The filters of a search for accounts.
+//!
+//! A filtered statement gets a common table expression named `users`, which hides the table. PostgreSQL inlines it, so it can
+//! begin at the index of the search or at that of a filter. A search without filters keeps its statement.
+
+use hellojohn_control::Timestamp;
+use hellojohn_control::documents::{SourceKind, Tenant};
+use hellojohn_domain::held_roles::roles_that_give;
+use hellojohn_domain::role::Role;
+use sqlx::postgres::{PgArguments, PgRow};
+use sqlx::query::QueryAs;
+use sqlx::{AssertSqlSafe, FromRow, Postgres};
+
+use super::rows::to_db;
+
+/// A condition that an account must meet.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum UserCriterion {
+    /// It holds the role, directly or through a group.
+    Role(Role),
+    /// The same, and the role is a group.
+    Group(Role),
+    /// It is linked to no source.
+    Local,
+    /// It is linked to the source with this name.
+    Source(SourceKind, String),
+    /// Whether it has TOTP, a passkey or a phone number.
+    Mfa(bool),
+    /// Includes accounts that never logged in.
+    LastLoginBefore(Timestamp),
+    /// Includes the time itself.
+    LastLoginAfter(Timestamp),
+}
+
+// `?` stands for the criterion's parameter.
+const HOLDS: &str =
+    "EXISTS (SELECT 1 FROM user_roles r WHERE r.tenant = $1 AND r.user_id = u.id AND r.role = ANY(?))";
+const LOCAL: &str = "u.directory IS NULL \
+    AND NOT EXISTS (SELECT 1 FROM identities i WHERE i.tenant = $1 AND i.user_id = u.id) \
+    AND NOT EXISTS (SELECT 1 FROM scim_users s WHERE s.tenant = $1 AND s.user_id = u.id)";
+const OF_PROVIDER: &str =
+    "EXISTS (SELECT 1 FROM identities i WHERE i.tenant = $1 AND i.user_id = u.id AND i.provider = ?)";
+const OF_SCIM: &str =
+    "EXISTS (SELECT 1 FROM scim_users s WHERE s.tenant = $1 AND s.user_id = u.id AND s.source = ?)";
+macro_rules! has_factor {
+    () => {
+        "EXISTS (SELECT 1 FROM (SELECT tenant, user_id FROM totp_factors UNION ALL SELECT tenant, user_id FROM passkeys \
+         UNION ALL SELECT tenant, user_id FROM phone_numbers) f WHERE f.tenant = $1 AND f.user_id = u.id)"
+    };
+}
+
+impl UserCriterion {
+    fn condition(&self) -> &'static str {
+        match self {
+            Self::Role(_) | Self::Group(_) => HOLDS,
+            Self::Local => LOCAL,
+            Self::Source(SourceKind::Provider, _) => OF_PROVIDER,
+            Self::Source(SourceKind::Directory, _) => "u.directory = ?",
+            Self::Source(SourceKind::Scim, _) => OF_SCIM,
+            Self::Mfa(true) => has_factor!(),
+            Self::Mfa(false) => concat!("NOT ", has_factor!()),
+            Self::LastLoginBefore(_) => "(u.last_login_at IS NULL OR u.last_login_at < ?)",
+            Self::LastLoginAfter(_) => "u.last_login_at >= ?",
+        }
+    }
+}
+
+type SearchStatement<'q, Row> = QueryAs<'q, Postgres, Row, PgArguments>;
+
+/// Criteria, and the tenant whose groups and sources they name.
+#[derive(Clone, Copy)]
+pub(super) struct SearchFilters<'a> {
+    pub(super) tenant: &'a Tenant,
+    pub(super) criteria: &'a [UserCriterion],
+}
+
+impl<'a> SearchFilters<'a> {
+    /// The statement over the accounts that meet the criteria. Bind its own parameters, then call [`Self::bind_to`].
+    pub(super) fn narrow<Row: for<'r> FromRow<'r, PgRow>>(
+        self,
+        statement: &'static str,
+    ) -> SearchStatement<'a, Row> {
+        if self.criteria.is_empty() {
+            return sqlx::query_as(statement);
+        }
+        let mut last = (1..u8::MAX).take_while(|number| statement.contains(&format!("${number}"))).count();
+        let mut conditions = Vec::new();
+        for condition in self.criteria.iter().map(UserCriterion::condition) {
+            last += usize::from(condition.contains('?'));
+            conditions.push(condition.replace('?', &format!("${last}")));
+        }
+        let conditions = conditions.join(" AND ");
+        let narrowed =
+            format!("WITH users AS NOT MATERIALIZED (SELECT * FROM users u WHERE {conditions}) {statement}");
+        // It is planned each time, because a small group needs another plan than a large one.
+        sqlx::query_as::<Postgres, Row>(AssertSqlSafe(narrowed)).persistent(false)
+    }
+
+    pub(super) fn bind_to<Row>(self, query: SearchStatement<'a, Row>) -> SearchStatement<'a, Row> {
+        let Self { tenant, criteria } = self;
+        criteria.iter().fold(query, |query, criterion| match criterion {
+            UserCriterion::Group(name) if !tenant.settings.groups.contains_key(name.as_str()) => {
+                query.bind(Vec::<String>::new())
+            }
+            UserCriterion::Role(name) | UserCriterion::Group(name) => {
+                query.bind(roles_that_give(tenant, name.as_str()))
+            }
+            UserCriterion::Source(kind, name) => query.bind(tenant.source_id(*kind, name)),
+            UserCriterion::LastLoginBefore(time) | UserCriterion::LastLoginAfter(time) => {
+                query.bind(to_db(*time))
+            }
+            UserCriterion::Local | UserCriterion::Mfa(_) => query,
+        })
+    }
+}
