@@ -31,6 +31,7 @@ pub mod saml_subject;
 pub mod scim;
 pub mod sender;
 pub mod sent_code;
+pub mod start_url;
 pub mod typed_code;
 pub mod user;
 pub mod username;

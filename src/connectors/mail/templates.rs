@@ -123,6 +123,8 @@ pub struct MailValues {
     pub code: Option<String>,
     /// The name of an identity provider.
     pub provider: Option<HeaderLine>,
+    /// The name of the application that an invitation leads to.
+    pub application: Option<HeaderLine>,
 }
 
 impl MailValues {
@@ -138,6 +140,7 @@ impl MailValues {
             user_agent: Some(HeaderLine::new("Browser")),
             code: Some("ABCD-EFGH".to_owned()),
             provider: Some(HeaderLine::new("GitHub")),
+            application: Some(HeaderLine::new("Wiki")),
         }
     }
 }
@@ -266,11 +269,13 @@ fn values_of(kind: MailKind, language: Language, look: &MailBranding, words: &Ma
     let valid_for = words.valid_for.map(|life| texts::duration(language, life));
     let time = words.at.map(|at| texts::moment(language, at));
     let device = agent.map(|agent| texts::device(language, Some(agent)));
+    let application = words.application.as_ref().unwrap_or(&look.app).as_str();
     let places = [
         ("app", Some(look.app.as_str())),
         ("name", name),
         ("valid_for", valid_for.as_deref()),
         ("provider", provider),
+        ("application", Some(application)),
     ]
     .map(|(place, value)| (place, value.unwrap_or_default()));
     let fill = |name: &str| texts::fill(language, name, &places);
@@ -296,6 +301,7 @@ fn values_of(kind: MailKind, language: Language, look: &MailBranding, words: &Ma
         user_agent => agent.map(|agent| agent.chars().take(MAX_USER_AGENT).collect::<String>()),
         code => words.code.as_deref(),
         button => button(look.color),
+        application,
         name,
         provider,
         valid_for,

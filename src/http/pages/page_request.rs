@@ -241,6 +241,11 @@ impl PageRequest {
         relative_address(&self.path, target)
     }
 
+    /// A link to the start URL of an application.
+    pub(super) fn link_to_application(&self, url: String) -> String {
+        if url.starts_with('/') { self.relative(&url) } else { url }
+    }
+
     /// A link to the page to show after the login.
     pub(super) fn target(&self) -> String {
         let target = self.return_to.as_ref().map(|target| self.relative(target.as_str()));

@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_domain::start_url::invitation_url;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{CompletedReset, LoginOutcome, LoginService, PasswordReset};
 use hellojohn_service::oauth::Params;
@@ -62,7 +63,7 @@ pub(super) async fn set(
                 Ok(()) => login_service.log_in_browser(&requester, &asked).await.ok(),
                 Err(_) => None,
             };
-            done(form_page, account.email.as_str(), reached)
+            done(form_page, account.email.as_str(), account.is_newcomer, reached)
         }
         Err(error) if error.code() == Code::InvalidMailToken => invalid_link_page(visit, Some(&token), NEW),
         Err(error) => match error.payload() {
@@ -74,14 +75,28 @@ pub(super) async fn set(
 }
 
 /// What follows the new password: the application, the second factor, or a page that says it is done.
-fn done(form_page: FormPage, email: &str, reached: Option<LoginOutcome>) -> Result<Response> {
+fn done(
+    form_page: FormPage,
+    email: &str,
+    is_newcomer: bool,
+    reached: Option<LoginOutcome>,
+) -> Result<Response> {
     let (visit, language) = (&form_page.request, form_page.request.language);
     let page = visit.page(Some(&form_page.tenant), "reset_done_title");
     match reached {
         Some(LoginOutcome::Session(NewSession::Browser(start))) if visit.return_to.is_none() => {
             let (account, to_account) =
                 (visit.link_to_with_client("account", None), text(language, "to_account"));
-            let mut response = page.show_end(text(language, "reset_done_in"), &account, to_account)?;
+            let client = form_page.tenant.client().filter(|_| is_newcomer);
+            let mut response = match client.and_then(|client| invitation_url(form_page.tenant.slug(), client))
+            {
+                Some(url) => {
+                    let to = visit.link_to_application(url);
+                    HtmlPage { go_to: Some(&to), title: text(language, "one_moment"), ..page }
+                        .show_message("")?
+                }
+                None => page.show_end(text(language, "reset_done_in"), &account, to_account)?,
+            };
             response
                 .headers_mut()
                 .append(header::SET_COOKIE, visit.rules.add_session(&visit.headers, &start.token)?);
@@ -113,16 +128,22 @@ async fn form(
     };
     let (action, here) = (visit.link_to("reset"), mailed_link::address_of(token));
     let locale = account.as_ref().and_then(|account| account.locale.as_deref());
-    let visit = visit.on_kept_way(token.tenant(), None).for_reader(locale);
+    let newcomer = account.as_ref().filter(|account| account.is_newcomer);
+    let invited_to = newcomer.and_then(|account| account.client_id.as_ref());
+    let visit = visit.on_kept_way(token.tenant(), invited_to).for_reader(locale);
     let (hosted, alert) = (visit.find_tenant().ok(), describe_password_errors(visit.language, wrong));
     let page = HtmlPage {
         status: if wrong.is_empty() { StatusCode::OK } else { StatusCode::UNPROCESSABLE_ENTITY },
         alert: Some(alert.as_str()).filter(|alert| !alert.is_empty()),
         here: Some(&here),
-        ..visit.page(hosted.as_ref(), "reset_title")
+        ..visit.page(hosted.as_ref(), if newcomer.is_some() { "welcome_title" } else { "reset_title" })
     };
+    let welcome_to = newcomer
+        .and(hosted.as_ref())
+        .map(|hosted| hosted.client().map_or(hosted.display_name(), |client| client.name.as_str()));
     let values = context! {
         action,
+        welcome_to,
         token => token.expose(),
         csrf_token => visit.form_cookie.token(&visit),
         email => account.as_ref().map(|account| account.email.as_str()),

@@ -38,6 +38,7 @@ use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 pub use import::{ImportLine, ImportedLine, MAX_IMPORT, SubmittedLine, UserImport};
+pub use invite::Invitation;
 pub use links::{AccountLink, LinkId};
 pub use roles::NameChanges;
 pub use scim::{ScimCaller, ScimChange, ScimResource};

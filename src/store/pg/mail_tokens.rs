@@ -59,6 +59,8 @@ pub struct ResetToken {
     pub locale: Option<String>,
     /// The client that asked for it.
     pub client_id: Option<ClientId>,
+    /// Whether the account has no password and has never logged in.
+    pub is_newcomer: bool,
 }
 
 /// An address that was confirmed with a mailed token.
@@ -108,7 +110,8 @@ const CONFIRM: &str = "WITH account AS ( \
         FROM account WHERE u.tenant = $1 AND u.id = account.id AND NOT account.email_verified) \
     SELECT id, NOT email_verified AS is_news FROM account";
 
-const FIND_RESET: &str = "SELECT u.id, u.email, u.locale, t.client_id FROM mail_tokens t \
+const FIND_RESET: &str = "SELECT u.id, u.email, u.locale, t.client_id, \
+    u.password_hash IS NULL AND u.last_login_at IS NULL AS is_newcomer FROM mail_tokens t \
     JOIN users u ON u.tenant = t.tenant AND u.id = t.user_id \
     WHERE t.tenant = $1 AND t.token_hash = $2 AND t.purpose = 'reset' AND t.expires_at > $3 \
         AND u.email_key = t.email_key AND u.status = 'active'";
@@ -136,6 +139,7 @@ struct ResetRow {
     email: String,
     locale: Option<String>,
     client_id: Option<String>,
+    is_newcomer: bool,
 }
 
 impl MailTokens<'_> {
@@ -209,6 +213,7 @@ impl MailTokens<'_> {
             Ok(ResetToken {
                 user: UserId(row.id),
                 locale: row.locale,
+                is_newcomer: row.is_newcomer,
                 email: Email::parse(&row.email).map_err(|why| bad(&why))?,
                 client_id: row
                     .client_id

@@ -38,3 +38,61 @@ async fn without_a_mail_server_nobody_is_told_that_a_mail_went_out() {
     assert_eq!(refused.errors(), ["tenant_id: no_mail_server"]);
     world.end().await;
 }
+
+#[tokio::test]
+async fn an_invitation_gives_groups_and_ends_in_its_application() {
+    let mailing = Mailing::new().await;
+    let world = &mailing.world;
+    world.wait_for_newest_format().await;
+    world.put_tenant("acme", json!({"settings": {"groups": {"staff": {}}}})).await;
+    world.put_client("acme", "wiki", json!({"name": "Wiki", "access": {"allow": ["staff"]}})).await;
+    let saml = json!({"entity_id": "wiki", "acs_urls": ["https://wiki.example/acs"]});
+    let cases = [
+        (json!({"redirect_uris": ["https://wiki.example/a/callback"]}), "https://wiki.example/"),
+        (json!({"saml": saml}), "t/acme/saml/start/wiki"),
+        (json!({"client_uri": "https://wiki.example/home"}), "https://wiki.example/home"),
+    ];
+    for (number, (client, end)) in cases.into_iter().enumerate() {
+        world.put_client("acme", "wiki", client).await;
+        let user = json!({"tenant_id": "acme", "email": format!("user{number}@example.com")});
+        let made = world.ask("POST", "/v1/admin/users", &world.root(), user).await.json();
+        let user = format!("/v1/admin/users/{}", text_of(&made["user"], "id"));
+        let body = json!({"groups": ["staff"], "client_id": "wiki"});
+        let invited = world.ask("POST", &format!("{user}/invite?tenant_id=acme"), &world.root(), body).await;
+        assert_eq!(invited.status, 204, "{}", invited.text());
+        let mail = mailing.delivered(2 * number + 1).await.remove(2 * number);
+        assert!(mail.data.contains("Subject: Welcome to Wiki"), "{mail:?}");
+        let (token, mut browser) = (mail.token(), world.visitor());
+        let page = browser.open(&format!("/reset?token={token}")).await;
+        assert!(page.text().contains("<h1>Welcome") && page.text().contains("start using Wiki"));
+        let done = browser.submit(&page, &[("token", &token), ("new_password", PASSWORD)]).await;
+        assert_eq!(done.goes_to(), end);
+        assert!(browser.is_logged_in("acme").await);
+        let access = world.get(&format!("{user}/access?tenant_id=acme&client_id=wiki"), &world.root()).await;
+        assert_eq!(access.json()["allowed"], true);
+        // The notice about the new password.
+        mailing.delivered(2 * number + 2).await;
+    }
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn a_refused_invitation_gives_no_group() {
+    let mailing = Mailing::new().await;
+    let world = &mailing.world;
+    let (support, root) = (world.holder_of("sys:tenant-support").await.access, world.root());
+    world.put_tenant("acme", json!({"settings": {"groups": {"staff": {}}}})).await;
+    let id = world.session("acme", "ann@example.com").await.claims().sub;
+    let path = format!("/v1/admin/users/{id}/invite?tenant_id=acme");
+    for (by, body, status) in [
+        (&support, json!({"groups": ["staff"]}), 403),
+        (&root, json!({"groups": ["staff", "sys:tenant-admin"]}), 422),
+        (&root, json!({"groups": ["staff"], "client_id": "gone"}), 422),
+        (&support, json!(null), 204),
+        (&root, json!({"groups": ["staff"]}), 429),
+    ] {
+        assert_eq!(world.ask("POST", &path, by, body).await.status, status);
+    }
+    assert_eq!(world.count("SELECT count(*) FROM user_roles WHERE role = 'staff'").await, 0);
+    mailing.end().await;
+}

@@ -173,7 +173,12 @@ paths:
         An account without a password gets an invitation, which expires after `AUTH_VERIFY_TTL`. Other accounts get a password
         reset mail. The request needs a mail server and an active account (`validation_failed`), and works once a minute.
       security: [{administrator: []}]
-      x-codes: [tenant_not_found, user_not_found, validation_failed, tenant_db_missing, tenant_db_error]
+      x-codes: [tenant_not_found, user_not_found, validation_failed, upgrade_pending, tenant_db_missing, tenant_db_error]
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Invitation'}
+            example: {groups: [engineering], client_id: web}
       responses:
         204: {$ref: '#/components/responses/Done'}
         default: {$ref: '#/components/responses/Problem'}
@@ -286,6 +291,18 @@ components:
         application/json:
           schema: {$ref: '#/components/schemas/UserAnswer'}
   schemas:
+    Invitation:
+      type: object
+      additionalProperties: false
+      properties:
+        groups:
+          type: array
+          description: The groups that the user joins at once. `sys:tenant-support` may not name any.
+          items: {$ref: '#/components/schemas/Role'}
+        client_id:
+          type: [string, 'null']
+          description: The application that a new user reaches after choosing the password.
+          example: web
     User:
       type: object
       description: An account, as administrators see it.

@@ -34,6 +34,8 @@ pub(super) struct MailContent {
     pub(super) code: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) provider: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) application: Option<String>,
     /// The kind, if it is not that of the row.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) kind: Option<String>,
@@ -59,6 +61,7 @@ impl MailContent {
             user_agent: None,
             code: None,
             provider: None,
+            application: None,
             kind: None,
         }
     }
@@ -84,6 +87,7 @@ impl MailContent {
             user_agent: line(&self.whole_user_agent).or_else(|| line(&self.user_agent)),
             code: self.code.clone(),
             provider: line(&self.provider),
+            application: line(&self.application),
         }
     }
 }

@@ -17,7 +17,7 @@ use hellojohn_cluster::Sealing;
 use hellojohn_config::Config;
 use hellojohn_config::secret::Secret;
 use hellojohn_connectors::mail::{MailGrant, MailLogin, MailServer};
-use hellojohn_control::documents::Tenant;
+use hellojohn_control::documents::{Client, Tenant};
 use hellojohn_control::{ClientId, Timestamp};
 use hellojohn_crypto::address_code;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
@@ -191,6 +191,32 @@ impl MailWriter {
         client_id: Option<&'a ClientId>,
         now: Timestamp,
     ) -> Result<MailedLink<'a>> {
+        self.link_with_content(tenant, kind, to, client_id, MailContent::to(to), now)
+    }
+
+    /// As [`Self::link`], in a mail that can name the client.
+    pub(crate) fn invitation<'a>(
+        &self,
+        tenant: &Tenant,
+        kind: MailKind,
+        to: &Recipient<'a>,
+        client: Option<&'a Client>,
+        now: Timestamp,
+    ) -> Result<MailedLink<'a>> {
+        let content =
+            MailContent { application: client.map(|client| client.name.clone()), ..MailContent::to(to) };
+        self.link_with_content(tenant, kind, to, client.map(|client| &client.client_id), content, now)
+    }
+
+    fn link_with_content<'a>(
+        &self,
+        tenant: &Tenant,
+        kind: MailKind,
+        to: &Recipient<'a>,
+        client_id: Option<&'a ClientId>,
+        content: MailContent,
+        now: Timestamp,
+    ) -> Result<MailedLink<'a>> {
         let MailWriterParts { settings, rng, .. } = self.0.as_ref();
         let purpose =
             kind.purpose().ok_or_else(|| Error::internal(format_args!("{} has no link", kind.as_str())))?;
@@ -201,7 +227,7 @@ impl MailWriter {
         let life = settings.life_of_link(kind);
         let expires_at = now.plus(life);
         let valid_for = Some(texts::duration(Language::ENGLISH, life));
-        let content = MailContent { valid_for, ..MailContent::to(to) };
+        let content = MailContent { valid_for, ..content };
         let (content, hash, text) = if kind == MailKind::VerifyCode {
             let code = address_code::generate(rng.as_ref());
             let (link, text) = (Some(self.page(tenant, "account/email")), code.expose().to_owned());

@@ -16,12 +16,12 @@ use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::Timestamp;
 use hellojohn_domain::user::{User, UserId, UserStatus};
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::PeopleService;
+use hellojohn_service::people::{Invitation, PeopleService};
 use serde::Serialize;
 use serde_json::{Map, Value};
 
 use super::{FIND_PEOPLE, HELP_PEOPLE, MANAGE};
-use crate::server::extract::{Extracted, QueryTenant, Segment};
+use crate::server::extract::{Extracted, OptionalJsonBody, QueryTenant, Segment};
 use crate::server::state::AppState;
 use crate::{ApiResult, Plane, Surface, Verb};
 
@@ -120,8 +120,9 @@ async fn invite(
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
+    OptionalJsonBody(invitation): OptionalJsonBody<Invitation>,
 ) -> ApiResult<StatusCode> {
-    people.invite_user(&by, &tenant, id).await?;
+    people.invite_user(&by, &tenant, id, &invitation).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -1,0 +1,24 @@
+//! The URL at which a user opens an application. One that begins with a slash is a path of this server.
+
+use hellojohn_control::Slug;
+use hellojohn_control::documents::{Client, GrantType};
+use url::Url;
+
+/// The application's home page, else the start of its SAML login.
+pub fn start_url(tenant: &Slug, client: &Client) -> Option<String> {
+    let of_saml = || client.saml.is_some().then(|| format!("/t/{tenant}/saml/start/{}", client.client_id));
+    client.client_uri.clone().or_else(of_saml).filter(|_| is_for_users(client))
+}
+
+/// As [`start_url`], else the origin of the first redirect URI that a browser can open.
+pub fn invitation_url(tenant: &Slug, client: &Client) -> Option<String> {
+    start_url(tenant, client).or_else(|| {
+        let mut urls = client.redirect_uris.iter().filter_map(|uri| Url::parse(uri).ok());
+        let url = urls.find(|url| matches!(url.scheme(), "https" | "http"))?;
+        is_for_users(client).then(|| format!("{}/", url.origin().ascii_serialization()))
+    })
+}
+
+fn is_for_users(client: &Client) -> bool {
+    client.grant_types != [GrantType::ClientCredentials]
+}
