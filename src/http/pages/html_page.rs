@@ -124,7 +124,7 @@ impl<'a> HtmlPage<'a> {
         }
     }
 
-    /// Renders `template` with `values`.
+    /// Renders `template` with `values`. The value `logo_origins` lists further origins of images, separated by spaces.
     ///
     /// # Errors
     /// `internal` if the template cannot be rendered.
@@ -161,10 +161,12 @@ impl<'a> HtmlPage<'a> {
             script,
             brand => brand.as_deref(),
         };
+        let logo_origins = values.get_attr("logo_origins").unwrap_or_default();
         let template = ENVIRONMENT.get_template(template).map_err(Error::internal)?;
         let html = template.render(context! { ..values, ..around }).map_err(Error::internal)?;
-        let logos: BTreeSet<&str> =
+        let mut logos: BTreeSet<&str> =
             [&own_logo, &client_logo].into_iter().flatten().map(|(_, origin)| origin.as_str()).collect();
+        logos.extend(logo_origins.as_str().unwrap_or_default().split_whitespace());
         let policy = policy(brand.as_deref(), &logos, script, self.posts_to.is_some());
         let headers = [
             (header::CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8")),
@@ -207,7 +209,7 @@ fn style_of(color: Color) -> String {
 }
 
 /// A logo's URL and its origin, if it may be loaded.
-fn logo(url: &str) -> Option<(String, String)> {
+pub(super) fn logo(url: &str) -> Option<(String, String)> {
     let is_local = |url: &Url| match url.host() {
         Some(Host::Domain(name)) => name == "localhost",
         Some(Host::Ipv4(address)) => address.is_loopback(),

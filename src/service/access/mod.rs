@@ -174,6 +174,19 @@ impl AccessPolicy {
         Ok(methods.map(decide).collect())
     }
 
+    /// Reads the account once, and returns the decision of this request for any client.
+    pub(crate) async fn check_for_clients<'a>(
+        &'a self,
+        work: &mut UnitOfWork,
+        request: AccessRequest<'a>,
+    ) -> Result<impl Fn(&Client) -> AccessVerdict + use<'a>> {
+        let facts = read_facts(work, &request.entry.tenant, request.user.id).await?;
+        let AccessRequest { point, entry, user, amr, .. } = request;
+        Ok(move |client: &Client| {
+            self.decide(&AccessRequest { point, entry, client: Some(client), user, amr }, &facts)
+        })
+    }
+
     /// Whether the account administers the installation or its tenant.
     pub(crate) async fn is_administrator(&self, work: &mut UnitOfWork, user: &User) -> Result<bool> {
         Ok(self.has_reserved_role(user, &work.roles().held(user.id).await?))

@@ -12,6 +12,7 @@ mod profile;
 mod provider_links;
 mod second_factor;
 mod sessions;
+mod tiles;
 
 use std::sync::Arc;
 
@@ -28,6 +29,7 @@ pub use profile::ProfilePatch;
 pub(crate) use profile::update_account;
 pub use provider_links::OwnProviderLink;
 pub use second_factor::{MfaStatus, Reauthentication};
+pub use tiles::ApplicationTile;
 
 use crate::access::AccessPolicy;
 use crate::audit::{AccountAction, AccountEvent, Requester};

@@ -18,6 +18,7 @@ mod profile;
 mod providers;
 mod security;
 mod sessions;
+mod tiles;
 
 use axum::extract::State;
 use axum::http::header;
@@ -119,7 +120,11 @@ async fn overview(state: &AppState, page: &AccountPage) -> Result<Value> {
     let by_code = (has_links || user.must_confirm_email)
         && !user.email_verified
         && state.own_account.confirms_by_code(&page.principal()).await?;
+    let (tiles, logo_origins) =
+        tiles::describe_tiles(visit, state.own_account.list_tiles(&page.login).await?);
     Ok(context! {
+        tiles,
+        logo_origins,
         name => user.name(),
         has_address => !user.email.is_placeholder(),
         verified => user.email_verified,

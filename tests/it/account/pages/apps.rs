@@ -84,3 +84,32 @@ async fn a_program_lists_and_revokes_its_persons_consents() {
     assert_eq!(world.ask("DELETE", "/v1/me/consents/a%20b", &ann.access, json!(null)).await.status, 400);
     world.end().await;
 }
+
+#[tokio::test]
+async fn tiles_show_the_applications_that_the_user_may_open() {
+    let world = World::with_apps().await;
+    world.wait_for_newest_format().await;
+    let id = world.session("acme", "ann@example.com").await.claims().sub;
+    let (home, logo) = ("https://apps.example/", "https://logos.example/wiki.png");
+    for (name, client) in [
+        ("wiki", json!({"client_uri": home, "logo_uri": logo, "access": {"allow": ["staff"]}})),
+        ("shop", json!({"client_uri": home, "require_verified_email": true})),
+        ("closed", json!({"client_uri": home, "enabled": false})),
+        ("crm", json!({"saml": {"entity_id": "crm", "acs_urls": ["https://crm.example/acs"]}})),
+    ] {
+        world.put_client("acme", name, client).await;
+    }
+    let mut ann = world.visitor();
+    ann.sit("ann@example.com").await;
+    for (change, is_staff) in [("add", true), ("remove", false)] {
+        world.change_role(&world.root(), &id, json!({change: ["staff"]})).await;
+        let page = ann.open("/t/acme/account").await;
+        let shown = ["wiki", "shop", "crm", "closed", "app"]
+            .map(|name| page.text().contains(&format!("<strong>{name}</strong>")));
+        assert_eq!(shown, [is_staff, true, true, false, false], "{}", page.text());
+        assert_eq!(page.after("<li><a href=\""), "saml/start/crm");
+        let policy = page.answer.header("content-security-policy").unwrap();
+        assert_eq!(policy.contains("img-src https://logos.example;"), is_staff, "{policy}");
+    }
+    world.end().await;
+}

@@ -1,0 +1,55 @@
+//! The applications that a user may open.
+
+use hellojohn_control::documents::Client;
+use hellojohn_domain::start_url::start_url;
+
+use super::OwnAccountService;
+use crate::access::{AccessPoint, AccessRefusal};
+use crate::sessions::BrowserUser;
+use crate::{Code, Result};
+
+const MAX_TILES: usize = 100;
+/// Most clients that are considered. Each decision walks the user's groups.
+const MAX_DECISIONS: usize = 1000;
+
+/// An application on the account page.
+#[derive(Debug)]
+pub struct ApplicationTile {
+    pub name: String,
+    /// See [`start_url`].
+    pub url: String,
+    pub logo_uri: Option<String>,
+}
+
+impl OwnAccountService {
+    /// The applications that this session may open, by name.
+    ///
+    /// # Errors
+    /// `invalid_token`, `storage_unavailable`.
+    pub async fn list_tiles(&self, login: &BrowserUser) -> Result<Vec<ApplicationTile>> {
+        let entry = self.0.plane.view().tenant(&login.session.tenant).cloned().ok_or(Code::InvalidToken)?;
+        let mut clients: Vec<(&Client, String)> = entry
+            .clients
+            .values()
+            .filter_map(|client| Some((&**client, start_url(&entry.tenant.slug, client)?)))
+            .collect();
+        if clients.is_empty() {
+            return Ok(Vec::new());
+        }
+        clients.sort_by_cached_key(|(client, _)| client.name.to_lowercase());
+        let request = login.access_request(AccessPoint::Authorize, &entry, None);
+        let mut work = self.0.stores.read(&entry.tenant).await?;
+        let decide = self.0.access.check_for_clients(&mut work, request).await?;
+        drop(work);
+        // The user can confirm the email address and show a second factor on the way.
+        let open = clients.into_iter().take(MAX_DECISIONS).filter(|&(client, _)| {
+            matches!(decide(client), Ok(_) | Err(AccessRefusal::EmailUnverified | AccessRefusal::MfaRequired))
+        });
+        let tiles = open.take(MAX_TILES).map(|(client, url)| ApplicationTile {
+            name: client.name.clone(),
+            url,
+            logo_uri: client.logo_uri.clone(),
+        });
+        Ok(tiles.collect())
+    }
+}
