@@ -4,6 +4,7 @@ mod applications;
 mod change_address;
 mod change_password;
 mod delete_account;
+mod export;
 mod factor_change;
 mod mfa_setup;
 mod passkeys;

@@ -48,6 +48,7 @@ pub mod trusted_devices;
 mod unproven;
 pub mod user_admin;
 pub mod user_criteria;
+pub mod user_export;
 pub mod user_search;
 pub mod usernames;
 pub mod users;

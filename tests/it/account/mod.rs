@@ -14,6 +14,7 @@ mod claim_sources;
 mod consents;
 mod control_audit;
 mod explain;
+mod export;
 mod generated;
 mod import;
 mod import_cli;

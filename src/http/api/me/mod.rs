@@ -6,6 +6,7 @@ mod consents;
 mod delete;
 mod edit;
 mod email;
+mod export;
 mod password;
 mod profile;
 mod sessions;
@@ -34,6 +35,7 @@ pub fn surface() -> Surface<AppState> {
         .route(Verb::Delete, "/v1/me", Plane::User, Auth::Owner, delete::delete)
         .route(Verb::Post, "/v1/me/password", Plane::User, Auth::Owner, password::change)
         .route(Verb::Post, "/v1/me/email/confirm", Plane::User, Auth::Owner, email::confirm)
+        .route(Verb::Get, "/v1/me/export", Plane::User, Auth::Owner, export::get)
         .route(Verb::Get, "/v1/me/sessions", Plane::User, Auth::Owner, sessions::list)
         .route(Verb::Delete, SESSION, Plane::User, Auth::Owner, sessions::end)
         .route(Verb::Get, "/v1/me/consents", Plane::User, Auth::Owner, consents::list)

@@ -84,6 +84,21 @@ paths:
       responses:
         204: {$ref: '#/components/responses/Done'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/me/export:
+    get:
+      operationId: exportMyData
+      summary: Get everything that is stored of the caller
+      tags: [me]
+      description: Secrets and their hashes are left out. A user gets five exports an hour.
+      security: [{owner: []}]
+      x-codes: [insufficient_scope, tenant_db_missing, tenant_db_error]
+      responses:
+        200:
+          description: The caller's data.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/UserExport'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/me/sessions:
     get:
       operationId: listMySessions
@@ -174,6 +189,20 @@ components:
         application/json:
           schema: {$ref: '#/components/schemas/Me'}
   schemas:
+    UserExport:
+      type: object
+      required: [data, truncated]
+      properties:
+        data:
+          type: object
+          description: The newest 5,000 rows of each table, by its name. Tables and fields can change between releases.
+          additionalProperties:
+            type: array
+            items: {type: object, additionalProperties: true}
+        truncated:
+          type: array
+          description: The tables that have more rows.
+          items: {type: string}
     AddressCode:
       type: object
       additionalProperties: false

@@ -73,9 +73,10 @@ impl FromRequestParts<AppState> for AccountPage {
             (None, Some(_)) => visit.find_tenant().ok().map(|hosted| hosted.slug().clone()),
             (named, _) => named,
         };
-        // Nobody needs a way back to the overview. The others are part of a login, which leads there again.
+        // Nobody needs a way back to the overview, and a download is no page. The others are part of a login, which leads
+        // there again.
         let is_target = |here: &ReturnTo| {
-            !["/account", "/account/email", "/account/mfa", "/account/denied"]
+            !["/account", "/account/export", "/account/email", "/account/mfa", "/account/denied"]
                 .iter()
                 .any(|page| here.path().ends_with(page))
         };

@@ -10,6 +10,7 @@ mod apps;
 mod delete;
 mod denied;
 mod email;
+mod export;
 mod mfa;
 mod passkeys;
 mod password;
@@ -51,6 +52,7 @@ pub(super) fn surface() -> Surface<AppState> {
         .form_page(tenant_paths!("/account/phone"), phone::show, phone::submit)
         .form_page(tenant_paths!("/account/sessions"), sessions::show, sessions::submit)
         .form_page(tenant_paths!("/account/apps"), apps::show, apps::submit)
+        .public(Verb::Get, tenant_paths!("/account/export"), PageHandler::plain(export::download))
         .form_page(tenant_paths!("/account/providers"), providers::show, providers::submit)
         .public(Verb::Get, tenant_paths!("/account/denied"), PageHandler::plain(denied::show))
         .form_page(tenant_paths!("/account/delete"), delete::show, delete::submit)
@@ -111,6 +113,7 @@ async fn overview(state: &AppState, page: &AccountPage) -> Result<Value> {
         ("sessions", "about_sessions", true),
         ("apps", "about_apps", true),
         ("providers", "about_providers", has_links || !providers::linkable(page).is_empty()),
+        ("export", "about_export", true),
         ("delete", "about_delete", is_local),
     ];
     let pages = pages.into_iter().filter(|(.., is_shown)| *is_shown).map(|(name, about, _)| {

@@ -1,0 +1,32 @@
+//! Gives users a copy of their data.
+
+use std::time::Duration;
+
+use hellojohn_store::pg::user_export::UserExport;
+
+use super::OwnAccountService;
+use crate::{Error, Principal, RateLimit, Result};
+
+/// Exports of one user within [`WINDOW`], at all nodes together.
+const EXPORTS: u32 = 5;
+const WINDOW: Duration = Duration::from_secs(60 * 60);
+
+impl OwnAccountService {
+    /// # Errors
+    /// `invalid_token`, `too_many_requests`, `storage_unavailable`.
+    pub async fn export_own_data(&self, principal: &Principal) -> Result<UserExport> {
+        let (person, mut work) = self.begin(principal).await?;
+        let (counter, now) = (format!("exports:{}", person.user), self.0.clock.now());
+        let (count, end) = work.count_message(counter.as_bytes(), WINDOW, now).await?;
+        if count > i64::from(EXPORTS) {
+            let reset = Duration::from_millis(end.millis().abs_diff(now.millis()));
+            return Err(Error::rate_limited(RateLimit { limit: EXPORTS.into(), remaining: 0, reset }));
+        }
+        // Committed first, so that an export that is abandoned counts too.
+        work.commit().await?;
+        let (_, mut work) = self.begin(principal).await?;
+        let export = work.export_user(person.user).await?;
+        work.commit().await?;
+        Ok(export)
+    }
+}
