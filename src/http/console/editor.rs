@@ -57,8 +57,9 @@ impl Editor<'_> {
             shown["name"] = json!(field.name());
             shown["is_set"] = json!(field.is_set(document));
             shown["is_changed"] = json!(typed.is_some());
-            shown["theirs"] =
-                json!(self.visit.is_post() && self.sent(&format!("was.{}", field.name())) != stored);
+            // Another form of the same page sends no revision.
+            let is_sent = self.visit.is_post() && !self.visit.value("revision").is_empty();
+            shown["theirs"] = json!(is_sent && self.sent(&format!("was.{}", field.name())) != stored);
             shown["text"] =
                 json!(typed.filter(|_| field.kind != FieldKind::Secret).unwrap_or_else(|| stored.clone()));
             shown["was"] = json!(stored);

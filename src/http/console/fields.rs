@@ -3,7 +3,8 @@
 use std::sync::LazyLock;
 
 use hellojohn_control::documents::{
-    Client, Directory, MemberSchemas, SchemaSide, Schemas, ScimSource, SetupLink, SocialProvider, Tenant,
+    Client, Directory, Group, MemberSchemas, SchemaSide, Schemas, ScimSource, SetupLink, SocialProvider,
+    Tenant,
 };
 use hellojohn_control::limits;
 use serde::Serialize;
@@ -12,14 +13,20 @@ use serde_json::{Value, json};
 use super::api::{items, text_at};
 
 /// Members that have pages of their own.
-const ELSEWHERE: [&str; 4] =
-    ["settings.socialProviders", "settings.directories", "settings.scimSources", "settings.setupLinks"];
+const ELSEWHERE: [&str; 5] = [
+    "settings.socialProviders",
+    "settings.directories",
+    "settings.scimSources",
+    "settings.setupLinks",
+    "settings.groups",
+];
 
 /// The object of clients and providers that is a group of its own.
 pub(super) const SAML: &str = "saml";
 
 pub(super) static TENANT: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Tenant::describe));
 pub(super) static CLIENT: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Client::describe));
+pub(super) static GROUP: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Group::describe));
 pub(super) static PROVIDER: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(SocialProvider::describe));
 pub(super) static DIRECTORY: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Directory::describe));
 pub(super) static SCIM_SOURCE: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(ScimSource::describe));
@@ -190,6 +197,7 @@ mod tests {
             (&TENANT, "settings.smtp.passwordSet", None),
             (&TENANT, "remove.settings.smtp", Some(FieldKind::Remove)),
             (&TENANT, "remove.settings", None),
+            (&TENANT, "settings.groups", None),
             (&CLIENT, "enabled", Some(FieldKind::YesOrNo)),
             (&CLIENT, "scopes", Some(FieldKind::Lines)),
             (&CLIENT, "jwks", Some(FieldKind::Json)),

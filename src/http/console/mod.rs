@@ -17,6 +17,7 @@ mod editor;
 mod explain;
 mod fields;
 mod form;
+mod groups;
 mod import;
 mod login;
 mod look;
@@ -26,6 +27,7 @@ mod people;
 mod render;
 mod scopes;
 mod steps;
+mod suggestions;
 mod tenants;
 mod trial;
 mod visit;
@@ -122,6 +124,8 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/connect/{id}", Never, connect::connect)
         .form("/tenants/{slug}/people", Never, people::list)
         .form("/tenants/{slug}/people/{id}", ToWrite(people::changes_access), people::person)
+        .form("/tenants/{slug}/groups", Never, groups::list)
+        .form("/tenants/{slug}/groups/{id}", ToWrite(groups::changes_access), groups::edit)
         .form("/tenants/{slug}/import", Never, import::import)
         .form("/tenants/{slug}/do/{id}", ToOpen(steps::is_destructive), steps::take)
         .or_missing(|State(state): State<ConsoleState>, request: Request| {

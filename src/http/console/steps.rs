@@ -12,7 +12,7 @@ use super::visit::{Visit, VisitParts, go_to};
 /// Seconds for which the old secret of a client still works.
 const SECRET_OVERLAP: u32 = 24 * 60 * 60;
 
-/// A step. In its paths `{slug}` is the tenant, `{of}` the person, client, provider or node, and `{link}` a link of the person.
+/// A step. In its paths `{slug}` is the tenant, `{of}` the person, group, client, provider or node, and `{link}` a link of the person.
 struct ConsoleStep {
     /// Its name in the address and in the texts.
     name: &'static str,
@@ -41,7 +41,7 @@ const fn destructive(
     ConsoleStep { name, method, api, then, is_destructive: true }
 }
 
-static STEPS: [ConsoleStep; 19] = [
+static STEPS: [ConsoleStep; 20] = [
     harmless("unlock", "/users/{of}/unlock?tenant_id={slug}"),
     harmless("enable", "/users/{of}/enable?tenant_id={slug}"),
     harmless("invite", "/users/{of}/invite?tenant_id={slug}"),
@@ -50,6 +50,7 @@ static STEPS: [ConsoleStep; 19] = [
     destructive("remove_link", Method::DELETE, "/users/{of}/links/{link}?tenant_id={slug}", PERSON),
     destructive("disable", Method::POST, "/users/{of}/disable?tenant_id={slug}", PERSON),
     destructive("delete_person", Method::DELETE, "/users/{of}?tenant_id={slug}", "/tenants/{slug}/people"),
+    destructive("delete_group", Method::DELETE, "/tenants/{slug}/groups/{of}", "/tenants/{slug}/groups"),
     destructive("new_secret", Method::POST, "/tenants/{slug}/clients/{of}/secret", APPLICATION),
     destructive("revoke_application", Method::POST, "/tenants/{slug}/clients/{of}/revoke", APPLICATION),
     destructive(

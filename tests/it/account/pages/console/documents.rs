@@ -21,7 +21,7 @@ fn members(describe: fn(SchemaSide, &mut Schemas) -> MemberSchemas) -> Vec<(Stri
     while let Some((path, mut schema)) = open.pop() {
         if let Some(members) = schema["properties"].as_object() {
             open.extend(members.iter().map(|(name, member)| (format!("{path}.{name}"), resolved(member))));
-        } else if !["Set", "socialProviders", "directories", "scimSources", "setupLinks"]
+        } else if !["Set", "socialProviders", "directories", "scimSources", "setupLinks", ".settings.groups"]
             .iter()
             .any(|end| path.ends_with(end))
         {

@@ -2,6 +2,7 @@
 
 mod access;
 mod documents;
+mod groups;
 mod import;
 mod own_pages;
 mod trials;

@@ -67,6 +67,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
         "/scopes/{id}",
         "/applications/{id}",
         "/people/{id}",
+        "/groups/{id}",
         "/do/{id}",
     ];
     assert_eq!(recent, [&["/cluster/do/{id}", "/changes/{id}"][..], &of_tenant].concat());

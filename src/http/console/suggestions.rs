@@ -1,0 +1,42 @@
+//! The groups and applications that forms offer, and the names that the visitor has chosen.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use hellojohn_control::TenantEntry;
+use hellojohn_service::{AdminTask, Code, Error};
+use serde_json::{Value, json};
+
+use super::api::ApiProblem;
+use super::visit::VisitParts;
+
+/// Most names that a field suggests. The visitor can type any other.
+const MAX_SUGGESTIONS: usize = 200;
+
+impl VisitParts {
+    /// The configuration of this page's tenant, if the visitor may see its groups.
+    pub(super) async fn tenant_entry(&self) -> Result<Arc<TenantEntry>, ApiProblem> {
+        // The call checks the rights, and waits until this node has the visitor's last write.
+        self.get(&self.tenant_api("/groups?limit=1")).await?;
+        let view = self.app().catalogue.plane().view();
+        Ok(view.tenant(&self.tenant()?).cloned().ok_or_else(|| Error::new(Code::TenantNotFound))?)
+    }
+
+    /// The value `known` of templates.
+    pub(super) async fn suggestions(&self) -> Result<Value, ApiProblem> {
+        let entry = self.tenant_entry().await?;
+        let groups: Vec<_> = entry.tenant.settings.groups.keys().take(MAX_SUGGESTIONS).collect();
+        let most_clients = if self.rights().may(AdminTask::Read) { MAX_SUGGESTIONS } else { 0 };
+        let clients: Vec<_> = entry.clients.keys().take(most_clients).collect();
+        Ok(json!({"groups": groups, "clients": clients}))
+    }
+
+    /// The groups or roles in all fields of this name. Commas separate them, because no role contains one.
+    pub(super) fn role_names(&self, field: &str) -> BTreeSet<&str> {
+        self.values(field)
+            .flat_map(|text| text.split(','))
+            .map(str::trim)
+            .filter(|name| !name.is_empty())
+            .collect()
+    }
+}

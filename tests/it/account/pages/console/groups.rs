@@ -1,0 +1,57 @@
+//! Groups, their members, and who may use an application.
+
+use serde_json::json;
+
+use super::ROOT;
+use crate::account::tenant_roles::SUPPORT;
+use crate::account::world::World;
+
+const GROUPS: &str = "/tenants/acme/groups";
+const USERS: &str = "/tenants/acme/people";
+const SAVED: &str = "Your changes are saved";
+
+#[tokio::test]
+async fn a_group_is_made_filled_and_deleted() {
+    const GROUP: &str = "/tenants/acme/groups/R%26D%20team";
+    const NAME: &str = "R&D team";
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let ann = world.session("acme", "ann@example.com").await.claims().sub;
+    world.register("acme", "bob+x@example.com").await;
+    assert_eq!(root.fill_in(GROUPS, &[("name", NAME)]).await.url.path(), GROUP);
+    root.fill_in(GROUPS, &[("name", NAME)]).await.says(412, "already in use");
+    root.fill_in(GROUP, &[("roles", "viewer")]).await.says(200, SAVED);
+
+    // The beginning of an address finds nobody, and then nobody is added.
+    root.fill_in(GROUP, &[("emails", "bob+x@example.com ann@example.co")])
+        .await
+        .says(422, "address ann@example.co<");
+    root.visit(GROUPS).await.says(200, "Members: 0");
+    root.fill_in(GROUP, &[("emails", "Ann@example.com,\r\nbob+x@example.com;")]).await.says(200, SAVED);
+    root.visit(GROUPS).await.says(200, "Members: 2");
+    root.fill_in(GROUP, &[("remove", &ann)]).await.says(200, SAVED);
+    let found = root.visit(&format!("{USERS}?role=R%26D+team&source=local&mfa=false")).await.text();
+    assert!(found.contains("bob+x@") && !found.contains("ann@"), "{found}");
+    root.visit(&format!("{USERS}?last_login_after=2020-01-01")).await.says(200, "ann@");
+    root.visit(&format!("{USERS}?last_login_after=2099-01-01")).await.says(200, "nothing to show");
+
+    world.put_client("acme", "wiki", json!({"name": "Our wiki", "access": {"allow": ["viewer"]}})).await;
+    let check = format!("{USERS}/{ann}?check=wiki");
+    root.visit(&check).await.says(200, "No, for this reason");
+    root.fill_in(USERS, &[("add_to", NAME), ("user", &ann)]).await.says(200, "Our wiki");
+    root.visit(&check).await.says(200, "Yes, with these login methods: password");
+    root.fill_in(USERS, &[("email", "cy@example.com"), ("chosen", NAME)])
+        .await
+        .says(200, "<strong>R&amp;D team");
+
+    world.holder_of(SUPPORT).await;
+    let (mut support, _) = world.in_console("acme", "sys.tenant-support@example.com").await;
+    let page = support.visit(GROUP).await;
+    page.says(200, "ann@");
+    assert!(!page.text().contains("Our wiki"));
+    assert_eq!(support.send_to(GROUP, &page, &[("remove", &ann)]).await.answer.status, 403);
+
+    root.fill_in("/tenants/acme/do/delete_group?of=R%26D+team", &[]).await.says(200, "The group was deleted");
+    root.visit(&check).await.says(200, "No, for this reason");
+    world.end().await;
+}
