@@ -3,6 +3,7 @@
 use axum::http::Method;
 use hellojohn_config::value::Invalid;
 use hellojohn_config::value::url::BaseUrl;
+use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_domain::applications::{
     APPLICATIONS, Application, ApplicationValues, ProviderMetadata, missing_scopes,
 };
@@ -11,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::Shown;
 use super::api::{ApiProblem, items, segment, text_at};
+use super::client_access::{chosen_access, typed_rule};
 use super::visit::Visit;
 
 /// Kinds of applications that are not in the table.
@@ -50,12 +52,20 @@ pub(super) async fn connect(visit: Visit) -> Shown {
             Err(refusal) => problem = Some(refusal),
         }
     }
+    let suggestions = visit.suggestions().await?;
     let values = json!({
+        "known": suggestions,
+        "rule": asks_for_access(&visit).then(|| typed_rule(&visit)),
         "application": known.map(|known| json!({"title": known.title, "url": known.url})),
         "client_id": if visit.is_post() { visit.value("client_id") } else { known.map_or("", |known| known.name) },
         "url": visit.value("url"),
     });
     visit.show_again("connect", values, problem.as_ref())
+}
+
+/// A service has no users, and older formats have no `access`.
+fn asks_for_access(visit: &Visit) -> bool {
+    visit.id != "service" && visit.app().catalogue.plane().view().format() >= ACCESS_FORMAT
 }
 
 /// Makes the client. Returns the values of the page that follows.
@@ -66,7 +76,7 @@ async fn make_client(
 ) -> Result<Value, ApiProblem> {
     let (name, typed) = (visit.value("client_id"), visit.value("url"));
     let url = typed.trim_end_matches('/');
-    let client = match known {
+    let mut client: Value = match known {
         Some(known) if known.needs_url() => {
             let invalid = |why: Invalid| {
                 Error::invalid_field("url", "invalid_url", format!("{}; {}", why.reason, why.remedy))
@@ -76,6 +86,9 @@ async fn make_client(
         Some(known) => known.client("").into(),
         None => plain_client(&visit.id, typed),
     };
+    if asks_for_access(visit) {
+        client["access"] = chosen_access(visit, &Value::Null)?;
+    }
     let scopes: Vec<&str> = items(&client["scopes"]).iter().filter_map(Value::as_str).collect();
     let missing = missing_scopes(&visit.get(&visit.tenant_api("/scopes")).await?, &scopes);
     if !missing.is_empty() {

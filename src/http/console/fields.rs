@@ -13,12 +13,14 @@ use serde_json::{Value, json};
 use super::api::{items, text_at};
 
 /// Members that have pages of their own.
-const ELSEWHERE: [&str; 5] = [
+const ELSEWHERE: [&str; 7] = [
     "settings.socialProviders",
     "settings.directories",
     "settings.scimSources",
     "settings.setupLinks",
     "settings.groups",
+    "access",
+    "visible_groups",
 ];
 
 /// The object of clients and providers that is a group of its own.

@@ -10,6 +10,7 @@ mod applications;
 mod audit;
 mod changes;
 mod checks;
+mod client_access;
 mod cluster;
 mod companies;
 mod connect;
@@ -119,6 +120,7 @@ pub fn surface() -> Surface<ConsoleState> {
         )
         .page(Get, "/tenants/{slug}/applications", Administrator, applications::list)
         .form("/tenants/{slug}/applications/{id}", ToWrite(applications::changes_access), applications::edit)
+        .form("/tenants/{slug}/applications/{id}/access", EVERY_WRITE, client_access::edit)
         .page(Get, "/tenants/{slug}/applications/{id}/try", Administrator, trial::try_it)
         .page(Get, "/tenants/{slug}/connect", Administrator, connect::choose)
         .form("/tenants/{slug}/connect/{id}", Never, connect::connect)

@@ -28,6 +28,9 @@ macro_rules! templates {
 }
 
 const TEMPLATES: &[(&str, &str)] = templates![
+    "access",
+    "access_choice",
+    "access_summary",
     "actor",
     "application",
     "applications",

@@ -2,7 +2,7 @@
 
 use super::provider::ProviderNode;
 use crate::harness::process::free_port;
-use crate::harness::programs::GITEA;
+use crate::harness::programs::{GITEA, gitea_settings};
 use crate::harness::user_agent::LastPage;
 
 const REGISTERS: &str = "[oauth2_client]\nENABLE_AUTO_REGISTRATION = true\n";
@@ -14,11 +14,7 @@ async fn gitea_logs_people_in_and_makes_administrators() {
     let (port, home) = (free_port(), node.file("gitea"));
     let (url, config) = (format!("http://localhost:{port}"), home.join("conf/app.ini"));
     std::fs::create_dir_all(home.join("conf")).unwrap();
-    let settings = format!(
-        "[server]\nHTTP_ADDR = 127.0.0.1\nHTTP_PORT = {port}\nROOT_URL = {url}/\nOFFLINE_MODE = true\n\
-         DISABLE_SSH = true\n[database]\nDB_TYPE = sqlite3\n[security]\nINSTALL_LOCK = true\n\
-         PASSWORD_HASH_ALGO = pbkdf2_v1\n"
-    );
+    let settings = gitea_settings(port);
     std::fs::write(&config, format!("{settings}{REGISTERS}")).unwrap();
     let home = home.display().to_string();
     let variables = [

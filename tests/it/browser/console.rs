@@ -16,7 +16,7 @@ const ANN: &str = "ann@example.com";
 const GRAFANA: &str = "https://grafana.example.com";
 
 /// Makes the administrator, as `scripts/up` does.
-async fn seed(cluster: &ProcessCluster, api: &NodeApi) {
+pub(super) async fn seed(cluster: &ProcessCluster, api: &NodeApi) {
     cluster.put_tenant(&cluster.mint_token(), "local").await;
     for name in NAMES {
         let node = cluster.admin(name);
@@ -28,7 +28,7 @@ async fn seed(cluster: &ProcessCluster, api: &NodeApi) {
     api.post(&roles, json!({"add": ["sys:admin"]})).await.expect(200);
 }
 
-async fn expect(browser: &Browser, words: &str) {
+pub(super) async fn expect(browser: &Browser, words: &str) {
     let text = browser.text().await;
     assert!(text.contains(words), "{words}: {text}");
 }
@@ -72,7 +72,8 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     browser.follow("Grafana").await;
     looks.at("Grafana").await;
     browser.fill("Application URL", GRAFANA).await;
-    browser.enter().await;
+    browser.fill("Who may use it", "Every").await;
+    browser.follow("Connect").await;
     looks.at("Grafana is registered").await;
     expect(&browser, &format!("token_url = {}/t/acme/oauth2/token", front.url)).await;
     browser.follow("Continue").await;

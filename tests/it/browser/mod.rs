@@ -8,6 +8,7 @@ mod console;
 mod double_tap;
 mod forgotten;
 mod framing;
+mod groups;
 mod history;
 mod keyboard;
 mod look;

@@ -48,3 +48,12 @@ impl Packaged {
         Some(place.join("bin"))
     }
 }
+
+/// The `app.ini` of a Gitea at `http://localhost:PORT` that needs no network.
+pub(crate) fn gitea_settings(port: u16) -> String {
+    format!(
+        "[server]\nHTTP_ADDR = 127.0.0.1\nHTTP_PORT = {port}\nROOT_URL = http://localhost:{port}/\nOFFLINE_MODE = true\n\
+         DISABLE_SSH = true\n[database]\nDB_TYPE = sqlite3\n[security]\nINSTALL_LOCK = true\n\
+         PASSWORD_HASH_ALGO = pbkdf2_v1\n"
+    )
+}

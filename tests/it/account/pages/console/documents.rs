@@ -21,9 +21,19 @@ fn members(describe: fn(SchemaSide, &mut Schemas) -> MemberSchemas) -> Vec<(Stri
     while let Some((path, mut schema)) = open.pop() {
         if let Some(members) = schema["properties"].as_object() {
             open.extend(members.iter().map(|(name, member)| (format!("{path}.{name}"), resolved(member))));
-        } else if !["Set", "socialProviders", "directories", "scimSources", "setupLinks", ".settings.groups"]
-            .iter()
-            .any(|end| path.ends_with(end))
+        } else if ![
+            "Set",
+            "socialProviders",
+            "directories",
+            "scimSources",
+            "setupLinks",
+            ".settings.groups",
+            ".access.allow",
+            ".access.contact",
+            ".visible_groups",
+        ]
+        .iter()
+        .any(|end| path.ends_with(end))
         {
             schema["items"] = resolved(&schema["items"]);
             found.push((path[1..].to_owned(), schema));
@@ -231,7 +241,11 @@ async fn secrets_are_shown_once_and_never_come_back_in_a_form() {
     assert!(removed.answer.status == 200 && !removed.text().contains("One is stored"));
 
     for (kind, has_secret) in [("web", true), ("spa", false), ("mobile", false), ("service", true)] {
-        let fields = [("client_id", &*format!("my-{kind}")), ("url", "https://app.example/callback")];
+        let fields = [
+            ("client_id", &*format!("my-{kind}")),
+            ("url", "https://app.example/callback"),
+            ("who", "everybody"),
+        ];
         let made = root.fill_in(&format!("/tenants/acme/connect/{kind}"), &fields).await;
         made.says(200, "is registered");
         assert_eq!(made.text().contains("shown only this once"), has_secret, "{kind}");

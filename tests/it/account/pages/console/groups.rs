@@ -55,3 +55,45 @@ async fn a_group_is_made_filled_and_deleted() {
     root.visit(&check).await.says(200, "No, for this reason");
     world.end().await;
 }
+
+#[tokio::test]
+async fn only_an_explicit_choice_opens_an_application_to_everybody() {
+    const CONNECT: &str = "/tenants/acme/connect/gitea";
+    const ACCESS: &str = "/tenants/acme/applications/git/access";
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let stored = async || world.get("/v1/admin/tenants/acme/clients/git", &world.root()).await.json();
+    root.fill_in(GROUPS, &[("name", "dev")]).await.says(200, "It was created");
+    for (who, status) in [("", 422), ("everybody", 422), ("only", 200)] {
+        let fields = [
+            ("client_id", "git"),
+            ("url", "https://git.example"),
+            ("who", who),
+            ("chosen", "dev"),
+            ("chosen", "ops, qa"),
+        ];
+        root.fill_in(CONNECT, &fields).await.says(status, "ops, qa");
+    }
+    assert_eq!(stored().await["access"]["allow"], json!(["dev", "ops", "qa"]));
+    let old_form = root.visit(ACCESS).await;
+    old_form.says(200, r#"value="dev" checked"#);
+    root.fill_in("/tenants/acme/do/delete_group?of=dev", &[]).await.says(422, "the client git allows");
+
+    root.fill_in(ACCESS, &[("who", "only"), ("receives", "only")]).await.says(200, "<strong>Nobody");
+    root.send_to(ACCESS, &old_form, &[("who", "everybody")]).await.says(412, "<strong>Nobody");
+    let others =
+        [("name", "New"), ("access.allow", "dev"), ("visible_groups", "dev"), ("settings.groups", "null")];
+    for editor in ["/tenants/acme/applications/git", "/tenants/acme"] {
+        root.fill_in(editor, &others).await.says(200, SAVED);
+    }
+    root.visit(GROUPS).await.says(200, "<strong>dev");
+    let form = root.visit(ACCESS).await;
+    form.says(200, "<strong>Nobody");
+    assert_eq!(form.text().matches(r#"value="only" selected"#).count(), 2);
+    assert_eq!(stored().await["visible_groups"], json!([]));
+
+    root.fill_in(ACCESS, &[("who", "everybody"), ("receives", "all")]).await.says(200, "<strong>Everybody");
+    let client = stored().await;
+    assert!(client["access"].is_null() && client["visible_groups"].is_null(), "{client}");
+    world.end().await;
+}

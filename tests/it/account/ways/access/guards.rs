@@ -66,6 +66,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
         "/setup_links/{id}",
         "/scopes/{id}",
         "/applications/{id}",
+        "/applications/{id}/access",
         "/people/{id}",
         "/groups/{id}",
         "/do/{id}",
