@@ -1,6 +1,7 @@
 //! Tenants: the list, and the settings, providers and keys of one.
 
 use axum::http::Method;
+use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_service::saml::saml_url;
 use hellojohn_service::{AdminTask, WriteCondition};
 use serde_json::{Value, json};
@@ -22,7 +23,11 @@ pub(super) async fn list(visit: Visit) -> Shown {
     let mut problem = None;
     if visit.is_post() {
         // With an issuer and endpoints of its own, a tenant's applications cannot let in the people of another.
-        let settings = json!({"issuerMode": "path", "discoveryEndpoints": "tenant"});
+        let mut settings =
+            json!({"issuerMode": "path", "discoveryEndpoints": "tenant", "selfRegistration": false});
+        if visit.app().catalogue.plane().view().format() >= ACCESS_FORMAT {
+            settings["passwordPolicy"] = json!({"refusePredictable": true});
+        }
         let tenant = json!({"name": Some(name).filter(|name| !name.is_empty()), "settings": settings});
         match visit
             .call(
