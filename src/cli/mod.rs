@@ -25,6 +25,7 @@ pub mod seed;
 pub mod serve;
 pub mod terminal;
 pub mod tree;
+mod user_argument;
 pub mod users;
 pub mod whoami;
 

@@ -113,6 +113,14 @@ pub fn table(headings: &[&str], rows: &[Vec<String>], none: &str) -> String {
     text
 }
 
+/// A [`table`] of documents. A column is a heading and the pointer of its [`cell`].
+pub fn table_of(items: &[Value], columns: &[(&str, &str)], none: &str) -> String {
+    let headings: Vec<&str> = columns.iter().map(|(heading, _)| *heading).collect();
+    let rows: Vec<Vec<String>> =
+        items.iter().map(|item| columns.iter().map(|(_, pointer)| cell(item, pointer)).collect()).collect();
+    table(&headings, &rows, none)
+}
+
 /// `name  value` lines with the values aligned; empty values are left out.
 pub fn pairs(pairs: &[(&str, String)]) -> String {
     let shown: Vec<_> = pairs.iter().filter(|(_, value)| !value.is_empty()).collect();

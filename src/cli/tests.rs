@@ -151,6 +151,9 @@ fn mistakes_on_the_command_line_are_usage_errors_on_standard_error() {
         "hellojohn admin clients put --tenant a w --for nonsense --url https://a.example",
         "hellojohn admin clients put --tenant a w --for gitea",
         "hellojohn admin scopes put --tenant a",
+        "hellojohn admin groups get --tenant a ..",
+        "hellojohn admin groups add --tenant a staff ann",
+        "hellojohn admin clients put --tenant a w --allow staff --allow-everybody",
     ] {
         let ran = ran(line, &[]);
         assert_eq!(ran.code, 2, "{line}: {}", ran.err);

@@ -87,10 +87,10 @@ pub enum TopCommand {
     /// List, rotate and retire signing keys
     #[command(subcommand)]
     Keys(KeysCommand),
-    /// Administer tenants, clients and scopes
+    /// Administer tenants, clients, scopes and groups
     #[command(subcommand)]
     Admin(AdminCommand),
-    /// Import, help and erase users
+    /// Import, invite, help and erase users
     #[command(subcommand)]
     Users(UsersCommand),
     /// List, show and revert configuration changes

@@ -201,6 +201,53 @@ fn cluster_status_and_wait_work_on_a_single_node() {
     dev.end(Signal::SIGTERM);
 }
 
+#[test]
+fn groups_and_access_are_managed_by_commands() {
+    let mut machine = DevMachine::new();
+    let dev = machine.start();
+    let run = |line: &str, code: i32| {
+        let output = machine.command(&line.split(' ').chain(["--tenant", "local"]).collect::<Vec<_>>());
+        assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+    // A new node takes up the newest format shortly after it starts.
+    let deadline = Instant::now() + PATIENCE;
+    while !machine.command(&["admin", "groups", "put", "--tenant", "local", "staff"]).status.success() {
+        assert!(Instant::now() < deadline, "{}", dev.process.log_text());
+        pause();
+    }
+    assert!(run("admin groups put R&D/ops --role viewer", 0).starts_with("created\n"));
+    run("admin groups put R&D/ops --description Operators", 0);
+    assert!(run("admin groups get R&D/ops", 0).contains("viewer"));
+    assert!(run("admin groups list", 0).contains("Operators"));
+    run("admin clients put box --for netbox --url https://box.example --allow viewer", 0);
+
+    assert!(run("users invite ann+x@example.com --group staff", 0).contains("created the user"));
+    assert!(run("admin groups members staff", 0).contains("ann+x@example.com"));
+    let email = dev.guide["email"].as_str().unwrap();
+    let access = format!("users access {email} --client box");
+    assert!(run(&format!("admin groups add R&D/ops {email} ann+x@example.co"), 1).contains("has no user"));
+    assert!(run(&access, 1).contains("reason"));
+    run(&format!("admin groups add R&D/ops {email} Ann+x@example.com"), 0);
+    run(&access, 0);
+    let roles = machine.json(&["admin", "roles", "--tenant", "local"]);
+    assert!(
+        roles["items"]
+            .as_array()
+            .unwrap()
+            .contains(&json!({"name": "R&D/ops", "is_group": true, "holders": 2}))
+    );
+    run(&format!("admin groups remove R&D/ops {email}"), 0);
+    // A preset keeps the rule.
+    run("admin clients put box --for netbox --url https://box.example", 0);
+    run(&access, 1);
+    run("admin clients put box --allow-everybody", 0);
+    run(&access, 0);
+    run("admin groups delete R&D/ops", 0);
+    assert!(run("admin groups get R&D/ops", 1).contains("group_not_found"));
+    dev.end(Signal::SIGTERM);
+}
+
 fn control_plane_commands(machine: &DevMachine) {
     assert!(machine.says(&["admin", "tenants", "put", "acme", "--name", "Acme"]).starts_with("created\n"));
     let mode = ["admin", "tenants", "set-issuer-mode", "--slug", "acme", "--mode", "path"];

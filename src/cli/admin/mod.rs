@@ -3,9 +3,11 @@
 mod audit;
 mod clients;
 mod console_link;
+mod groups;
 mod links;
 mod mint_token;
 mod ping;
+mod roles;
 mod scopes;
 mod tenants;
 
@@ -13,9 +15,11 @@ pub use audit::ShowAudit;
 use clap::Subcommand;
 pub use clients::ClientsCommand;
 pub use console_link::ConsoleLink;
+pub use groups::GroupsCommand;
 pub use links::LinksCommand;
 pub use mint_token::{MintToken, mint};
 pub use ping::Ping;
+pub use roles::ListRoles;
 pub use scopes::ScopesCommand;
 use serde_json::{Value, json};
 pub use tenants::TenantsCommand;
@@ -40,6 +44,10 @@ pub enum AdminCommand {
     /// Show and change the scopes of a tenant
     #[command(subcommand)]
     Scopes(ScopesCommand),
+    /// Manage the groups of a tenant and their members
+    #[command(subcommand)]
+    Groups(GroupsCommand),
+    Roles(ListRoles),
     /// List and remove a user's links to identity providers, directories and SCIM sources
     #[command(subcommand)]
     Links(LinksCommand),
@@ -55,6 +63,8 @@ impl AdminCommand {
             AdminCommand::Tenants(tenants) => tenants.run(context).await,
             AdminCommand::Clients(clients) => clients.run(context).await,
             AdminCommand::Scopes(scopes) => scopes.run(context).await,
+            AdminCommand::Groups(groups) => groups.run(context).await,
+            AdminCommand::Roles(roles) => roles.run(context).await,
             AdminCommand::Links(links) => links.run(context).await,
         }
     }

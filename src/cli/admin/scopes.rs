@@ -65,7 +65,7 @@ pub struct PutScopes {
     /// Claim that the scope adds to ID tokens and userinfo; repeatable
     #[arg(long = "claim", value_name = "CLAIM", requires = "name")]
     claims: Vec<String>,
-    /// Claim whose value comes from roles, permissions or custom.NAME. Access tokens also contain it; repeatable
+    /// Claim whose value comes from roles, groups, permissions or custom.NAME. Access tokens also contain it; repeatable
     #[arg(long = "claim-source", value_name = "CLAIM=SOURCE", requires = "name", value_parser = claim_source)]
     claim_sources: Vec<(String, ClaimSource)>,
     #[command(flatten)]

@@ -29,6 +29,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::rng::{self, Rng};
 pub use hosts::AllowedHosts;
 pub use login::PasswordLogin;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Method;
 use reqwest::header::HeaderValue;
 use serde_json::Value;
@@ -77,7 +78,7 @@ pub enum Condition {
 #[derive(Debug, Clone)]
 pub(super) struct ApiCall<'a> {
     pub(super) method: Method,
-    /// Path and query; made of parsed identifiers, which need no escaping.
+    /// Path and query; made of parsed identifiers and of [`escaped`] texts.
     pub(super) path: &'a str,
     pub(super) body: Option<&'a Value>,
     pub(super) condition: Condition,
@@ -171,10 +172,11 @@ impl ApiClient {
     pub async fn list(&self, path: &str) -> Result<Vec<Value>, CallError> {
         let mut items = Vec::new();
         let mut cursor = String::new();
+        let joint = if path.contains('?') { '&' } else { '?' };
         for _ in 0..MAX_PAGES {
             let asked = match cursor.as_str() {
-                "" => format!("{path}?limit={PAGE}"),
-                cursor => format!("{path}?limit={PAGE}&cursor={cursor}"),
+                "" => format!("{path}{joint}limit={PAGE}"),
+                cursor => format!("{path}{joint}limit={PAGE}&cursor={cursor}"),
             };
             let mut answer = self.get(&asked).await?;
             match answer.body.get_mut("items").map(Value::take) {
@@ -253,6 +255,11 @@ impl ApiClient {
         let half = longest / 2;
         half + half * u32::from(rng::bytes::<1>(self.rng.as_ref())[0]) / 255
     }
+}
+
+/// A text as one segment of a path, or as a value in a query.
+pub fn escaped(text: &str) -> String {
+    utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
 }
 
 fn call(method: Method, path: &str) -> ApiCall<'_> {

@@ -1,15 +1,19 @@
 //! `hellojohn users …`: the commands about users.
 
+mod access;
 mod erase;
 mod import;
+mod invite;
 mod progress;
 mod report;
 mod reset_mfa;
 mod sender;
 
+use access::CheckUserAccess;
 use clap::Subcommand;
 use erase::EraseUsers;
 use import::Import;
+use invite::InviteUserArgs;
 use reset_mfa::ResetMfa;
 
 use super::context::CommandContext;
@@ -19,6 +23,8 @@ use super::error::{CommandError, ExitKind};
 #[derive(Debug, Subcommand)]
 pub enum UsersCommand {
     Import(Import),
+    Invite(InviteUserArgs),
+    Access(CheckUserAccess),
     ResetMfa(ResetMfa),
     Erase(EraseUsers),
 }
@@ -27,6 +33,8 @@ impl UsersCommand {
     pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         match self {
             UsersCommand::Import(import) => import.run(context).await,
+            UsersCommand::Invite(invite) => invite.run(context).await,
+            UsersCommand::Access(access) => access.run(context).await,
             UsersCommand::ResetMfa(reset) => reset.run(context).await,
             UsersCommand::Erase(erase) => erase.run(context).await,
         }

@@ -9,6 +9,7 @@ use clap::{Args, Subcommand};
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_domain::applications::{Application, ApplicationValues, SECRET};
+use hellojohn_domain::role::Role;
 use serde_json::{Map, Value, json};
 
 use self::application::fetch_metadata;
@@ -41,6 +42,7 @@ pub enum ClientsCommand {
   hellojohn admin clients put --tenant acme web --type public --scope openid --scope email \\
       --redirect-uri https://app.example.com/cb
   hellojohn admin clients put --tenant acme gitea --for gitea --url https://git.example.com
+  hellojohn admin clients put --tenant acme gitea --allow engineering --allow support
   hellojohn admin clients put --tenant acme backend --type confidential \\
       --grant-type client_credentials
   hellojohn admin clients put --tenant acme web --file web.json")]
@@ -90,6 +92,12 @@ pub struct PutClientArgs {
     /// preset. Missing scopes are added to the tenant.
     #[arg(long = "for", value_name = "APPLICATION", value_parser = application::known_application())]
     application: Option<&'static Application>,
+    /// Let only users with this group or role use the client; repeatable
+    #[arg(long, value_name = "GROUP", value_parser = Role::parse)]
+    allow: Vec<Role>,
+    /// Let every user of the tenant use the client, as a new client does
+    #[arg(long, conflicts_with_all = ["allow", "access"])]
+    allow_everybody: bool,
     #[command(flatten)]
     members: ClientMembers,
     #[command(flatten)]
@@ -160,6 +168,13 @@ impl PutClientArgs {
     async fn run(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
         let mut given = document::object(self.file.as_deref())?;
         given.extend(self.members.0.clone());
+        if self.allow_everybody {
+            given.insert("access".to_owned(), Value::Null);
+        } else if !self.allow.is_empty() {
+            let mut access = given.remove("access").filter(Value::is_object).unwrap_or_default();
+            access["allow"] = json!(self.allow);
+            given.insert("access".to_owned(), access);
+        }
         let Some(application) = self.application else {
             let api = self.client.connection.authorised(context).await?;
             return show(&self.put(&api, &given).await?, context);
@@ -235,6 +250,10 @@ fn show(answer: &ApiAnswer, context: &mut CommandContext<'_>) -> Result<(), Comm
 fn describe(answer: &ApiAnswer) -> String {
     let body = &answer.body;
     let done = if answer.is_created() { "created\n" } else { "" };
+    let allowed = match cell(body, "/access/allow") {
+        names if names.is_empty() && body["access"].is_object() => "(nobody)".to_owned(),
+        names => names,
+    };
     let shown = pairs(&[
         ("client", cell(body, "/client_id")),
         ("name", cell(body, "/name")),
@@ -245,6 +264,7 @@ fn describe(answer: &ApiAnswer) -> String {
         ("scopes", cell(body, "/scopes")),
         ("grants", cell(body, "/grant_types")),
         ("providers", cell(body, "/providers")),
+        ("allows only", allowed),
         ("origins", cell(body, "/allowed_origins")),
         ("revision", cell(body, "/revision")),
         ("secret", cell(body, "/client_secret")),
