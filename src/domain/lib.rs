@@ -10,6 +10,7 @@ pub mod change_id;
 pub mod client_secret;
 pub mod clock;
 pub mod color;
+pub mod config_warnings;
 pub mod consent;
 pub mod email;
 pub mod exported_values;

@@ -241,7 +241,9 @@ fn groups_and_access_are_managed_by_commands() {
     // A preset keeps the rule.
     run("admin clients put box --for netbox --url https://box.example", 0);
     run(&access, 1);
-    run("admin clients put box --allow-everybody", 0);
+    assert!(!run("admin clients put box --allow staff", 0).contains("warning: "));
+    assert!(run("admin clients put box --allow *", 0).contains("matches no user"));
+    assert!(run("admin clients put box --allow-everybody", 0).contains("anybody can register"));
     run(&access, 0);
     run("admin groups delete R&D/ops", 0);
     assert!(run("admin groups get R&D/ops", 1).contains("group_not_found"));

@@ -16,6 +16,7 @@ use clap::Subcommand;
 pub use clients::ClientsCommand;
 pub use console_link::ConsoleLink;
 pub use groups::GroupsCommand;
+use hellojohn_domain::config_warnings::find_warnings;
 pub use links::LinksCommand;
 pub use mint_token::{MintToken, mint};
 pub use ping::Ping;
@@ -67,6 +68,13 @@ impl AdminCommand {
             AdminCommand::Roles(roles) => roles.run(context).await,
             AdminCommand::Links(links) => links.run(context).await,
         }
+    }
+}
+
+/// Warns of a client's settings, or without a client of the tenant's.
+fn report_warnings(tenant: &Value, client: Option<&Value>, context: &mut CommandContext<'_>) {
+    for warning in find_warnings(tenant, client) {
+        context.terminal.note(&format!("warning: {warning}"));
     }
 }
 

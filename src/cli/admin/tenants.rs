@@ -210,6 +210,7 @@ impl PutTenant {
         let answer = api.put(&path, &Value::Object(body), Condition::Always).await.map_err(|error| {
             CommandError::from(error).while_doing(format!("cannot put the tenant {}", self.slug))
         })?;
+        super::report_warnings(&answer.body, None, context);
         show(&answer, context)
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hellojohn_control::documents::Client;
+use hellojohn_domain::config_warnings::find_warnings;
 use hellojohn_domain::consent::ADMIN_SCOPE;
 use serde_json::{Value, json};
 
@@ -45,7 +46,9 @@ pub(super) async fn edit(visit: Visit) -> Shown {
         }
     }
     let form = editor.values(&client, client["revision"].as_u64().unwrap_or(0));
-    visit.show_again("application", json!({"form": form, "client": client}), problem.as_ref())
+    let tenant = visit.get(&visit.tenant_api("")).await?;
+    let values = json!({"form": form, "client": client, "warnings": find_warnings(&tenant, Some(&client))});
+    visit.show_again("application", values, problem.as_ref())
 }
 
 /// Whether the patch disables the client, or the client can administer before or after it.

@@ -7,6 +7,7 @@ use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_domain::applications::{
     APPLICATIONS, Application, ApplicationValues, ProviderMetadata, missing_scopes,
 };
+use hellojohn_domain::config_warnings::find_warnings;
 use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use serde_json::{Value, json};
 
@@ -112,6 +113,7 @@ async fn make_client(
         "steps": known.map(|known| known.to_json(&values)["steps"].clone()),
         "note": known.map(|known| known.note.replace('`', "")),
         "rights": known.map(|known| known.rights.replace('`', "")),
+        "warnings": find_warnings(tenant, Some(&made)),
         "client": made,
     }))
 }

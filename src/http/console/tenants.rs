@@ -2,6 +2,7 @@
 
 use axum::http::Method;
 use hellojohn_control::format::ACCESS_FORMAT;
+use hellojohn_domain::config_warnings::find_warnings;
 use hellojohn_service::saml::saml_url;
 use hellojohn_service::{AdminTask, WriteCondition};
 use serde_json::{Value, json};
@@ -80,7 +81,9 @@ pub(super) async fn settings(visit: Visit) -> Shown {
     let tenant = visit.get(&path).await?;
     let form = editor.values(&tenant, tenant["revision"].as_u64().unwrap_or(0));
     let pages = format!("{}/t/{}/login", visit.app().settings.server.public_url, text_at(&tenant, "/slug"));
-    visit.show_again("tenant", json!({"form": form, "tenant": tenant, "pages": pages}), problem.as_ref())
+    let values =
+        json!({"form": form, "tenant": tenant, "pages": pages, "warnings": find_warnings(&tenant, None)});
+    visit.show_again("tenant", values, problem.as_ref())
 }
 
 pub(super) async fn providers(visit: Visit) -> Shown {

@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 
 use self::application::fetch_metadata;
 use self::members::ClientMembers;
-use super::{report_removal, scopes};
+use super::{report_removal, report_warnings, scopes};
 use crate::cli::api::{ApiAnswer, ApiClient, Condition};
 use crate::cli::connection::ApiConnection;
 use crate::cli::context::CommandContext;
@@ -177,7 +177,7 @@ impl PutClientArgs {
         }
         let Some(application) = self.application else {
             let api = self.client.connection.authorised(context).await?;
-            return show(&self.put(&api, &given).await?, context);
+            return show(&self.put(&api, &given, context).await?, context);
         };
         let mut connection = self.client.connection.clone();
         let url = connection.address.url.take();
@@ -198,7 +198,7 @@ impl PutClientArgs {
             .collect();
         scopes::add_missing(&api, &self.client.tenant, &wanted).await?;
         let provider = fetch_metadata(&api, &self.client.tenant).await?;
-        let answer = self.put(&api, &client).await?;
+        let answer = self.put(&api, &client, context).await?;
         let secret = answer.body.get("client_secret").and_then(Value::as_str);
         if secret.is_none() && !application.public {
             let remedy = format!(
@@ -234,11 +234,21 @@ impl PutClientArgs {
         context.terminal.show(&body, || format!("{}{}", describe(&answer), application.instructions(&values)))
     }
 
-    async fn put(&self, api: &ApiClient, members: &Map<String, Value>) -> Result<ApiAnswer, CommandError> {
+    async fn put(
+        &self,
+        api: &ApiClient,
+        members: &Map<String, Value>,
+        context: &mut CommandContext<'_>,
+    ) -> Result<ApiAnswer, CommandError> {
         let body = Value::Object(members.clone());
-        api.put(&self.client.path(), &body, Condition::Always).await.map_err(|error| {
+        let answer = api.put(&self.client.path(), &body, Condition::Always).await.map_err(|error| {
             CommandError::from(error).while_doing(format!("cannot put the client {}", self.client.client_id))
-        })
+        })?;
+        // A failure here must not hide a secret that is shown only once.
+        if let Ok(tenant) = api.get(&format!("/v1/admin/tenants/{}", self.client.tenant)).await {
+            report_warnings(&tenant.body, Some(&answer.body), context);
+        }
+        Ok(answer)
     }
 }
 

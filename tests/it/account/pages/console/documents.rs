@@ -198,6 +198,19 @@ async fn a_new_tenant_refuses_strangers_and_predictable_passwords() {
 }
 
 #[tokio::test]
+async fn settings_that_are_probably_not_meant_get_a_warning() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    root.visit(WEB).await.says(200, "Anybody can register");
+    let settings = [("settings.logins.twoFactorRoles", "*"), ("settings.selfRegistration", "false")];
+    root.fill_in("/tenants/acme", &settings).await.says(200, "“*” in logins.twoFactorRoles matches no user");
+    let page = root.fill_in(WEB, &[("providers", "gogle")]).await;
+    page.says(200, "“gogle” is no login method");
+    assert!(!page.text().contains("Anybody can register"));
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_simultaneous_change_is_a_conflict_that_loses_nothing() {
     let world = World::with_console().await;
     let (mut root, _) = world.in_console("local", ROOT).await;

@@ -1,0 +1,129 @@
+//! Settings that are valid but probably not meant. The console and the command line warn of them.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::first_factor::FirstFactor;
+use crate::role::Role;
+
+/// The installation can have this provider, which no tenant's document shows.
+const GOOGLE: &str = "google";
+
+#[derive(Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum ConfigWarning<'a> {
+    /// A list of roles has `*`, or a text that cannot name a role.
+    NoRole { field: &'static str, value: &'a str },
+    /// A client's `providers` has a name that the tenant does not know.
+    NoProvider { value: &'a str },
+    /// Anybody can register and then use the client.
+    OpenToStrangers,
+}
+
+impl fmt::Display for ConfigWarning<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoRole { field, value } => write!(f, "'{value}' in {field} matches no user; each entry is the exact name of one group or role"),
+            Self::NoProvider { value } => write!(f, "'{value}' in providers is no login method of this tenant"),
+            Self::OpenToStrangers => f.write_str(
+                "anybody can register and then use this application; allow only groups that new users do not join, \
+                 or set the tenant's selfRegistration or registrationDomains",
+            ),
+        }
+    }
+}
+
+/// The warnings about a client, or without one about the tenant. Both are given as the API shows them.
+pub fn find_warnings<'a>(tenant: &'a Value, client: Option<&'a Value>) -> Vec<ConfigWarning<'a>> {
+    let settings = &tenant["settings"];
+    let Some(client) = client else { return check_roles(settings, "logins.twoFactorRoles") };
+    let mut warnings = check_roles(client, "access.allow");
+    warnings.extend(check_roles(client, "two_factor_roles"));
+    warnings.extend(check_roles(client, "visible_groups"));
+    let unknown = texts(&client["providers"]).filter(|name| !is_login_method(settings, name));
+    warnings.extend(unknown.map(|value| ConfigWarning::NoProvider { value }));
+    warnings.extend(is_open_to_strangers(settings, client).then_some(ConfigWarning::OpenToStrangers));
+    warnings
+}
+
+fn texts(list: &Value) -> impl Iterator<Item = &str> {
+    list.as_array().into_iter().flatten().filter_map(Value::as_str)
+}
+
+fn check_roles<'a>(document: &'a Value, field: &'static str) -> Vec<ConfigWarning<'a>> {
+    texts(field.split('.').fold(document, |value, name| &value[name]))
+        .filter(|name| *name == "*" || Role::parse(name).is_err())
+        .map(|value| ConfigWarning::NoRole { field, value })
+        .collect()
+}
+
+fn is_login_method(settings: &Value, name: &str) -> bool {
+    name == GOOGLE
+        || [FirstFactor::Password, FirstFactor::Passkey, FirstFactor::MailCode]
+            .iter()
+            .any(|own| own.name() == name)
+        || settings["socialProviders"][name].is_object()
+        || settings["directories"][name].is_object()
+}
+
+fn is_open_to_strangers(settings: &Value, client: &Value) -> bool {
+    let is_service = texts(&client["grant_types"]).eq(["client_credentials"]) && client["saml"].is_null();
+    let limits_registration =
+        settings["selfRegistration"] == false || texts(&settings["registrationDomains"]).next().is_some();
+    if is_service || limits_registration || client["enabled"] == false {
+        return false;
+    }
+    let roles = roles_of_new_users(&settings["groups"]);
+    client["access"].is_null() || texts(&client["access"]["allow"]).any(|name| roles.contains(name))
+}
+
+fn roles_of_new_users(groups: &Value) -> BTreeSet<&str> {
+    let defaults = groups.as_object().into_iter().flatten().filter(|(_, group)| group["default"] == true);
+    let mut open: Vec<&str> = defaults.map(|(name, _)| name.as_str()).collect();
+    let mut found = BTreeSet::new();
+    while let Some(name) = open.pop() {
+        if found.insert(name) {
+            open.extend(texts(&groups[name]["roles"]));
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn strangers_get_in_through_open_registration_and_default_groups() {
+        let groups = json!({"groups": {"all": {"default": true, "roles": ["staff"]}, "staff": {"roles": ["viewer"]}, "ops": {}}});
+        for (settings, client, is_open) in [
+            (&json!({}), json!({}), true),
+            (&json!({"selfRegistration": false}), json!({}), false),
+            (&json!({"registrationDomains": ["acme.example"]}), json!({}), false),
+            (&groups, json!({"grant_types": ["client_credentials"]}), false),
+            (&groups, json!({"access": {}}), false),
+            (&groups, json!({"access": {"allow": ["ops"]}}), false),
+            (&groups, json!({"access": {"allow": ["ops", "viewer"]}}), true),
+        ] {
+            assert_eq!(is_open_to_strangers(settings, &client), is_open, "{settings} {client}");
+        }
+    }
+
+    #[test]
+    fn only_values_that_match_nothing_are_named() {
+        let tenant = json!({"settings": {"directories": {"corp": {}}, "socialProviders": {"okta": {}}}});
+        let client = json!({"access": {"allow": ["*", "rabbitmq.read:*/*"]}, "two_factor_roles": ["a, b"],
+            "providers": ["password", "passkey", "corp", "okta", "google", "gogle"]});
+        let expected = [
+            ConfigWarning::NoRole { field: "access.allow", value: "*" },
+            ConfigWarning::NoRole { field: "two_factor_roles", value: "a, b" },
+            ConfigWarning::NoProvider { value: "gogle" },
+        ];
+        assert_eq!(find_warnings(&tenant, Some(&client)), expected);
+    }
+}
