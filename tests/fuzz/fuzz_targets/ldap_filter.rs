@@ -20,12 +20,13 @@ fuzz_target!(|input: (&str, &str)| {
         group_search_filter: template,
         ..Directory::default()
     };
+    let groups = |name: &str| filter::groups_with(&settings, &[name.to_owned()], name, false);
+    if groups(name).is_none() {
+        return;
+    }
     let shapes = |name: &str| {
-        [
-            filter::people_named(&settings, name),
-            filter::groups_with(&settings, &[name.to_owned()], name, false),
-        ]
-        .map(|filter| filter.matches(['(', ')', '*', '\0']).collect::<String>())
+        [filter::people_named(&settings, name), groups(name).unwrap()]
+            .map(|filter| filter.matches(['(', ')', '*', '\0']).collect::<String>())
     };
     assert_eq!(shapes(name), shapes("a"));
 });

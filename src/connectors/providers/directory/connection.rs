@@ -21,7 +21,7 @@ const INVALID_CREDENTIALS: u32 = 49;
 
 /// Entries of a page; Active Directory cuts an answer at 1,000.
 const PAGE: i32 = 500;
-/// Most entries of one search.
+/// Most entries of one search, and most groups of one user.
 const MAX_ENTRIES: usize = 10_000;
 /// Deepest nesting of groups.
 const MAX_DEPTH: usize = 16;
@@ -146,9 +146,14 @@ impl DirectoryConnection<'_> {
         let name = person.login_name.clone().unwrap_or_else(|| person.dn.clone());
         let (mut members, mut seen) = (vec![person.dn.clone()], BTreeSet::new());
         for _ in 0..MAX_DEPTH {
-            let found = self
-                .search(&base, &filter::groups_with(settings, &members, &name, in_chain), vec!["cn"])
-                .await?;
+            let filter = filter::groups_with(settings, &members, &name, in_chain)
+                .filter(|_| seen.len() <= MAX_ENTRIES);
+            let too_many = || {
+                DirectoryError::Unusable(
+                    "the user's groups are too many or too long; narrow groupSearchBase".to_owned(),
+                )
+            };
+            let found = self.search(&base, &filter.ok_or_else(too_many)?, vec!["cn"]).await?;
             let new: Vec<_> = found.into_iter().filter(|group| seen.insert(group.dn.clone())).collect();
             // Whoever names a group must not pass it off as the DN of another.
             let name_of = |group| first_text(group, "cn").filter(|name| !name.contains('='));

@@ -12,6 +12,8 @@ const GROUPS: &str = "(|(member={dn})(uniqueMember={dn})(memberUid={username}))"
 const GROUPS_IN_CHAIN: &str = "(member:1.2.840.113556.1.4.1941:={dn})";
 /// Longest name, in bytes.
 const MAX_NAME: usize = 256;
+/// Longest filter for groups before it is escaped. A thousand groups take about 300 KiB.
+const MAX_GROUP_FILTER: usize = 4 * 1024 * 1024;
 
 /// Whether somebody can have this name. Those with the marks of a filter are refused before they are escaped.
 pub(super) fn is_name(name: &str) -> bool {
@@ -40,17 +42,24 @@ pub(super) fn people_among(settings: &Directory, entry_ids: &[&str]) -> String {
     format!("(&{anybody}(|{}))", entry_ids.iter().filter_map(of_id).collect::<String>())
 }
 
-/// The groups that have one of the members, for the person `name`.
-pub(super) fn groups_with(settings: &Directory, members: &[String], name: &str, in_chain: bool) -> String {
+/// The groups that have one of the members, for the user `name`. `None` if the filter would be too long.
+pub(super) fn groups_with(
+    settings: &Directory,
+    members: &[String],
+    name: &str,
+    in_chain: bool,
+) -> Option<String> {
     let template =
         settings.group_search_filter.as_deref().unwrap_or(if in_chain { GROUPS_IN_CHAIN } else { GROUPS });
+    let places = template.matches(['{', '%']).count();
+    let bytes: usize = members.iter().map(|dn| template.len() + places * dn.len().max(name.len())).sum();
     let name = ldap_escape(name);
     let of_member = |dn: &String| {
         let dn = ldap_escape(dn);
         // In a filter with one place, that place is for what its attribute holds.
         filled(template, [&name, &dn, if template.contains("memberUid") { &name } else { &dn }])
     };
-    format!("(|{})", members.iter().map(of_member).collect::<String>())
+    (bytes <= MAX_GROUP_FILTER).then(|| format!("(|{})", members.iter().map(of_member).collect::<String>()))
 }
 
 /// A base that is given as a whole DN, or below `baseDn`.
@@ -97,6 +106,13 @@ mod tests {
         assert_eq!(base(&settings, Some(&"ou=a, DC=example, DC=org".to_owned())), "ou=a, DC=example, DC=org");
     }
 
+    #[test]
+    fn a_directory_cannot_make_the_filter_for_groups_huge() {
+        let groups = vec!["cn=platform-engineering,ou=groups,dc=corp,dc=example".to_owned(); 10_000];
+        assert!(groups_with(&Directory::default(), &groups, "ada", false).is_some());
+        assert_eq!(groups_with(&Directory::default(), &groups, &"a".repeat(250_000), false), None);
+    }
+
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
@@ -104,7 +120,7 @@ mod tests {
         fn no_name_changes_the_shape_of_a_filter(name in "([*()\\\\=|&a\\x00é]|%s|\\{dn\\}){1,12}") {
             let settings = Directory::default();
             let shape = |filter: &str| filter.matches(['(', ')', '*']).collect::<String>();
-            let groups = |name: &str| groups_with(&settings, &[name.to_owned()], name, false);
+            let groups = |name: &str| groups_with(&settings, &[name.to_owned()], name, false).unwrap();
             for (with, plain) in [(people_named(&settings, &name), people_named(&settings, "a")), (groups(&name), groups("a"))] {
                 prop_assert!(ldap3::parse_filter(&with).is_ok());
                 prop_assert_eq!(shape(&with), shape(&plain));

@@ -10,10 +10,13 @@ const MAX_DEPTH: usize = 12;
 /// Most bytes and BER elements on one connection. Fifty users with a thousand groups each need less than half.
 const MAX_CONNECTION_BYTES: usize = 32 * 1024 * 1024;
 const MAX_CONNECTION_ELEMENTS: usize = 1_000_000;
+/// Most searches and pages on one connection. Each costs a round trip, however small it is.
+const MAX_PAGES: usize = 2_000;
 
-/// Tags (RFC 4511 §4.1.1, §4.1.11, §4.12).
+/// Tags (RFC 4511 §4.1.1, §4.1.11, §4.5.2, §4.12).
 const SEQUENCE: u8 = 0x30;
 const CONTROLS: u8 = 0xa0;
+const SEARCH_DONE: u8 = 0x65;
 const EXTENDED_RESPONSE: u8 = 0x78;
 const CONSTRUCTED: u8 = 0x20;
 
@@ -28,7 +31,7 @@ pub(super) enum ReplyFault {
     TooLong,
     #[error("a message of it is nested deeper than {MAX_DEPTH} levels")]
     TooDeep,
-    #[error("its answers have more than 32 MiB or a million elements")]
+    #[error("its answers have more than 32 MiB, a million elements or {MAX_PAGES} pages")]
     TooMuch,
 }
 
@@ -37,6 +40,7 @@ pub(super) enum ReplyFault {
 pub(super) struct ReplyReader {
     bytes: usize,
     elements: usize,
+    pages: usize,
 }
 
 impl ReplyReader {
@@ -56,7 +60,10 @@ impl ReplyReader {
         read_more(stream, &mut message, length).await?;
         self.check(&message, MAX_DEPTH, false)?;
         self.bytes += message.len();
-        if self.bytes > MAX_CONNECTION_BYTES || self.elements > MAX_CONNECTION_ELEMENTS {
+        if self.bytes > MAX_CONNECTION_BYTES
+            || self.elements > MAX_CONNECTION_ELEMENTS
+            || self.pages > MAX_PAGES
+        {
             return Err(ReplyFault::TooMuch);
         }
         Ok(message)
@@ -67,6 +74,7 @@ impl ReplyReader {
             let depth = depth.checked_sub(1).ok_or(ReplyFault::TooDeep)?;
             let (tag, content, rest) = split_element(elements).ok_or(ReplyFault::Malformed)?;
             self.elements += 1;
+            self.pages += usize::from(tag == SEARCH_DONE);
             if tag & CONSTRUCTED != 0 {
                 self.check(content, depth, is_control || tag == CONTROLS)?;
             } else if is_control && self.check(content, depth, false) == Err(ReplyFault::TooDeep) {
@@ -153,9 +161,9 @@ mod tests {
     #[test]
     fn many_replies_count_together() {
         let (long, crowded) = (element(4, &vec![0; 250_000]), [4, 0].repeat(125_000));
-        for (content, taken) in [(long, 134), (crowded, 7)] {
+        for (content, taken) in [(long, 134), (crowded, 7), (element(SEARCH_DONE, &[]), MAX_PAGES)] {
             let (mut reader, message) = (ReplyReader::default(), element(SEQUENCE, &content));
-            assert_eq!((0..200).take_while(|_| read(&mut reader, &message).is_ok()).count(), taken);
+            assert_eq!((0..3_000).take_while(|_| read(&mut reader, &message).is_ok()).count(), taken);
         }
     }
 

@@ -9,7 +9,7 @@ use hellojohn_config::value::net::Network;
 use hellojohn_domain::pem_blocks::pem_blocks;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
-use tokio::io::{AsyncWriteExt as _, BufReader};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpStream, UnixStream};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
@@ -20,6 +20,8 @@ use super::{DirectoryAccess, DirectoryError, DirectoryResult};
 
 /// The request for StartTLS, as message 1 (RFC 4511 §4.14.1).
 const START_TLS: &[u8] = b"\x30\x1d\x02\x01\x01\x77\x18\x80\x161.3.6.1.4.1.1466.20037";
+/// Most bytes that one connection sends. The directory chooses the number of pages, and each repeats the whole filter.
+const MAX_SENT_BYTES: u64 = 16 * 1024 * 1024;
 /// Result codes (RFC 4511 appendix A).
 pub(super) const BUSY: u32 = 51;
 pub(super) const UNAVAILABLE: u32 = 52;
@@ -120,7 +122,7 @@ fn connector(access: &DirectoryAccess) -> DirectoryResult<TlsConnector> {
 /// Carries requests to the directory and checked replies to the library, until one side ends.
 pub(super) async fn relay(directory: TlsStream<TcpStream>, mut library: UnixStream) -> DirectoryError {
     let (from_directory, mut to_directory) = tokio::io::split(directory);
-    let (mut from_library, mut to_library) = library.split();
+    let (from_library, mut to_library) = library.split();
     let replies = async {
         let (mut reader, mut stream) = (ReplyReader::default(), BufReader::new(from_directory));
         loop {
@@ -135,6 +137,14 @@ pub(super) async fn relay(directory: TlsStream<TcpStream>, mut library: UnixStre
             }
         }
     };
-    let requests = tokio::io::copy(&mut from_library, &mut to_directory).then(|_| std::future::pending());
-    unreachable(tokio::select! { fault = replies => fault, never = requests => never })
+    let requests = async {
+        let sent = tokio::io::copy(&mut from_library.take(MAX_SENT_BYTES), &mut to_directory).await;
+        if !matches!(sent, Ok(MAX_SENT_BYTES)) {
+            std::future::pending::<()>().await;
+        }
+    };
+    tokio::select! {
+        fault = replies => unreachable(fault),
+        () = requests => unreachable("its answers call for more than 16 MiB of requests"),
+    }
 }
