@@ -181,12 +181,24 @@ fn change_list(
             if verb != PatchVerb::Remove && !items.iter().any(|item| path.selects(item)) {
                 items.push(Value::Object(path.only.clone()));
             }
+            if items.iter().filter(|item| path.selects(item)).count() > MAX_VALUES {
+                return Err(ScimFault::new(
+                    "tooMany",
+                    format!("an operation may edit {MAX_VALUES} values of {}", list.name),
+                ));
+            }
+            // What is sent can be large, so it is read once for all items.
+            let mut edit = Value::Object(ScimObject::new());
+            if below.is_empty() {
+                merge(&mut edit, list, sent)
+            } else {
+                change(&mut edit, below, path, verb, sent)
+            }?;
             for item in items.iter_mut().filter(|item| path.selects(item)) {
-                if below.is_empty() {
-                    merge(item, list, sent)
-                } else {
-                    change(item, below, path, verb, sent)
-                }?;
+                match &edit {
+                    Value::Object(parts) => parts.iter().for_each(|(name, value)| item[name] = value.clone()),
+                    _ => *item = Value::Null,
+                }
             }
         }
     }

@@ -102,6 +102,8 @@ fn a_large_group_takes_many_usual_operations_and_few_others() {
     assert_eq!(changed["members"].as_array().unwrap().len(), 24_000);
     let search = json!({"op": "replace", "path": "members[value eq \"1\"].value", "value": "1"});
     assert_eq!(after(ScimKind::Group, &group, &vec![search; 1000].into()), Err("tooMany"));
+    let edit_all = json!([{"op": "replace", "path": "members.value", "value": "1"}]);
+    assert_eq!(after(ScimKind::Group, &group, &edit_all), Err("tooMany"));
 }
 
 proptest! {

@@ -179,7 +179,8 @@ impl ScimRequest<'_> {
             let page = (((start - 1 - total).max(0), room), self.wants_members());
             let (count, found) = self.people.search_scim(&self.caller, *kind, filter, page).await?;
             (total, room) = (total + count, room - i64::try_from(found.len()).unwrap_or(room));
-            shown.extend(found.into_iter().map(|resource| self.shown(*kind, resource)));
+            let projection = self.projection(*kind);
+            shown.extend(found.into_iter().map(|resource| self.projected(*kind, resource, &projection)));
         }
         Ok(list(usize::try_from(total).unwrap_or_default(), start, &shown))
     }
@@ -200,14 +201,27 @@ impl ScimRequest<'_> {
         format!("{}/{}s/{}", self.base, kind.name(), resource.id)
     }
 
+    fn projection(&self, kind: ScimKind) -> [Vec<ScimPath>; 2] {
+        ["attributes", "excludedAttributes"].map(|parameter| self.paths(kind, parameter))
+    }
+
     fn shown(&self, kind: ScimKind, resource: ScimResource) -> Value {
+        self.projected(kind, resource, &self.projection(kind))
+    }
+
+    fn projected(
+        &self,
+        kind: ScimKind,
+        resource: ScimResource,
+        [wanted, excluded]: &[Vec<ScimPath>; 2],
+    ) -> Value {
         let location = self.location(kind, &resource);
         let ScimResource { id, mut attributes, created_at, updated_at } = resource;
         for member in attributes.get_mut("members").and_then(Value::as_array_mut).into_iter().flatten() {
             member["$ref"] =
                 format!("{}/Users/{}", self.base, member["value"].as_str().unwrap_or_default()).into();
         }
-        project(&mut attributes, &self.paths(kind, "attributes"), &self.paths(kind, "excludedAttributes"));
+        project(&mut attributes, wanted, excluded);
         let extension = attributes.contains_key(ENTERPRISE).then(|| ENTERPRISE.to_owned());
         let mut shown = Value::Object(attributes);
         shown["schemas"] = [kind.schema()].into_iter().chain(extension).collect();
