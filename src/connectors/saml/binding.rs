@@ -22,6 +22,8 @@ pub const RESPONSE: &str = "SAMLResponse";
 pub const RELAY_STATE: &str = "RelayState";
 /// The standard says 80 bytes, and applications send whole addresses.
 const MAX_RELAY_STATE: usize = 1800;
+/// Most bytes that are inflated. Empty blocks cost time and give no output, so the limit on the XML does not bound them.
+const MAX_DEFLATED: u64 = 32 * 1024;
 
 /// A message that has arrived. Nothing in it is verified.
 #[derive(Debug, Clone)]
@@ -48,7 +50,10 @@ impl SamlMessage {
         let sent = bytes(message).ok_or_else(|| SamlError::new("the message is not Base64"))?;
         let mut inflated = String::new();
         let limit = u64::try_from(limits::FILE).unwrap_or_default() + 1;
-        let text = match DeflateDecoder::new(&sent[..]).take(limit).read_to_string(&mut inflated) {
+        let text = match DeflateDecoder::new(sent.as_slice().take(MAX_DEFLATED))
+            .take(limit)
+            .read_to_string(&mut inflated)
+        {
             Ok(_) if inflated.contains('<') => inflated,
             _ => String::from_utf8(sent).map_err(|_| SamlError::new("the message is not UTF-8"))?,
         };

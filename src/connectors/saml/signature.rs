@@ -85,6 +85,8 @@ fn canonical(
     };
     let listed = method
         .and_then(|method| method.all(EXCLUSIVE, "InclusiveNamespaces").next()?.attribute("PrefixList"));
+    // Canonical XML copies them for each element.
+    require(listed.is_none_or(|listed| listed.len() <= 1024), "PrefixList is longer than 1 KiB")?;
     let prefixes: Vec<&str> = listed.unwrap_or_default().split_ascii_whitespace().take(32).collect();
     serialised(node, without, mode, &prefixes)
 }

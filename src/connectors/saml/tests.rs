@@ -295,3 +295,30 @@ fn a_tag_with_too_many_attributes_is_refused_before_it_is_parsed() {
         assert_eq!(refusal.to_string(), "a tag of the XML has more than 64 attributes");
     }
 }
+
+#[test]
+fn a_long_prefix_list_is_refused() {
+    let method = r#"Algorithm="http://www.w3.org/2001/10/xml-exc-c14n#""#;
+    let list = format!(
+        r#"<InclusiveNamespaces {} PrefixList="{}"/>"#,
+        method.replace("Algorithm", "xmlns"),
+        "a".repeat(1025)
+    );
+    let xml = answer("ada", SamlSigning::Response, &KEY).replacen(
+        &format!("{method}/>"),
+        &format!("{method}>{list}</ds:CanonicalizationMethod>"),
+        1,
+    );
+    assert_refused(verify(&xml), "PrefixList");
+}
+
+#[test]
+fn only_so_many_empty_blocks_are_inflated() {
+    use base64::Engine as _;
+    for (blocks, is_read) in [(10, true), (10_000, false)] {
+        // Stored blocks (RFC 1951 §3.2.4).
+        let deflated = [&b"\0\0\0\xff\xff".repeat(blocks)[..], b"\x01\x04\0\xfb\xff<a/>"].concat();
+        let form = format!("SAMLRequest={}", base64::engine::general_purpose::STANDARD.encode(deflated));
+        assert_eq!(SamlMessage::read(&form).is_ok(), is_read);
+    }
+}
