@@ -8,11 +8,14 @@ use axum::extract::{FromRequest, Request};
 use axum::http::Extensions;
 use hellojohn_service::json;
 use hellojohn_service::{Code, Error};
-use http_body_util::{BodyExt, LengthLimitError, Limited};
+use http_body_util::BodyExt as _;
 use serde::de::DeserializeOwned;
 
 use crate::server::error::{ApiError, ApiResult};
 use crate::server::middleware::observe::BodyLimits;
+
+/// Most chunks of a body. Each costs processor time, however small it is.
+const MAX_CHUNKS: usize = 100_000;
 
 /// A JSON body of type `T`.
 ///
@@ -47,7 +50,7 @@ async fn read_of(request: Request) -> Result<Bytes, Error> {
 }
 
 /// The body, within the limits of the edge.
-pub(crate) async fn read(extensions: &Extensions, body: Body) -> Result<Bytes, Error> {
+pub(crate) async fn read(extensions: &Extensions, mut body: Body) -> Result<Bytes, Error> {
     let limits = BodyLimits::of(extensions);
     let too_large = || {
         let detail = format!("the body may have at most {} bytes", limits.max_bytes);
@@ -58,10 +61,38 @@ pub(crate) async fn read(extensions: &Extensions, body: Body) -> Result<Bytes, E
     if body.size_hint().lower() > limit {
         return Err(too_large());
     }
-    match tokio::time::timeout(limits.timeout, Limited::new(body, limits.max_bytes).collect()).await {
-        Ok(Ok(collected)) => Ok(collected.to_bytes()),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large()),
-        Ok(Err(error)) => Err(Error::bad_input(Code::MalformedJson, "the body ended early").context(error)),
-        Err(_) => Err(Code::RequestTimeout.into()),
+    let read = async {
+        let mut bytes = Vec::new();
+        for _ in 0..=MAX_CHUNKS {
+            let Some(frame) = body.frame().await else { return Ok(bytes.into()) };
+            let frame = frame.map_err(|error| {
+                Error::bad_input(Code::MalformedJson, "the body ended early").context(error)
+            })?;
+            let chunk = frame.into_data().unwrap_or_default();
+            if bytes.len() + chunk.len() > limits.max_bytes {
+                return Err(too_large());
+            }
+            bytes.extend_from_slice(&chunk);
+        }
+        Err(Error::bad_input(
+            Code::BodyTooLarge,
+            format!("the body may have at most {MAX_CHUNKS} chunks; send larger ones"),
+        ))
+    };
+    tokio::time::timeout(limits.timeout, read).await.map_err(|_| Code::RequestTimeout)?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_body_has_only_so_many_chunks() {
+        for (chunks, expected) in [(MAX_CHUNKS, Ok(MAX_CHUNKS)), (MAX_CHUNKS + 1, Err(Code::BodyTooLarge))] {
+            let body =
+                Body::from_stream(futures::stream::iter((0..chunks).map(|_| std::io::Result::Ok("a"))));
+            let bytes = read(&Extensions::new(), body).await;
+            assert_eq!(bytes.map(|bytes| bytes.len()).map_err(|error| error.code()), expected);
+        }
     }
 }
