@@ -3,6 +3,7 @@
 //! Checks what needs more than the document itself, makes keys and secrets before a proposal, and maps refusals to
 //! errors. The replicated state machine makes the final decision on every document.
 
+mod access_cleanup;
 mod archive;
 mod audit_copy;
 mod changes;
@@ -48,6 +49,7 @@ pub use token_revocation::{DeletedDocument, TokenCleanup};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
+use self::access_cleanup::CleanedTenants;
 use self::spare_keys::SpareKeys;
 use crate::access::AccessPolicy;
 use crate::tokens::TokenLifetimes;
@@ -85,6 +87,7 @@ pub struct CatalogueService {
     /// One key is made at a time, because it takes a whole core.
     minting: Arc<Semaphore>,
     spare_keys: SpareKeys,
+    cleaned: CleanedTenants,
     /// Until when a new tenant waits for the format of a new cluster.
     settled_by: Arc<OnceLock<Instant>>,
     // Permits for reads that wait for an index.
@@ -116,6 +119,7 @@ impl CatalogueService {
             rotations: Arc::new(Semaphore::new(1)),
             minting: Arc::new(Semaphore::new(1)),
             spare_keys: SpareKeys::default(),
+            cleaned: CleanedTenants::default(),
             settled_by: Arc::default(),
             waiting: Arc::new(Semaphore::new(MAX_WAITING_READS)),
             archives: Arc::new(Semaphore::new(1)),

@@ -25,6 +25,12 @@ async fn restrict_and_listen(world: &World) -> LogoutListener {
     listener
 }
 
+async fn tokens_of(world: &World, email: &str) -> TokenPair {
+    let mut browser = world.visitor();
+    browser.sit(email).await;
+    TokenPair::of(&world.redeem(&browser.code_for("openid").await.unwrap(), &[]).await)
+}
+
 /// The application has received one logout, and the tokens stay ended when their user is added to the group.
 async fn assert_ended(world: &World, listener: &LogoutListener, tokens: &TokenPair) {
     let id = tokens.claims().sub;
@@ -43,20 +49,26 @@ async fn every_change_that_takes_access_away_ends_only_the_tokens_that_needed_it
     let world = &mailing.world;
     let listener = restrict_and_listen(world).await;
     let (ann, ada) = (world.id_of(ANN).await, make_member(world, ADA).await);
-    let of_colleague = world.tokens_for_app(&world.browser("acme", ADA).await).await;
+    let of_colleague = tokens_of(world, ADA).await;
     let of_open_client = world.login("acme", ANN).await;
-    for change in ["member", "role", "rule", "included role", "deletion"] {
+    for change in ["member", "role", "rule", "included role", "job", "deletion"] {
         println!("{change}");
         put_group(world, "interns", json!({"roles": ["guest"]})).await;
         world.put_client("acme", "app", json!({"access": {"allow": ["finance", "guest"]}})).await;
         change_members(world, "interns", json!({"add": [ann, ada]})).await;
         change_members(world, "finance", json!({"remove": [ann]})).await;
-        let tokens = world.tokens_for_app(&world.browser("acme", ANN).await).await;
+        let tokens = tokens_of(world, ANN).await;
         match change {
             "member" => change_members(world, "interns", json!({"remove": [ann, ada]})).await,
             "role" => drop(world.change_role(&world.root(), &ann, json!({"remove": ["interns"]})).await),
             "rule" => restrict(world, "app").await,
             "included role" => put_group(world, "interns", json!({"roles": []})).await,
+            "job" => {
+                let finish = || world.state.catalogue.revoke_lost_access(&world.state.stores);
+                finish().await.unwrap();
+                write_without_cleanup(world, json!({"interns": {"roles": []}})).await;
+                finish().await.unwrap();
+            }
             _ => world.set(json!({"groups": {"interns": null}})).await,
         }
         assert_ended(world, &listener, &tokens).await;
@@ -142,7 +154,7 @@ async fn a_group_that_includes_a_role_again_revives_no_token() {
     let world = &mailing.world;
     let listener = restrict_and_listen(world).await;
     world.give_role("interns").await;
-    let tokens = world.tokens_for_app(&world.browser("acme", ANN).await).await;
+    let tokens = tokens_of(world, ANN).await;
     write_without_cleanup(world, json!({"interns": {"roles": []}})).await;
     assert!(!world.accepts(&tokens.access).await);
     put_group(world, "interns", json!({"roles": ["finance"]})).await;
