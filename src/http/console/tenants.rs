@@ -62,6 +62,8 @@ pub(super) async fn settings(visit: Visit) -> Shown {
         "name",
         "status",
         "settings.selfRegistration",
+        "settings.registrationDomains",
+        "settings.logins.requireMfa",
         "settings.smtp.host",
         "settings.smtp.port",
         "settings.smtp.tls",
