@@ -11,7 +11,7 @@ use crate::account::mail::Mailing;
 use crate::account::oauth::{ASK, encoded};
 use crate::account::pages::{PageBrowser, VisitedPage};
 use crate::account::tenant_roles::AUDITOR;
-use crate::account::world::World;
+use crate::account::world::{PASSWORD, World, text_of};
 
 const TITLE: &str = "Set up two-step login";
 
@@ -118,5 +118,30 @@ async fn an_old_session_and_a_user_with_a_factor_must_log_in_instead() {
         }
         assert_eq!(world.count("SELECT count(*) FROM totp_enrolments").await, 0);
     }
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn an_invited_user_sets_up_mfa_and_reaches_a_restricted_application() {
+    let mailing = Mailing::with_ways(json!({"logins": {"requireMfa": true}, "groups": {"staff": {}}})).await;
+    let (world, root, mut ada) = (&mailing.world, mailing.world.root(), mailing.world.visitor());
+    world
+        .put_client(
+            "acme",
+            "app",
+            json!({"access": {"allow": ["staff"]}, "client_uri": "https://app.example/"}),
+        )
+        .await;
+    let made = world.ask("POST", "/v1/admin/users", &root, json!({"tenant_id": "acme", "email": ADA})).await;
+    let path = format!("/v1/admin/users/{}/invite?tenant_id=acme", text_of(&made.json()["user"], "id"));
+    let invite = world.ask("POST", &path, &root, json!({"groups": ["staff"], "client_id": "app"}));
+    let token = mailing.mail_after(invite).await.1.unwrap().token();
+
+    let welcome = ada.open(&format!("/reset?token={token}")).await;
+    let done = ada.submit(&welcome, &[("token", &token), ("new_password", PASSWORD)]).await;
+    assert_eq!(done.goes_to(), "https://app.example/");
+    let page = ada.open_login(&ASK).await;
+    let back = ada.set_up_required_totp(world, &page).await;
+    assert!(ada.follow(&back).await.sent("code").is_some());
     mailing.end().await;
 }
