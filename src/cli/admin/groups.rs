@@ -182,7 +182,9 @@ impl GroupMemberArgs {
         for user in &self.users {
             ids.insert(user.find_id(&api, &self.group.tenant).await?);
         }
-        api.post(&format!("{}/members", self.group.path()), &json!({ field: ids })).await?;
+        let by_email = self.users.iter().any(|user| matches!(user, UserArgument::Email(_)));
+        api.post(&format!("{}/members", self.group.path()), &json!({ field: ids, "by_email": by_email }))
+            .await?;
         context.terminal.show(&json!({ done: ids }), || format!("users {done}: {}", ids.len()))
     }
 }

@@ -108,7 +108,7 @@ async fn add_pasted(visit: &Visit, pasted: &str) -> Result<Value, ApiProblem> {
         let message = format!("no user has the email address {}", unknown.join(", "));
         return Err(Error::invalid_field("emails", "user_not_found", message).into());
     }
-    change_members(visit, &visit.id, &json!({"add": ids})).await
+    change_members(visit, &visit.id, &json!({"add": ids, "by_email": true})).await
 }
 
 fn split_addresses(pasted: &str) -> BTreeSet<&str> {

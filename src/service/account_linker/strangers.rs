@@ -9,9 +9,9 @@ use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
 use super::{AccountLinker, unlink_provider};
-use crate::Result;
 use crate::second_factors::remove_second_factors;
 use crate::sessions::drop_pending_logins_and_trust;
+use crate::{Error, Result};
 
 impl AccountLinker {
     /// For a user who has shown the mailbox: ends all logins, and removes what a stranger may have added.
@@ -60,6 +60,28 @@ impl AccountLinker {
             work.recovery_codes().delete(user.id).await?;
         }
         Ok(had_keys || !links.is_empty())
+    }
+
+    /// For a right that is meant for the owner of the account's email address.
+    ///
+    /// # Errors
+    /// `validation_failed` at `field` if a stranger may have registered with that address.
+    pub(crate) async fn check_owns_email(
+        &self,
+        work: &mut UnitOfWork,
+        user: &User,
+        field: &'static str,
+    ) -> Result<()> {
+        if user.email_verified || !self.may_be_a_strangers(work, user).await? {
+            return Ok(());
+        }
+        let why = format!(
+            "{} is not confirmed, so anybody may have registered it; let the user confirm it, or if you know this account, \
+             select it in the list of users or add it by its id {}",
+            user.label(),
+            user.id
+        );
+        Err(Error::invalid_field(field, "email_unverified", why))
     }
 
     /// Only evidence rules a stranger out: a `sys:` role, a directory, an import, an administrator who made the account, or an owner

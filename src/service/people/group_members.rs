@@ -72,7 +72,8 @@ impl PeopleService {
             .await?)
     }
 
-    /// Adds and removes members, all or none. Each user gets an audit event.
+    /// Adds and removes members, all or none. Each user gets an audit event. `by_email` says that the caller has found the
+    /// new members by their email addresses.
     ///
     /// # Errors
     /// `tenant_not_found`, `group_not_found`, `user_not_found`, `validation_failed`, `storage_unavailable`.
@@ -82,11 +83,12 @@ impl PeopleService {
         tenant: &Slug,
         group: &Role,
         change: &NameChanges<UserId>,
+        by_email: bool,
     ) -> Result<()> {
         let event = AdminEvent::of_tenant(by, AdminAction::ChangeGroup, tenant).to(group.as_str());
         self.0
             .stores
-            .audit_refusal(&event, self.try_change_members(&event, tenant, group, change).await)
+            .audit_refusal(&event, self.try_change_members(&event, tenant, group, change, by_email).await)
             .await
     }
 
@@ -96,6 +98,7 @@ impl PeopleService {
         tenant: &Slug,
         group: &Role,
         change: &NameChanges<UserId>,
+        by_email: bool,
     ) -> Result<()> {
         let entry = self.entry_with_group(event.by, tenant, group)?;
         change.check(MAX_CHANGED_MEMBERS, "", |_| false)?;
@@ -103,13 +106,16 @@ impl PeopleService {
         let users: BTreeSet<_> = change.add.iter().chain(&change.remove).copied().collect();
         let (mut work, group) = (self.0.stores.begin(&entry.tenant).await?, std::slice::from_ref(group));
         for id in &users {
-            lock_user(&mut work, event.by, *id).await.map_err(|error| match error.code() {
+            let user = lock_user(&mut work, event.by, *id).await.map_err(|error| match error.code() {
                 Code::UserNotFound => {
                     error.detail(format!("the tenant has no user {id}; nothing was changed"))
                 }
                 _ => error,
             })?;
             let (add, remove) = if change.add.contains(id) { (group, &[][..]) } else { (&[][..], group) };
+            if by_email && !add.is_empty() {
+                self.0.linker.check_owns_email(&mut work, &user, "add").await?;
+            }
             work.roles().change_user(*id, add, remove, self.0.clock.now()).await?;
         }
         let ids: Vec<_> = users.iter().map(UserId::to_string).collect();

@@ -92,6 +92,7 @@ impl PeopleService {
         let object = id.to_string();
         let mut events = vec![*event];
         if has_groups {
+            self.0.linker.check_owns_email(&mut work, &user, "groups").await?;
             work.roles().change_user(id, &invitation.groups, &[], now).await?;
             events.push(AdminEvent::of_tenant(event.by, AdminAction::ChangeRoles, tenant).to(&object));
         }

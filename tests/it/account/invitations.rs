@@ -88,6 +88,8 @@ async fn a_refused_invitation_gives_no_group() {
         (&support, json!({"groups": ["staff"]}), 403),
         (&root, json!({"groups": ["staff", "sys:tenant-admin"]}), 422),
         (&root, json!({"groups": ["staff"], "client_id": "gone"}), 422),
+        // A stranger may have registered the address.
+        (&root, json!({"groups": ["staff"]}), 422),
         (&support, json!(null), 204),
         (&root, json!({"groups": ["staff"]}), 429),
     ] {

@@ -10,15 +10,14 @@ use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::catalogue::{CatalogueService, DeletedDocument, TokenCleanup};
-use hellojohn_service::people::PeopleService;
+use hellojohn_service::people::{NameChanges, PeopleService};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, WriteContext};
 use hellojohn_store::pg::role_holders::RoleHolder;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::answer::{AdminAnswer, deletion_answer};
 use super::body::{self, Object};
-use super::rbac::ChangeBody;
 use super::{FIND_PEOPLE, MANAGE};
 use crate::server::extract::{Caller, Extracted, JsonBody, Page, PageOf, PathParam, Segment};
 use crate::server::read_view::ReadView;
@@ -60,6 +59,14 @@ struct GroupMember {
     email: String,
     name: Option<String>,
     sources: Vec<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct GroupMemberChange {
+    add: Vec<UserId>,
+    remove: Vec<UserId>,
+    by_email: bool,
 }
 
 fn answer(index: u64, tenant: &Tenant, name: Role) -> ApiResult<AdminAnswer<NamedGroup>> {
@@ -135,8 +142,8 @@ async fn change_members(
     Extracted(by): Extracted<Administrator>,
     Segment(slug): Segment<Slug>,
     Segment(GroupName(name)): Segment<GroupName>,
-    JsonBody(body): JsonBody<ChangeBody<UserId>>,
+    JsonBody(GroupMemberChange { add, remove, by_email }): JsonBody<GroupMemberChange>,
 ) -> ApiResult<StatusCode> {
-    people.change_members(&by, &slug, &name, &body.into()).await?;
+    people.change_members(&by, &slug, &name, &NameChanges { add, remove }, by_email).await?;
     Ok(StatusCode::NO_CONTENT)
 }

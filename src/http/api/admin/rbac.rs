@@ -28,7 +28,7 @@ pub fn surface() -> Surface<AppState> {
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct ChangeBody<T> {
+struct ChangeBody<T> {
     #[serde(default = "Vec::new")]
     add: Vec<T>,
     #[serde(default = "Vec::new")]

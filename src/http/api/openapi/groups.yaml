@@ -217,6 +217,11 @@ components:
       properties:
         add: {type: array, maxItems: 200, items: {type: string, format: uuid, example: 6f1c2a54-0000-4000-8000-000000000001}}
         remove: {type: array, maxItems: 200, items: {type: string, format: uuid, example: 6f1c2a54-0000-4000-8000-000000000002}}
+        by_email:
+          type: boolean
+          description: >-
+            Set it if you found the users in `add` by their email addresses. A self-registered user whose email address is not
+            confirmed is then refused (`email_unverified`).
     CountedRole:
       type: object
       required: [name, is_group, holders]

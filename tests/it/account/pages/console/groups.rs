@@ -26,6 +26,8 @@ async fn a_group_is_made_filled_and_deleted() {
     root.fill_in(GROUP, &[("emails", "bob+x@example.com ann@example.co")])
         .await
         .says(422, "address ann@example.co<");
+    root.fill_in(GROUP, &[("emails", "ann@example.com")]).await.says(422, "anybody may have registered it");
+    world.sql("UPDATE users SET email_verified = true").await;
     root.visit(GROUPS).await.says(200, "Members: 0");
     root.fill_in(GROUP, &[("emails", "Ann@example.com,\r\nbob+x@example.com;")]).await.says(200, SAVED);
     root.visit(GROUPS).await.says(200, "Members: 2");
