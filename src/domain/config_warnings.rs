@@ -21,6 +21,8 @@ pub enum ConfigWarning<'a> {
     NoProvider { value: &'a str },
     /// Anybody can register and then use the client.
     OpenToStrangers,
+    /// Anybody can register and so join this default group.
+    OpenGroup { value: &'a str },
 }
 
 impl fmt::Display for ConfigWarning<'_> {
@@ -28,6 +30,7 @@ impl fmt::Display for ConfigWarning<'_> {
         match self {
             Self::NoRole { field, value } => write!(f, "'{value}' in {field} matches no user; each entry is the exact name of one group or role"),
             Self::NoProvider { value } => write!(f, "'{value}' in providers is no login method of this tenant"),
+            Self::OpenGroup { value } => write!(f, "anybody can register and so join the default group '{value}'; set the tenant's selfRegistration or registrationDomains"),
             Self::OpenToStrangers => f.write_str(
                 "anybody can register and then use this application; allow only groups that new users do not join, \
                  or set the tenant's selfRegistration or registrationDomains",
@@ -39,7 +42,12 @@ impl fmt::Display for ConfigWarning<'_> {
 /// The warnings about a client, or without one about the tenant. Both are given as the API shows them.
 pub fn find_warnings<'a>(tenant: &'a Value, client: Option<&'a Value>) -> Vec<ConfigWarning<'a>> {
     let settings = &tenant["settings"];
-    let Some(client) = client else { return check_roles(settings, "logins.twoFactorRoles") };
+    let Some(client) = client else {
+        let open = default_groups(&settings["groups"]).filter(|_| !limits_registration(settings));
+        let mut warnings = check_roles(settings, "logins.twoFactorRoles");
+        warnings.extend(open.map(|value| ConfigWarning::OpenGroup { value }));
+        return warnings;
+    };
     let mut warnings = check_roles(client, "access.allow");
     warnings.extend(check_roles(client, "two_factor_roles"));
     warnings.extend(check_roles(client, "visible_groups"));
@@ -71,18 +79,28 @@ fn is_login_method(settings: &Value, name: &str) -> bool {
 
 fn is_open_to_strangers(settings: &Value, client: &Value) -> bool {
     let is_service = texts(&client["grant_types"]).eq(["client_credentials"]) && client["saml"].is_null();
-    let limits_registration =
-        settings["selfRegistration"] == false || texts(&settings["registrationDomains"]).next().is_some();
-    if is_service || limits_registration || client["enabled"] == false {
+    if is_service || limits_registration(settings) || client["enabled"] == false {
         return false;
     }
     let roles = roles_of_new_users(&settings["groups"]);
     client["access"].is_null() || texts(&client["access"]["allow"]).any(|name| roles.contains(name))
 }
 
+fn limits_registration(settings: &Value) -> bool {
+    settings["selfRegistration"] == false || texts(&settings["registrationDomains"]).next().is_some()
+}
+
+fn default_groups(groups: &Value) -> impl Iterator<Item = &str> {
+    groups
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(_, group)| group["default"] == true)
+        .map(|(name, _)| name.as_str())
+}
+
 fn roles_of_new_users(groups: &Value) -> BTreeSet<&str> {
-    let defaults = groups.as_object().into_iter().flatten().filter(|(_, group)| group["default"] == true);
-    let mut open: Vec<&str> = defaults.map(|(name, _)| name.as_str()).collect();
+    let mut open: Vec<&str> = default_groups(groups).collect();
     let mut found = BTreeSet::new();
     while let Some(name) = open.pop() {
         if found.insert(name) {

@@ -238,6 +238,7 @@ fn groups_and_access_are_managed_by_commands() {
             .contains(&json!({"name": "R&D/ops", "is_group": true, "holders": 2}))
     );
     run(&format!("admin groups remove R&D/ops {email}"), 0);
+    assert!(run("admin groups put all --default true", 0).contains("anybody can register"));
     // A preset keeps the rule.
     run("admin clients put box --for netbox --url https://box.example", 0);
     run(&access, 1);

@@ -8,7 +8,7 @@ use hellojohn_control::Slug;
 use hellojohn_domain::role::Role;
 use serde_json::{Value, json};
 
-use super::report_removal;
+use super::{report_removal, report_warnings};
 use crate::cli::api::{ApiAnswer, Condition, escaped};
 use crate::cli::connection::ApiConnection;
 use crate::cli::context::CommandContext;
@@ -127,7 +127,12 @@ impl GroupsCommand {
             Self::Put(put) => {
                 let body = put.body()?;
                 let api = put.group.connection.authorised(context).await?;
-                show(&api.put(&put.group.path(), &body, Condition::Always).await?, context)?;
+                let answer = api.put(&put.group.path(), &body, Condition::Always).await?;
+                show(&answer, context)?;
+                if answer.body["default"] == true {
+                    let path = format!("/v1/admin/tenants/{}?consistency=linearizable", put.group.tenant);
+                    report_warnings(&api.get(&path).await?.body, None, context);
+                }
             }
             Self::Delete(group) => {
                 let answer = group.connection.authorised(context).await?.delete(&group.path()).await?;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use axum::http::Method;
 use hellojohn_control::TenantEntry;
+use hellojohn_domain::config_warnings::find_warnings;
 use hellojohn_domain::email::Email;
 use hellojohn_service::{AdminTask, Error, WriteCondition};
 use serde_json::{Value, json};
@@ -66,7 +67,10 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     let members =
         visit.get(&with_query(&format!("{path}/members"), &[("cursor", visit.value("cursor"))])).await?;
     let entry = visit.tenant_entry().await?;
+    let is_warned = group.body["default"] == true && visit.rights().may(AdminTask::Read);
+    let tenant = if is_warned { visit.get(&visit.tenant_api("")).await? } else { Value::Null };
     let values = json!({
+        "warnings": find_warnings(&tenant, None),
         "form": editor.values(&group.body, group.revision),
         "prefix": format!("settings.groups.{}.", visit.id),
         "page": members,

@@ -53,6 +53,8 @@ async fn a_group_is_made_filled_and_deleted() {
     assert!(!page.text().contains("Our wiki"));
     assert_eq!(support.send_to(GROUP, &page, &[("remove", &ann)]).await.answer.status, 403);
 
+    world.put_tenant("acme", json!({"settings": {"groups": {NAME: {"default": true}}}})).await;
+    root.visit(GROUP).await.says(200, "Anybody can register and so join");
     root.fill_in("/tenants/acme/do/delete_group?of=R%26D+team", &[]).await.says(200, "The group was deleted");
     root.visit(&check).await.says(200, "No, for this reason");
     world.end().await;
