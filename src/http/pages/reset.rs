@@ -82,7 +82,8 @@ fn done(
     reached: Option<LoginOutcome>,
 ) -> Result<Response> {
     let (visit, language) = (&form_page.request, form_page.request.language);
-    let page = visit.page(Some(&form_page.tenant), "reset_done_title");
+    let page = visit
+        .page(Some(&form_page.tenant), if is_newcomer { "welcome_done_title" } else { "reset_done_title" });
     match reached {
         Some(LoginOutcome::Session(NewSession::Browser(start))) if visit.return_to.is_none() => {
             let (account, to_account) =
@@ -95,7 +96,11 @@ fn done(
                     HtmlPage { go_to: Some(&to), title: text(language, "one_moment"), ..page }
                         .show_message("")?
                 }
-                None => page.show_end(text(language, "reset_done_in"), &account, to_account)?,
+                None => page.show_end(
+                    text(language, if is_newcomer { "welcome_done_in" } else { "reset_done_in" }),
+                    &account,
+                    to_account,
+                )?,
             };
             response
                 .headers_mut()

@@ -135,7 +135,10 @@ impl LoginService {
         self.0.linker.shut_out_strangers(&mut work, &account).await?;
         let user = work.users().find_by_id(user).await?.ok_or(Code::InvalidMailToken)?;
         let by = Some(event.requester);
-        let told = self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
+        // An invited user has changed nothing.
+        let was_in_use = account.password_hash.is_some() || account.last_login_at.is_some();
+        let told = was_in_use
+            && self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
         let target =
             self.optional_login(&mut work, tenant_client.cloned().map(LoginTarget::Tokens), &user).await?;
         let Some(target) = target else {

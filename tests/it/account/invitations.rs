@@ -60,7 +60,7 @@ async fn an_invitation_gives_groups_and_ends_in_its_application() {
         let body = json!({"groups": ["staff"], "client_id": "wiki"});
         let invited = world.ask("POST", &format!("{user}/invite?tenant_id=acme"), &world.root(), body).await;
         assert_eq!(invited.status, 204, "{}", invited.text());
-        let mail = mailing.delivered(2 * number + 1).await.remove(2 * number);
+        let mail = mailing.delivered(number + 1).await.remove(number);
         assert!(mail.data.contains("Subject: Welcome to Wiki"), "{mail:?}");
         let (token, mut browser) = (mail.token(), world.visitor());
         let page = browser.open(&format!("/reset?token={token}")).await;
@@ -70,8 +70,6 @@ async fn an_invitation_gives_groups_and_ends_in_its_application() {
         assert!(browser.is_logged_in("acme").await);
         let access = world.get(&format!("{user}/access?tenant_id=acme&client_id=wiki"), &world.root()).await;
         assert_eq!(access.json()["allowed"], true);
-        // The notice about the new password.
-        mailing.delivered(2 * number + 2).await;
     }
     mailing.end().await;
 }
