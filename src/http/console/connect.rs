@@ -87,6 +87,14 @@ async fn make_client(
         Some(known) => known.client("").into(),
         None => plain_client(&visit.id, typed),
     };
+    // It gives the application a tile on the account page.
+    match known {
+        Some(known) if known.needs_url() => client["client_uri"] = json!(url),
+        None if matches!(visit.id.as_str(), "web" | "spa") && url.starts_with("http") => {
+            client["client_uri"] = json!(origin_of(url));
+        }
+        _ => {}
+    }
     if asks_for_access(visit) {
         client["access"] = chosen_access(visit, &Value::Null)?;
     }
@@ -127,10 +135,13 @@ fn plain_client(kind: &str, redirect_uri: &str) -> Value {
         }
         "web" => client["client_type"] = json!("confidential"),
         "spa" => {
-            client["allowed_origins"] =
-                json!([redirect_uri.splitn(4, '/').take(3).collect::<Vec<_>>().join("/")]);
+            client["allowed_origins"] = json!([origin_of(redirect_uri)]);
         }
         _ => client["scopes"] = json!(["openid", "profile", "email", "offline_access"]),
     }
     client
+}
+
+fn origin_of(url: &str) -> String {
+    url.splitn(4, '/').take(3).collect::<Vec<_>>().join("/")
 }
