@@ -72,12 +72,23 @@ impl ShowAudit {
                 "/target",
                 "/client_id",
                 "/ip",
+                "/request_id",
             ];
             let items = body.get("items").and_then(Value::as_array).into_iter().flatten();
             let row = |item: &Value| columns.iter().map(|column| cell(item, column)).collect();
             let rows: Vec<Vec<String>> = items.map(row).collect();
-            let headings =
-                ["TIME", "TENANT", "ACTION", "OUTCOME", "REASON", "ACTOR", "TARGET", "CLIENT", "IP ADDRESS"];
+            let headings = [
+                "TIME",
+                "TENANT",
+                "ACTION",
+                "OUTCOME",
+                "REASON",
+                "ACTOR",
+                "TARGET",
+                "CLIENT",
+                "IP ADDRESS",
+                "REQUEST ID",
+            ];
             table(&headings, &rows, "no events")
         })?;
         Ok(ExitKind::Ok)

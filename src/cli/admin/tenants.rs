@@ -58,6 +58,8 @@ pub enum TenantsCommand {
   hellojohn admin tenants migrate acme globex")]
     Migrate(MigrateTenants),
     /// Delete a tenant with its clients, scopes and keys
+    ///
+    /// Its users stay in the database until you run `hellojohn users erase`.
     #[command(after_long_help = "Examples:
   hellojohn admin tenants delete acme")]
     Delete(DeleteTenant),
