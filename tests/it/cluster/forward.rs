@@ -55,6 +55,9 @@ async fn a_write_at_a_follower_is_answered_as_the_leader_answers() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_write_fails_while_the_leadership_is_handed_over() {
     let (cluster, token) = forwarding().await;
+    // The first tenant of a new cluster waits for its RSA key, for longer than a follower waits for a former leader.
+    let index = cluster.put_tenant(&token, "first").await;
+    wait_everywhere(&cluster, index).await;
     let writers =
         NAMES.map(|name| TenantWriter::start(&cluster, &token, &[name], move |n| format!("{name}-{n}")));
     for _ in 0..5 {
