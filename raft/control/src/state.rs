@@ -120,6 +120,8 @@ pub struct TenantEntry {
     discovery: Option<Bytes>,
     /// The sum of [`json_bytes`] of the clients.
     client_bytes: usize,
+    /// [`json_bytes`] of the scopes. Every node checks the budget at every write.
+    scope_bytes: usize,
 }
 
 impl TenantEntry {
@@ -133,7 +135,8 @@ impl TenantEntry {
     ) -> Self {
         let discovery = discovery::tenant(issuer, &tenant, &scopes, &keys);
         let client_bytes = clients.values().map(json_bytes).sum();
-        Self { tenant, clients, scopes, keys, discovery, client_bytes }
+        let scope_bytes = json_bytes(&scopes);
+        Self { tenant, clients, scopes, keys, discovery, client_bytes, scope_bytes }
     }
 
     /// The same with this client, or without the one of this name. Discovery does not depend on clients.
@@ -153,7 +156,7 @@ impl TenantEntry {
 
     /// The same with other scopes.
     pub(crate) fn with_scopes(&self, issuer: &Issuer, scopes: Arc<ScopeCatalogue>) -> Self {
-        Self { scopes, ..self.clone() }.rendered(issuer)
+        Self { scope_bytes: json_bytes(&scopes), scopes, ..self.clone() }.rendered(issuer)
     }
 
     /// The same with other keys.
@@ -167,7 +170,7 @@ impl TenantEntry {
 
     /// The bytes that count against `budgets.stateBytes`.
     pub fn state_bytes(&self) -> usize {
-        json_bytes(&self.tenant) + json_bytes(&self.scopes) + self.client_bytes
+        json_bytes(&self.tenant) + self.scope_bytes + self.client_bytes
     }
 
     /// The discovery document, rendered when the tenant, its scopes or its keys last changed; `None` while the
@@ -178,7 +181,9 @@ impl TenantEntry {
 }
 
 fn json_bytes(document: &impl Serialize) -> usize {
-    serde_json::to_vec(document).map_or(0, |json| json.len())
+    // Room for a usual document, so that the buffer does not grow.
+    let mut json = Vec::with_capacity(1024);
+    serde_json::to_writer(&mut json, document).map_or(0, |()| json.len())
 }
 
 /// The global signing keys and the discovery document that follows from them.

@@ -39,6 +39,8 @@ fn a_tenant_does_not_grow_beyond_its_budget_and_keeps_what_it_has() {
     }
     machine.client("c1", json!({"enabled": false}), 1);
     machine.tenant(ACME, json!({"status": "suspended"}));
+    // The first group adds a scope.
+    machine.tenant(ACME, json!({"settings": {"budgets": null, "groups": {"staff": {}}}}));
 
     let mut restarted = Machine::new(Issuer::new("https://id.example"));
     restarted.install(machine.machine.image()).unwrap();
