@@ -150,32 +150,37 @@ async fn a_leader_with_a_damaged_snapshot_makes_another_for_a_follower_far_behin
     let leader = cluster.leader().await;
     let away = NAMES.into_iter().find(|name| *name != leader).unwrap();
     cluster.stop(away).await;
+    // A busy machine can have an election at any time, so both nodes that could lead get the damage.
+    let running: Vec<&str> = NAMES.into_iter().filter(|name| *name != away).collect();
     let mut written = 0;
-    let leader = loop {
-        assert!(written < 4 * EVERY, "two snapshots were not made");
-        for _ in 0..50 {
-            cluster.put(&format!("missed-{written}")).await;
-            written += 1;
-        }
-        let leader = cluster.leader().await;
-        let purged = cluster.nodes[&leader].status().await.raft.purged_index;
+    for name in &running {
         // The log is purged when none of its entries is being sent.
-        if purged > EVERY + KEPT / 10 && snapshots(&cluster.root(&leader)).len() == 2 {
-            break leader;
+        while cluster.nodes[*name].status().await.raft.purged_index <= EVERY + KEPT / 10
+            || snapshots(&cluster.root(name)).len() != 2
+        {
+            assert!(written < 4 * EVERY, "two snapshots were not made");
+            for _ in 0..50 {
+                cluster.put(&format!("missed-{written}")).await;
+                written += 1;
+            }
         }
-    };
-    let root = cluster.root(&leader);
-    let damaged = snapshots(&root)[0].clone();
-    flip(&damaged);
-    // The leader reads a snapshot again for each attempt to reach the follower. One that it had read before the
-    // damage would be usable.
-    wait_until("another in its place", || !damaged.exists()).await;
+    }
+    let roots: Vec<PathBuf> = running.iter().map(|name| cluster.root(name)).collect();
+    let damaged: Vec<PathBuf> = roots.iter().map(|root| snapshots(root).remove(0)).collect();
+    damaged.iter().for_each(|file| flip(file));
+    // A new term drops a snapshot that was read before the damage. Its leader reads none until the follower answers.
+    for name in &running {
+        cluster.make_leader(name).await;
+    }
     cluster.start(away).await;
     cluster.put_everywhere("last").await;
     cluster.wait_for_same_state().await;
-    let ended = tokio::time::timeout(Duration::ZERO, cluster.nodes[&leader].failed()).await;
-    assert!(ended.is_err(), "the leader ended: {ended:?}");
+    for name in &running {
+        let ended = tokio::time::timeout(Duration::ZERO, cluster.nodes[*name].failed()).await;
+        assert!(ended.is_err(), "{name} ended: {ended:?}");
+    }
     cluster.stop_all().await;
-    assert_eq!(snapshots(&root).len(), 2);
-    assert_undamaged(&root);
+    let sender = damaged.iter().position(|file| !file.exists()).expect("a damaged snapshot was replaced");
+    assert_eq!(snapshots(&roots[sender]).len(), 2);
+    assert_undamaged(&roots[sender]);
 }
