@@ -121,6 +121,12 @@ fn without_stamps(document: &impl Serialize) -> Value {
 }
 
 impl DocumentMembers {
+    /// The settings are most of a tenant, and every node would turn them into JSON twice to find them equal.
+    fn without_settings(tenant: &Tenant) -> Self {
+        let members = json!({"name": tenant.name, "status": tenant.status});
+        Self { members, depth: usize::MAX, secrets: Vec::new() }
+    }
+
     /// Whether the member still has the value that the write gave it.
     pub fn still_has(&self, member: &ChangedMember) -> bool {
         let Some((name, parents)) = member.path.split_last() else { return false };
@@ -142,6 +148,12 @@ impl Difference {
         match command {
             Command::PutTenant { .. } | Command::DeleteTenant { .. } => {
                 let tenants = entries.map(|entry| entry.map(|entry| &*entry.tenant));
+                if let [Some(before), Some(after)] = tenants
+                    && before.settings == after.settings
+                {
+                    let [before, after] = [before, after].map(DocumentMembers::without_settings);
+                    return Some(Self::of_members(DocumentFate::Changed, &before, &after));
+                }
                 Self::between(tenants, |like| Tenant::new(like.slug.clone(), like.created_at))
             }
             Command::PutClient { client_id, .. }
@@ -168,6 +180,10 @@ impl Difference {
             (Some(before), None) => (DocumentFate::Deleted, before.into(), (&defaults(before)).into()),
             (None, None) => return None,
         };
+        Some(Self::of_members(document, &before, &after))
+    }
+
+    fn of_members(document: DocumentFate, before: &DocumentMembers, after: &DocumentMembers) -> Self {
         let mut members = Vec::new();
         compare(&mut Vec::new(), [&before.members, &after.members], before.depth, &mut members);
         for member in &mut members {
@@ -177,7 +193,7 @@ impl Difference {
             member.before.sort_all_objects();
             member.after.sort_all_objects();
         }
-        Some(Self { document, members })
+        Self { document, members }
     }
 
     /// Its size in a snapshot.
@@ -223,4 +239,18 @@ fn hide(value: &mut Value, secrets: &[Value]) -> bool {
     }
     let members = value.as_object_mut().into_iter().flat_map(Map::values_mut);
     members.map(|member| hide(member, secrets)).filter(|had| *had).count() > 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Slug, Timestamp};
+
+    #[test]
+    fn only_the_settings_are_left_out_of_a_tenant() {
+        let tenant = Tenant::new(Slug::parse("acme").unwrap(), Timestamp::default());
+        let mut all = DocumentMembers::from(&tenant).members;
+        all.as_object_mut().unwrap().remove("settings");
+        assert_eq!(DocumentMembers::without_settings(&tenant).members, all);
+    }
 }
