@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_control::audit::SYSTEM;
+use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{
     Command, Envelope, Idempotency, Outcome, Precondition, Sealed, Slug, Timestamp, View,
 };
@@ -18,6 +19,8 @@ pub struct WriteOrigin {
     pub actor: String,
     /// Id of the request.
     pub request_id: String,
+    /// The caller's correlation id, unless it is the request id.
+    pub correlation_id: Option<String>,
     /// Address of the caller.
     pub ip: Option<IpAddr>,
     /// Condition on the document.
@@ -32,6 +35,7 @@ impl WriteOrigin {
         Self {
             actor: SYSTEM.to_owned(),
             request_id: request_id.into(),
+            correlation_id: None,
             ip: None,
             precondition: None,
             idempotency: None,
@@ -103,6 +107,8 @@ impl ControlPlane {
             at: self.clock.now(),
             actor: origin.actor.clone(),
             request_id: origin.request_id.clone(),
+            // An older node could not read the entry.
+            correlation_id: origin.correlation_id.clone().filter(|_| self.view().format() >= ACCESS_FORMAT),
             ip: origin.ip,
             precondition: origin.precondition.clone(),
             idempotency: origin.idempotency.clone(),
@@ -137,6 +143,7 @@ impl ControlPlane {
             at: self.clock.now(),
             actor: SYSTEM.to_owned(),
             request_id: format!("trim-audit-{through}"),
+            correlation_id: None,
             ip: None,
             precondition: None,
             idempotency: None,

@@ -13,6 +13,7 @@ pub mod break_glass;
 pub mod catalogue;
 pub mod code;
 pub mod console;
+pub mod correlation;
 pub mod delivery;
 pub mod error;
 pub mod explain;

@@ -47,6 +47,7 @@ pub(crate) fn record_of<'a>(
         tenant: command.tenant(),
         actor: &envelope.actor,
         request_id: &envelope.request_id,
+        correlation_id: envelope.correlation_id.as_deref(),
         action: command.action(),
         target: target(command),
         reason,

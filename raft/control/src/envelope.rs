@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 
 use crate::Timestamp;
 use crate::command::Command;
-use crate::format::{FIRST_FORMAT, check_version};
+use crate::format::{ACCESS_FORMAT, FIRST_FORMAT, check_version};
 use crate::sealed::Sealed;
 
 /// A command with what the leader knows about the request.
@@ -24,6 +24,9 @@ pub struct Envelope {
     pub actor: String,
     /// The request that asked, for logs and audit.
     pub request_id: String,
+    /// The caller's `X-Correlation-ID`, from format 6 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub correlation_id: Option<String>,
     /// Where the request came from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ip: Option<IpAddr>,
@@ -35,6 +38,12 @@ pub struct Envelope {
     pub idempotency: Option<Idempotency>,
     /// The command itself.
     pub command: Command,
+}
+
+impl Envelope {
+    fn format(&self) -> u16 {
+        self.command.format().max(if self.correlation_id.is_some() { ACCESS_FORMAT } else { FIRST_FORMAT })
+    }
 }
 
 /// A condition on the document that a command changes (RFC 9110 §13.1).
@@ -80,7 +89,7 @@ pub struct Batch {
 impl Batch {
     /// A batch in the lowest format that has all of these commands.
     pub fn new(items: Vec<Envelope>) -> Self {
-        let v = items.iter().map(|item| item.command.format()).max().unwrap_or(FIRST_FORMAT);
+        let v = items.iter().map(Envelope::format).max().unwrap_or(FIRST_FORMAT);
         Self::of_version(v, items.into())
     }
 

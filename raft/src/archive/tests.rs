@@ -17,6 +17,7 @@ fn archive() -> Archive {
         at: Timestamp::from_secs(1),
         actor: "test".to_owned(),
         request_id: "r".to_owned(),
+        correlation_id: None,
         ip: None,
         precondition: None,
         idempotency: None,

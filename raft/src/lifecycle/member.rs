@@ -166,6 +166,7 @@ async fn propose_cluster_id(shared: &NodeShared, running: &RaftInstance, foundin
         at: shared.settings.now.now(),
         actor: "system".to_owned(),
         request_id: format!("form-{}", founding.cluster_id),
+        correlation_id: None,
         ip: None,
         precondition: None,
         idempotency: None,

@@ -111,6 +111,7 @@ async fn assign_raft_id(
         at: shared.settings.now.now(),
         actor: "system".to_owned(),
         request_id: format!("join-{}", admission.unwrap_or_else(Uuid::new_v4)),
+        correlation_id: None,
         ip: None,
         precondition: None,
         idempotency: None,

@@ -82,6 +82,7 @@ async fn raise_format(
         at: now,
         actor: "system".to_owned(),
         request_id: format!("raise-format-{to}"),
+        correlation_id: None,
         ip: None,
         precondition: None,
         idempotency: None,

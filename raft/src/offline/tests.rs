@@ -38,6 +38,7 @@ fn command(index: u64, command: Command) -> Entry {
         at: Timestamp::from_secs(1),
         actor: "tester".to_owned(),
         request_id: "r".to_owned(),
+        correlation_id: None,
         ip: None,
         precondition: None,
         idempotency: None,

@@ -25,6 +25,7 @@ fn views_of<const N: usize>(slugs: &[String], titles: [&str; N]) -> [Arc<View>; 
             at: Timestamp::default(),
             actor: "system".to_owned(),
             request_id: "r".to_owned(),
+            correlation_id: None,
             ip: None,
             precondition: None,
             idempotency: None,

@@ -10,6 +10,7 @@ fn waiting(bytes: usize) -> QueuedProposal {
         at: Timestamp::from_millis(0),
         actor: "test".to_owned(),
         request_id: "r".to_owned(),
+        correlation_id: None,
         ip: None,
         precondition: None,
         idempotency: None,

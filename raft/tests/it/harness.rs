@@ -340,6 +340,7 @@ pub(super) fn put_tenant(slug: &str) -> Envelope {
         at: now(),
         actor: "test".to_owned(),
         request_id: "r".to_owned(),
+        correlation_id: None,
         ip: None,
         precondition: None,
         idempotency: None,

@@ -84,7 +84,8 @@ impl VisitParts {
     }
 
     pub(super) async fn get(&self, path: &str) -> Result<Value, ApiProblem> {
-        Ok(self.call(Method::GET, path, &Value::Null, WriteCondition::None).await?.body)
+        // Boxed, because a page makes many of these calls at once.
+        Ok(Box::pin(self.call(Method::GET, path, &Value::Null, WriteCondition::None)).await?.body)
     }
 
     pub(super) async fn send(&self, method: Method, path: &str, body: &Value) -> Result<Value, ApiProblem> {

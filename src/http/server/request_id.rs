@@ -7,6 +7,9 @@ use uuid::Uuid;
 /// The header, both ways.
 pub const HEADER: HeaderName = HeaderName::from_static("x-request-id");
 
+/// An id that a caller gives to several requests that belong together.
+pub const CORRELATION: HeaderName = HeaderName::from_static("x-correlation-id");
+
 /// Longest id that is accepted from a caller, in bytes.
 const MAX: usize = 128;
 
@@ -17,10 +20,14 @@ pub struct RequestId(HeaderValue);
 impl RequestId {
     /// The caller's id when it is 1 to 128 visible ASCII characters, else a new random one.
     pub fn accept_or_make(headers: &HeaderMap, rng: &dyn Rng) -> Self {
+        Self::accept(headers, HEADER).unwrap_or_else(|| Self::made(rng))
+    }
+
+    pub(crate) fn accept(headers: &HeaderMap, name: HeaderName) -> Option<Self> {
         let fits = |id: &&HeaderValue| {
             (1..=MAX).contains(&id.len()) && id.as_bytes().iter().all(u8::is_ascii_graphic)
         };
-        headers.get(HEADER).filter(fits).map_or_else(|| Self::made(rng), |id| Self(id.clone()))
+        headers.get(name).filter(fits).cloned().map(Self)
     }
 
     fn made(rng: &dyn Rng) -> Self {

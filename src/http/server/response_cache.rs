@@ -129,6 +129,7 @@ impl CachedPath {
     fn keep(&self, response: &Response) {
         let Some(of) = response.extensions().get::<Cacheable>().cloned() else { return };
         let mut headers = response.headers().clone();
+        headers.remove(request_id::CORRELATION);
         // Every answer gets its own values. Keeping the names keeps the order of the headers.
         for own in [request_id::HEADER].into_iter().chain(limit::HEADERS) {
             if let Some(value) = headers.get_mut(own) {

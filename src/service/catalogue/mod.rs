@@ -52,6 +52,7 @@ use tokio::time::Instant;
 use self::access_cleanup::CleanedTenants;
 use self::spare_keys::SpareKeys;
 use crate::access::AccessPolicy;
+use crate::correlation;
 use crate::tokens::TokenLifetimes;
 use crate::write_context::WriteCondition;
 use crate::{Code, Error, Result, WriteContext};
@@ -215,6 +216,9 @@ fn asked(context: &WriteContext) -> Option<Idempotency> {
 /// Actor and request id for the command.
 fn origin(context: &WriteContext) -> WriteOrigin {
     WriteOrigin {
+        correlation_id: correlation::current()
+            .filter(|id| **id != *context.request_id)
+            .map(|id| id.to_string()),
         actor: context.principal.actor(),
         request_id: context.request_id.clone(),
         ip: Some(context.client_ip),

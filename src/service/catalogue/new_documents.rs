@@ -184,6 +184,7 @@ mod tests {
                 at: Timestamp::from_secs(1),
                 actor: "test".to_owned(),
                 request_id: "r".to_owned(),
+                correlation_id: None,
                 ip: None,
                 precondition: None,
                 idempotency: None,

@@ -15,6 +15,7 @@ use tokio::time::{sleep, timeout};
 use tracing::Instrument as _;
 
 use super::LoginService;
+use crate::correlation;
 use crate::{Code, Error, Result};
 
 /// How long an answer is given again.
@@ -90,7 +91,7 @@ impl LoginService {
             // The caller may be gone.
             drop(send.send(result));
         };
-        database.finish_in_background(task.in_current_span());
+        database.finish_in_background(correlation::scope(correlation::current(), task).in_current_span());
         receive.await.map_err(Error::internal)?.ok_or_else(|| Code::DeadlineExceeded.into())
     }
 

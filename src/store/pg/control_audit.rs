@@ -101,6 +101,7 @@ fn record(row: AuditRow) -> Option<AuditRecord> {
         tenant: (row.tenant != SYSTEM).then(|| Slug::parse(&row.tenant)).transpose().ok()?,
         actor: row.actor?,
         request_id: row.request_id,
+        correlation_id: None,
         action: row.action,
         target: row.target,
         reason: row.reason,

@@ -26,6 +26,7 @@ pub(crate) async fn chain(connection: &mut PgConnection) -> Vec<AuditRecord> {
                 tenant: Slug::parse(row.get("tenant")).ok(),
                 actor: row.get("actor"),
                 request_id: row.get("request_id"),
+                correlation_id: None,
                 action: row.get("action"),
                 target: row.get("target"),
                 reason,

@@ -94,6 +94,9 @@ pub struct AuditRecord {
     pub actor: String,
     /// The request that asked.
     pub request_id: String,
+    /// The caller's `X-Correlation-ID`, from format 6 on. The hash does not cover it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub correlation_id: Option<String>,
     /// What was asked; see [`crate::Command::action`].
     pub action: String,
     /// The client, key or node; none where it is the tenant itself.
@@ -119,6 +122,7 @@ pub(crate) struct NewAuditRecord<'a> {
     pub(crate) tenant: Option<&'a Slug>,
     pub(crate) actor: &'a str,
     pub(crate) request_id: &'a str,
+    pub(crate) correlation_id: Option<&'a str>,
     pub(crate) action: &'static str,
     pub(crate) target: Option<String>,
     pub(crate) reason: Option<&'static str>,
@@ -135,6 +139,7 @@ impl AuditRecord {
             tenant: written.tenant.cloned(),
             actor: without_control_characters(written.actor, NAME),
             request_id: without_control_characters(written.request_id, REQUEST_ID),
+            correlation_id: written.correlation_id.map(|id| without_control_characters(id, REQUEST_ID)),
             action: written.action.to_owned(),
             target: written.target.map(|target| without_control_characters(&target, NAME)),
             reason: written.reason.map(str::to_owned),

@@ -11,6 +11,7 @@ fn change(request: &str) -> NewAuditRecord<'_> {
         tenant: None,
         actor: "_system/break-glass",
         request_id: request,
+        correlation_id: None,
         action: "keys.rotate",
         target: None,
         reason: None,

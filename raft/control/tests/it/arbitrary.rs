@@ -240,6 +240,7 @@ pub(crate) fn history() -> impl Strategy<Value = Vec<Envelope>> {
                 at: Timestamp::from_secs(now),
                 actor: if now % 4 == 0 { "system" } else { "tester" }.to_owned(),
                 request_id: "r".to_owned(),
+                correlation_id: None,
                 ip: None,
                 precondition,
                 idempotency,

@@ -45,6 +45,7 @@ impl TestPlane {
             at: Timestamp::from_millis(1_795_305_600_000),
             actor: "system".to_owned(),
             request_id: "r".to_owned(),
+            correlation_id: None,
             ip: None,
             precondition: None,
             idempotency: None,

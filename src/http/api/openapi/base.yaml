@@ -20,6 +20,7 @@ info:
     levels of nesting are refused. Fields in a request may be written in `snake_case` or `camelCase`.
 
     Every answer has the header `X-Request-ID`. Answers have `Cache-Control: no-store` unless described otherwise.
+    An `X-Correlation-ID` of up to 128 visible ASCII characters is returned, logged, and given to the request's events.
 
     The endpoints of OAuth 2.1 and OpenID Connect (`/oauth2/*`, `/userinfo`) are not in this document. Discovery describes
     them: `/.well-known/openid-configuration`.

@@ -16,7 +16,7 @@ use crate::server::extract::{ClientInfo, idempotency};
 use crate::server::request_id::{self, RequestId};
 
 /// Request headers that are forwarded. The `X-Forwarded-*` headers are not: the first node has evaluated them.
-const ASKED: [HeaderName; 8] = [
+const ASKED: [HeaderName; 9] = [
     header::AUTHORIZATION,
     header::CONTENT_TYPE,
     header::IF_MATCH,
@@ -25,6 +25,7 @@ const ASKED: [HeaderName; 8] = [
     header::ACCEPT,
     HeaderName::from_static("traceparent"),
     idempotency::KEY,
+    request_id::CORRELATION,
 ];
 /// Answer headers that are returned. The first node adds those that every answer has.
 const ANSWERED: [HeaderName; 9] = [

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use axum::extract::{MatchedPath, Request};
 use axum::http::{Extensions, HeaderMap, HeaderName, Method};
 use axum::response::Response;
+use hellojohn_service::correlation;
 use tracing::{Instrument as _, Span};
 
 use super::trace_context::TraceContext;
@@ -49,6 +50,7 @@ pub(crate) struct Observed<'a> {
     started: Instant,
     ip: IpAddr,
     request_id: RequestId,
+    correlation_id: Option<RequestId>,
     trace: Option<TraceContext>,
     span: Span,
 }
@@ -64,6 +66,7 @@ impl<'a> Observed<'a> {
     ) -> Self {
         let started = Instant::now();
         let request_id = RequestId::accept_or_make(headers, edge.rng());
+        let correlation_id = RequestId::accept(headers, request_id::CORRELATION);
         let trace =
             headers.get(TRACEPARENT).and_then(|value| value.to_str().ok()).and_then(TraceContext::parse);
         let method = method_label(method);
@@ -72,15 +75,19 @@ impl<'a> Observed<'a> {
             method,
             route,
             request_id = request_id.as_str(),
+            correlation_id = correlation_id.as_ref().map(RequestId::as_str),
             trace_id = trace.map(tracing::field::display),
         );
-        Self { edge, route, method, started, ip: client.ip, request_id, trace, span }
+        Self { edge, route, method, started, ip: client.ip, request_id, correlation_id, trace, span }
     }
 
     /// Adds the request id to the answer, logs and counts it.
     pub(crate) fn end(self, response: &mut Response) {
         let Self { edge, route, method, ip, .. } = self;
         response.headers_mut().insert(request_id::HEADER, self.request_id.into_header_value());
+        if let Some(id) = self.correlation_id {
+            response.headers_mut().insert(request_id::CORRELATION, id.into_header_value());
+        }
         let status = response.status().as_u16();
         let elapsed = self.started.elapsed();
         let duration_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
@@ -107,7 +114,10 @@ where
     if let Some(trace) = observed.trace {
         extensions.insert(trace);
     }
-    let mut response = next(request).instrument(observed.span.clone()).await;
+    // The console's own calls of the API keep the id of their page.
+    let id = correlation::current()
+        .unwrap_or_else(|| observed.correlation_id.as_ref().unwrap_or(&observed.request_id).as_str().into());
+    let mut response = correlation::scope(Some(id), next(request)).instrument(observed.span.clone()).await;
     observed.end(&mut response);
     response
 }

@@ -84,6 +84,7 @@ fn a_refused_raise_is_readable_by_older_releases_and_an_applied_one_stops_them()
         at: Timestamp::from_secs(1),
         actor: "system".to_owned(),
         request_id: "r".to_owned(),
+        correlation_id: None,
         ip: None,
         precondition: None,
         idempotency: None,

@@ -97,6 +97,7 @@ impl TestMachine {
             at: self.at(),
             actor: "tester".to_owned(),
             request_id: "r1".to_owned(),
+            correlation_id: None,
             ip: None,
             precondition,
             idempotency: None,
