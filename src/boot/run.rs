@@ -260,6 +260,7 @@ fn start_jobs(process: &ProcessHandles, life: &Lifecycle, assembled: &Assembled)
         people: state.people.clone(),
         stores: state.stores.clone(),
         audit: AuditCopy::new(assembled.plane.clone(), state.stores.clone()),
+        events: state.events.clone(),
         limits: assembled.services.limits.clone(),
         mails: assembled.services.mails.clone(),
         sms: assembled.services.sms.clone(),

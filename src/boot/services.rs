@@ -38,6 +38,7 @@ use hellojohn_service::delivery::{
     LogoutOutbox, LogoutSender, MailOutbox, MailSamples, MailSender, MailSettings, MailWriter, Outbox,
     SmsOutbox, SmsSender,
 };
+use hellojohn_service::events::EventFeed;
 use hellojohn_service::explain::{ExplainService, RecentRefusals};
 use hellojohn_service::health::{HealthService, Schema};
 use hellojohn_service::limits::RateLimiter;
@@ -131,6 +132,7 @@ impl Services {
         let admin_tenants: Arc<[_]> = config.admin.tenants.clone().into();
         let sealing = Sealing::new(Arc::clone(&signing), Arc::clone(&secretbox), Arc::clone(&rng));
         let stores = UserStores::new(plane.clone(), Arc::clone(&pools), sealing.clone());
+        let events = EventFeed::new(stores.clone(), process.stop.clone());
         let limits = RateLimiter::new(&config, Arc::clone(&clock))?;
         let mails = MailWriter::new(MailSettings::new(&config), sealing.clone(), Arc::clone(&rng));
         let outbound = OutboundClient::new(AllowedAddresses::new(&config));
@@ -339,6 +341,7 @@ impl Services {
         let edge = edge_with(Arc::clone(&origins), config.cluster.write_mode == WriteMode::Forward);
         let console_edge = edge_with(Arc::new(Origins::new(BTreeSet::new(), None)), true);
         let state = AppState::from(AppParts {
+            events,
             catalogue,
             login_service,
             own_account,

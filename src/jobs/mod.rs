@@ -16,6 +16,7 @@ use hellojohn_domain::rng::OsRng;
 use hellojohn_service::Result;
 use hellojohn_service::catalogue::{AuditCopy, CatalogueService};
 use hellojohn_service::delivery::{LogoutOutbox, MailOutbox, SmsOutbox};
+use hellojohn_service::events::EventFeed;
 use hellojohn_service::limits::RateLimiter;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::people::PeopleService;
@@ -37,6 +38,7 @@ pub struct JobParts {
     pub stores: UserStores,
     /// Copies audit records of the control plane to the global database.
     pub audit: AuditCopy,
+    pub events: EventFeed,
     pub limits: RateLimiter,
     pub mails: MailOutbox,
     pub sms: SmsOutbox,
@@ -90,6 +92,8 @@ pub const JOBS: &[Job] = jobs! {
     "members", secs(1), secs(30), None, |node| node.catalogue.follow_node_list();
     // Copies records of control-plane writes to the global database. The leader's duty.
     "audit", secs(5), secs(60), View, |node| node.audit.run();
+    // Numbers new events and wakes their readers. It asks no database while no tenant has events.
+    "events", Duration::from_millis(150), secs(30), None, |node| node.events.tend();
     // Revokes tokens of tenants and clients that were deleted or disabled while the database was down, and takes away the
     // roles of removed sources. The leader's duty.
     "cleanup", secs(30), minutes(10), None, |node| node.catalogue.revoke_orphans(&node.stores);

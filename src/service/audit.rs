@@ -68,6 +68,7 @@ impl UserStores {
             let rows =
                 events.iter().enumerate().map(|(index, event)| event.row(self.event_id(at, index), at));
             work.audit().insert(&rows.collect::<Vec<_>>()).await?;
+            work.report_all(events.iter().flat_map(|event| self.events_of_audit(event)).collect());
         }
         Ok(())
     }
@@ -120,7 +121,8 @@ impl UserStores {
         event.log();
         let Some(database) = self.database_for_event(event) else { return };
         let row = self.event_row(event);
-        match tokio::time::timeout(PATIENCE, database.insert_event(&row)).await {
+        let events = self.events_of_audit(event);
+        match tokio::time::timeout(PATIENCE, database.insert_event(&row, &events)).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => {
                 tracing::warn!(%error, context = ?error.context(), "the row of an event was not written");

@@ -111,6 +111,10 @@ codes! {
     MfaNotEnabled = "mfa_not_enabled", 2061, 409, 400 "invalid_request", "The account has no second factor";
     /// No secret waits for its first code: none was made, it expired, or too many wrong codes were sent.
     MfaEnrolmentNotFound = "mfa_enrolment_not_found", 2062, 404, 400 "invalid_request", "There is no enrolment to verify";
+    /// The tenant's events are off. Set `settings.events`.
+    EventsOff = "events_off", 2070, 409, 400 "invalid_request", "The tenant's events are off";
+    /// Events after this cursor are gone: they have expired, events were off, or the database was restored.
+    CursorExpired = "cursor_expired", 2071, 410, 400 "invalid_request", "Events after this cursor are gone";
     /// The tenant has no database of its own.
     TenantDbMissing = "tenant_db_missing", 2601, 501, 500 "server_error", "The tenant has no user database of its own";
     /// The tenant's database refuses the connection or does not answer.

@@ -16,6 +16,7 @@ pub mod console;
 pub mod correlation;
 pub mod delivery;
 pub mod error;
+pub mod events;
 pub mod explain;
 pub mod health;
 mod implied_tenant;

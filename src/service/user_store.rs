@@ -17,6 +17,7 @@ use uuid::Uuid;
 use super::audit::{AdminAction, AdminEvent, Administrator};
 use super::delivery::outbox::OutboxSignal;
 use super::{Code, Error, Result};
+use crate::correlation;
 
 /// The user databases of all tenants. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -83,7 +84,12 @@ impl UserStores {
     /// As [`Self::database`], and `storage_unavailable` when the database does not answer or has people of another
     /// generation of the tenant.
     pub async fn begin(&self, tenant: &Tenant) -> Result<UnitOfWork> {
-        Ok(self.database_for_request(tenant)?.begin_in(&tenant.slug, &self.generation(tenant)).await?)
+        let mut work =
+            self.database_for_request(tenant)?.begin_in(&tenant.slug, &self.generation(tenant)).await?;
+        if tenant.settings.has_events() {
+            Box::pin(work.switch_events_on(correlation::current().as_deref())).await?;
+        }
+        Ok(work)
     }
 
     /// As [`Self::begin`], for reading only. There is no transaction and nothing to commit; each statement sees what

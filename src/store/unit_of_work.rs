@@ -22,6 +22,7 @@ use super::pg::client_assertions::ClientAssertions;
 use super::pg::consents::Consents;
 use super::pg::denied_jtis::DeniedJtis;
 use super::pg::directory_entries::DirectoryEntries;
+use super::pg::events::EventRows;
 use super::pg::form_answers::FormAnswers;
 use super::pg::identities::Identities;
 use super::pg::import::Imports;
@@ -29,6 +30,7 @@ use super::pg::known_devices::KnownDevices;
 use super::pg::mail_tokens::MailTokens;
 use super::pg::mfa_tokens::MfaTokens;
 use super::pg::passkeys::Passkeys;
+use super::pg::pending_events::{EventNotes, write_events};
 use super::pg::phone_numbers::PhoneNumbers;
 use super::pg::provider_logins::ProviderLogins;
 use super::pg::recovery_codes::RecoveryCodes;
@@ -57,7 +59,7 @@ pub struct UnitOfWork(Option<OpenTransaction>);
 #[derive(Debug)]
 pub(super) struct OpenTransaction {
     lease: Lease,
-    tenant: Slug,
+    pub(super) tenant: Slug,
     /// The generation that the rows must belong to. `None` where nothing is created that could belong to another one.
     generation: Option<TenantGeneration>,
     /// How long the next statement may take.
@@ -73,6 +75,7 @@ pub(super) struct OpenTransaction {
     /// A client must be told that a session has ended.
     tells: bool,
     pub(super) roles: RoleNotes,
+    pub(super) events: EventNotes,
 }
 
 /// One call to the database, and the parts of the session that its outcome changes.
@@ -128,6 +131,7 @@ repositories! {
     saml: SamlRows,
     scim: ScimRows,
     audit: AuditEvents,
+    events: EventRows,
 }
 
 impl UnitOfWork {
@@ -164,6 +168,7 @@ impl UnitOfWork {
             unavailable,
             tells,
             roles: RoleNotes::default(),
+            events: EventNotes::default(),
         }))
     }
 
@@ -177,6 +182,11 @@ impl UnitOfWork {
                 "commit",
                 "a statement of this unit of work had failed; nothing was kept",
             ));
+        }
+        let events = std::mem::take(&mut session.events.unwritten);
+        if !events.is_empty() {
+            let (connection, _, call) = session.call("events.write")?;
+            call.run(connection.execute(write_events(&events))).await?;
         }
         if session.in_transaction {
             let statement = session.lease.commit_statement();

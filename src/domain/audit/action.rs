@@ -1,28 +1,8 @@
 //! The actions of audit events, with their stable names.
 
-macro_rules! actions {
-    ($(#[$doc:meta])* pub enum $name:ident { $($(#[$of:meta])* $action:ident = $text:literal,)+ }) => {
-        $(#[$doc])*
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum $name {
-            $($(#[$of])* $action,)+
-        }
+use crate::stable_names::stable_names;
 
-        impl $name {
-            /// Every one.
-            pub const ALL: &'static [Self] = &[$(Self::$action),+];
-
-            /// The stable name in lines, rows and metrics.
-            pub fn as_str(self) -> &'static str {
-                match self {
-                    $(Self::$action => $text,)+
-                }
-            }
-        }
-    };
-}
-
-actions! {
+stable_names! {
     /// An action of a person or a client.
     pub enum AccountAction {
         /// Somebody registered.
@@ -102,7 +82,7 @@ actions! {
     }
 }
 
-actions! {
+stable_names! {
     /// An action of an administrator that is not in the replicated log.
     pub enum AdminAction {
         /// An account was made for somebody.

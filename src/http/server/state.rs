@@ -10,6 +10,7 @@ use hellojohn_domain::rng::Rng;
 use hellojohn_service::catalogue::CatalogueService;
 use hellojohn_service::console::{ConsoleService, NodeHistory};
 use hellojohn_service::delivery::MailSamples;
+use hellojohn_service::events::EventFeed;
 use hellojohn_service::explain::ExplainService;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::OAuthService;
@@ -46,6 +47,8 @@ pub struct AppParts {
     pub inner_edge: Edge,
     /// Explains tokens and refusals.
     pub explain: ExplainService,
+    /// The events of tenants.
+    pub events: EventFeed,
     /// Previews and test mails.
     pub mail_samples: MailSamples,
     /// The last hour of this node.
@@ -96,6 +99,7 @@ part!(
     own_account: OwnAccountService,
     people: PeopleService,
     oauth: OAuthService,
+    events: EventFeed,
     stores: UserStores,
     health: HealthState,
     openapi: LazyOpenApi,

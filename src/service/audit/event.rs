@@ -137,6 +137,11 @@ pub trait AuditEvent: Copy + Send + Sync {
     /// Its tenant; `None` for actions on a node.
     fn tenant(&self) -> Option<&Slug>;
 
+    /// Itself, unless an administrator has acted.
+    fn of_account(&self) -> Option<&AccountEvent<'_>> {
+        None
+    }
+
     /// Whether its row goes to the global database even if its tenant has its own.
     fn is_about_the_database(&self) -> bool;
 
@@ -160,6 +165,10 @@ impl AuditEvent for AccountEvent<'_> {
 
     fn tenant(&self) -> Option<&Slug> {
         Some(self.tenant)
+    }
+
+    fn of_account(&self) -> Option<&AccountEvent<'_>> {
+        Some(self)
     }
 
     fn is_about_the_database(&self) -> bool {

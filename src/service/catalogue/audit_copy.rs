@@ -57,7 +57,7 @@ impl AuditCopy {
         loop {
             let portion = self.portion();
             let Some(last) = portion.last() else { break };
-            global.insert_control_audit(&portion).await?;
+            global.insert_control_audit(&portion, |record| self.stores.events_of_write(record)).await?;
             self.progress.copied.fetch_max(last.seq, Ordering::Relaxed);
         }
         self.trim().await

@@ -16,6 +16,7 @@ use uuid::Uuid;
 use super::CatalogueService;
 use super::parallel::run_on_each;
 use super::sweep::own_databases;
+use crate::correlation;
 use crate::user_store::UserStores;
 use crate::{Error, Result};
 
@@ -127,6 +128,9 @@ pub(super) async fn revoke_all(
     let mut total = 0;
     loop {
         let mut work = database.begin(slug).await?;
+        if stores.view().tenant(slug).is_some_and(|entry| entry.tenant.settings.has_events()) {
+            work.switch_events_on(correlation::current().as_deref()).await?;
+        }
         let some = work.refresh_tokens().revoke_some(all, now).await?;
         stores.commit(work).await?;
         if some == 0 {

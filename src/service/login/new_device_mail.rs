@@ -25,9 +25,17 @@ const KNOWN_FOR: Duration = Duration::from_secs(180 * 24 * 60 * 60);
 /// Least time between two mails to the owner of an account.
 const PAUSE: Duration = Duration::from_secs(60 * 60);
 
+/// What a login's device has led to.
+#[derive(Debug, Default)]
+pub(crate) struct DeviceVerdict {
+    /// The account has other devices, and not this one.
+    pub(crate) is_new: bool,
+    pub(crate) is_mailed: bool,
+}
+
 impl LoginService {
-    /// Remembers the device of a login. If it is new and the account has others, queues a mail and returns true. The account's row
-    /// must be locked. Does nothing without a mail server or for an unverified address, which may be somebody else's.
+    /// Remembers the device of a login, and queues a mail if it is new. The account's row must be locked. No mail goes to an
+    /// unverified address, which may be somebody else's.
     pub(crate) async fn remember_device(
         &self,
         work: &mut UnitOfWork,
@@ -35,23 +43,25 @@ impl LoginService {
         user: &User,
         requester: &Requester,
         now: Timestamp,
-    ) -> Result<bool> {
-        if !user.email_verified || !self.0.mails.has_server(tenant) {
-            return Ok(false);
+    ) -> Result<DeviceVerdict> {
+        let can_mail = user.email_verified && self.0.mails.has_server(tenant);
+        if !can_mail && !tenant.settings.has_events() {
+            return Ok(DeviceVerdict::default());
         }
         let user_agent = requester.user_agent.as_deref();
         let device = device_hash(user, user_agent);
         let known = work.known_devices().look_up(user.id, &device, now).await?;
         let is_new = known.any && !known.this;
-        if is_new {
+        if is_new && can_mail {
+            let unmailed = DeviceVerdict { is_new, is_mailed: false };
             let due = work.known_devices().next_notice(user.id, now, PAUSE).await;
-            let Some(due) = due? else { return Ok(false) };
+            let Some(due) = due? else { return Ok(unmailed) };
             let mail = self.0.mails.notice(tenant, MailKind::NewDevice, user, Some(requester), now)?;
-            let Some(mail) = mail else { return Ok(false) };
+            let Some(mail) = mail else { return Ok(unmailed) };
             work.mail_tokens().queue_notice(user.id, &mail, due).await?;
         }
         work.known_devices().remember(user.id, &device, now, now.plus(KNOWN_FOR)).await?;
-        Ok(is_new)
+        Ok(DeviceVerdict { is_new, is_mailed: is_new && can_mail })
     }
 }
 

@@ -19,6 +19,7 @@ use super::audited::{AuditedError, AuditedResult};
 use super::login_target::LoginTarget;
 use crate::access::AccessRefusal;
 use crate::audit::{AccountAction, AccountEvent};
+use crate::events::report_login;
 use crate::login::pending_login::MfaRequired;
 use crate::second_factors::{SecondFactorProof, trusted_device};
 use crate::sessions::NewSession;
@@ -155,7 +156,7 @@ impl LoginService {
         if !work.users().record_login(user.id, user.password_hash.as_ref(), first, now).await? {
             return Err(Error::internal("an account changed while it was locked").into());
         }
-        let told_of_device = self.remember_device(&mut work, tenant, user, event.requester, now).await?;
+        let device = self.remember_device(&mut work, tenant, user, event.requester, now).await?;
         let by_code =
             verified_factor.is_some_and(|factor| factor.action == Some(AccountAction::UseRecoveryCode));
         let told_of_code = by_code
@@ -172,6 +173,9 @@ impl LoginService {
             amr: first.amr(verified_factor.map(|verified_factor| verified_factor.amr).unwrap_or_default()),
             auth_time: first_factor_at.map_or(now, |first_factor_at| first_factor_at.min(now)),
         };
+        let used_factor = matches!(first, FirstFactor::Passkey)
+            || verified_factor.is_some_and(|factor| factor.action != Some(AccountAction::UseTrustedDevice));
+        report_login(&mut work, &event, used_factor.then_some(&authentication.amr), device.is_new);
         let session = self
             .0
             .sessions
@@ -195,7 +199,7 @@ impl LoginService {
             }
         };
         self.0.stores.commit_with_audit(work, &events).await?;
-        self.wake_mail_delivery(tenant, told_of_device);
+        self.wake_mail_delivery(tenant, device.is_mailed);
         self.wake_mail_delivery(tenant, told_of_code);
         Ok(LoginOutcome::Session(session))
     }

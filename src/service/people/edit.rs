@@ -4,9 +4,11 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::Patch;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::email::Email;
+use hellojohn_domain::event::{EventType, NewEvent};
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::{User, UserId};
+use serde_json::json;
 use serde_json::{Map, Value};
 
 use super::{PeopleService, find_user, lock_user};
@@ -111,6 +113,7 @@ impl PeopleService {
         let now = self.0.clock.now();
         unlink_directory(&mut work, &mut user, now).await?;
         work.users().set_password_hash(id, &hash, now).await?;
+        work.report(|tenant| NewEvent::new(tenant, EventType::UserPasswordChanged, Some(id.0), json!({})));
         let reason = RevocationReason::PasswordChanged;
         work.refresh_tokens().revoke_all_of_user(id, now, reason).await?;
         drop_pending_logins_and_trust(&mut work, id).await?;

@@ -11,6 +11,7 @@ use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::sealed_successor::{open_successor, seal_successor};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::consent::OFFLINE_SCOPE;
+use hellojohn_domain::event::NewEvent;
 use hellojohn_domain::refresh_token::{
     FamilyGrant, RevocationReason, SealedSuccessor, TokenFamily, TokenHash,
 };
@@ -197,7 +198,13 @@ impl Sessions {
         if let Some((successor, overlap)) = rotation {
             let used = presented.token.id;
             let rotation = TokenRotation { used, successor, overlap, event: self.0.stores.event_row(&event) };
-            if !database.rotate_refresh_token(rotation).await? {
+            let events = self.0.stores.events_of_audit(&event);
+            let is_rotated = if events.is_empty() {
+                database.rotate_refresh_token(rotation).await?
+            } else {
+                Box::pin(self.rotate_with_events(entry, rotation, events)).await?
+            };
+            if !is_rotated {
                 return Ok(None);
             }
             event.log();
@@ -209,6 +216,21 @@ impl Sessions {
             Box::pin(tell).await?;
         }
         Ok(Some(tokens))
+    }
+
+    async fn rotate_with_events(
+        &self,
+        entry: &TenantEntry,
+        rotation: TokenRotation,
+        events: Vec<NewEvent>,
+    ) -> Result<bool> {
+        let mut work = self.0.stores.begin(&entry.tenant).await?;
+        let is_rotated = work.rotate_refresh_token(rotation).await?;
+        if is_rotated {
+            work.report_all(events);
+            work.commit().await?;
+        }
+        Ok(is_rotated)
     }
 
     async fn with_username_alone(&self, entry: &TenantEntry, user: &User) -> Result<User> {

@@ -75,7 +75,9 @@ fn additive_migrations_take_nothing_away() {
 
 /// Whether statements in one transaction would keep a table of an earlier migration locked while they read all of it.
 fn locks_for_long(sql: &str) -> bool {
-    let code = words(sql).join(" ").to_ascii_uppercase().replace("ON DELETE", "").replace("ON UPDATE", "");
+    // A new trigger reads no rows.
+    let sql: String = sql.split_inclusive(';').filter(|part| !part.contains("CREATE TRIGGER")).collect();
+    let code = words(&sql).join(" ").to_ascii_uppercase().replace("ON DELETE", "").replace("ON UPDATE", "");
     let is_new = |table: &&str| code.contains(&format!("CREATE TABLE {table} "));
     !names_after(&code, &["ON", "UPDATE"]).iter().all(is_new)
 }

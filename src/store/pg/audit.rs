@@ -7,12 +7,14 @@ use std::fmt;
 use std::str::FromStr;
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::event::NewEvent;
 use sqlx::postgres::PgArguments;
 use sqlx::query::Query;
 use sqlx::{FromRow, Postgres};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
+use super::pending_events::write_events;
 use super::rows::{from_db, to_db};
 use crate::database::Database;
 use crate::error::StoreError;
@@ -263,11 +265,20 @@ impl AuditEvents<'_> {
 }
 
 impl Database {
-    /// Stores an event without waiting for the disk: visible at once, durable within a second.
-    pub async fn insert_event(&self, event: &AuditRow) -> Result<(), StoreError> {
+    /// Stores a row and its `events` without waiting for the disk: visible at once, durable within a second.
+    pub async fn insert_event(&self, event: &AuditRow, events: &[NewEvent]) -> Result<(), StoreError> {
         let query = bind_events(INSERT_ALONE, std::iter::once(event));
-        self.run("audit.insert_event", async |connection| query.execute(connection).await).await?;
-        Ok(())
+        if events.is_empty() {
+            return self
+                .run("audit.insert_event", async |connection| query.execute(connection).await)
+                .await
+                .map(drop);
+        }
+        Box::pin(self.run_in_transaction("audit.insert_event", async |connection| {
+            query.execute(&mut *connection).await?;
+            write_events(events).execute(connection).await.map(drop)
+        }))
+        .await
     }
 
     /// At most `limit` events, newest first, after `after`: of one tenant, or of all.

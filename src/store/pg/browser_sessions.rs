@@ -8,8 +8,10 @@ use std::net::IpAddr;
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::browser_session::{BrowserSession, ClientRef};
+use hellojohn_domain::event::{EventType, NewEvent};
 use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
 use hellojohn_domain::user::UserId;
+use serde_json::json;
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use uuid::Uuid;
@@ -143,6 +145,16 @@ impl BrowserSessions<'_> {
             .bind(user_agent)
             .bind(ip.map(|ip| ip.to_canonical().to_string()));
         call.run(query.execute(connection)).await?;
+        self.0.report(|tenant| NewEvent {
+            client_id: client.map(|client| client.client_id.to_string()),
+            session_id: Some(session.id.0),
+            ..NewEvent::new(
+                tenant,
+                EventType::SessionStarted,
+                Some(session.user_id.0),
+                json!({"kind": "browser", "amr": session.amr}),
+            )
+        });
         Ok(())
     }
 

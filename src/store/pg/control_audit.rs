@@ -1,16 +1,19 @@
 //! Records of control-plane writes, copied from the replicated log into the global database. Those of the cluster
 //! itself have the tenant `_system`.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use hellojohn_control::audit::{AuditRecord, ChainHash, ChainHead};
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::audit::SYSTEM;
 use hellojohn_domain::change_id::ChangeId;
-use sqlx::FromRow;
+use hellojohn_domain::event::NewEvent;
+use sqlx::{FromRow, Row as _};
 use uuid::{Builder, Uuid};
 
 use super::audit::{AuditRow, bind_events, event_arrays, event_columns};
+use super::pending_events::write_events;
 use super::rows::to_db;
 use crate::database::Database;
 use crate::error::StoreError;
@@ -27,7 +30,7 @@ const INSERT: &str = concat!(
     event_columns!(),
     ", difference) SELECT * FROM unnest(",
     event_arrays!(),
-    ", $15::text[]) ON CONFLICT DO NOTHING"
+    ", $15::text[]) ON CONFLICT DO NOTHING RETURNING id"
 );
 
 const CHANGES: &str = concat!(
@@ -134,18 +137,33 @@ impl Database {
         }
     }
 
-    /// Adds missing records, all or none, and returns how many were missing.
+    /// Adds missing records, all or none, and returns how many were missing. Their events are committed with them.
     ///
     /// # Errors
     /// `Unavailable` if the database does not answer. The records may have been added; adding them again does no harm.
-    pub async fn insert_control_audit(&self, records: &[Arc<AuditRecord>]) -> Result<u64, StoreError> {
+    pub async fn insert_control_audit(
+        &self,
+        records: &[Arc<AuditRecord>],
+        events_of: impl Fn(&AuditRecord) -> Vec<NewEvent> + Send + Sync,
+    ) -> Result<u64, StoreError> {
         let rows: Vec<AuditRow> = records.iter().map(|record| AuditRow::from(&**record)).collect();
         let differences: Vec<Option<String>> =
             records.iter().map(|record| serde_json::to_string(record.difference.as_ref()?).ok()).collect();
         let query = bind_events(INSERT, rows.iter()).bind(differences);
-        let done =
-            self.run("audit.insert_events", async |connection| query.execute(connection).await).await?;
-        Ok(done.rows_affected())
+        self.run_in_transaction("audit.insert_events", async |connection| {
+            let added = query.fetch_all(&mut *connection).await?;
+            let added = added.iter().map(|row| row.try_get("id")).collect::<sqlx::Result<HashSet<Uuid>>>()?;
+            let events: Vec<NewEvent> = records
+                .iter()
+                .filter(|record| added.contains(&id(record)))
+                .flat_map(|record| events_of(record))
+                .collect();
+            if !events.is_empty() {
+                write_events(&events).execute(connection).await?;
+            }
+            Ok(added.len() as u64)
+        })
+        .await
     }
 
     /// At most `limit` writes with their differences, the newest first.

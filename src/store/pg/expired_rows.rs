@@ -81,9 +81,10 @@ macro_rules! delete {
 }
 
 /// All rows that expire.
-pub const SWEEPS: [Sweep; 20] = [
+pub const SWEEPS: [Sweep; 21] = [
     // Sealed successors of refresh tokens whose overlap has ended.
     sweep!("overlaps", CLEAR_OVERLAPS, Duration::ZERO, OFTEN, PORTION),
+    sweep!("events", delete!("events", "tenant, seq"), Duration::ZERO),
     sweep!("denials", delete!("denied_jti", "tenant, jti"), Duration::ZERO),
     sweep!("families", delete!("token_families", "tenant, id"), KEEP_FAMILIES, NOW_AND_THEN, FAMILIES),
     sweep!("mfa_tokens", delete!("mfa_tokens", "tenant, token_hash"), Duration::ZERO),

@@ -23,6 +23,7 @@ use super::rows::{DomainRow, to_db};
 use super::users::user_columns;
 use crate::database::Database;
 use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
 
 /// The use of a token and its successor.
 #[derive(Debug, Clone)]
@@ -189,5 +190,14 @@ impl Database {
         let done =
             self.run("exchange.rotate_alone", async |connection| query.fetch_optional(connection).await);
         Ok(done.await?.is_some())
+    }
+}
+
+impl UnitOfWork {
+    /// As [`Database::rotate_refresh_token`], for a rotation that is committed with events.
+    pub async fn rotate_refresh_token(&mut self, rotation: TokenRotation) -> Result<bool, StoreError> {
+        let rotations = [Arc::new(rotation)];
+        let (connection, _, call) = self.call("exchange.rotate_with_events")?;
+        Ok(call.run(bind_rotations(ROTATE, &rotations).fetch_optional(connection)).await?.is_some())
     }
 }

@@ -9,10 +9,12 @@
 //! caller can forget them. The same statements queue the notices for clients that want to know (`outbox`).
 
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
+use hellojohn_domain::event::{EventType, NewEvent};
 use hellojohn_domain::refresh_token::{
     FamilyId, RefreshToken, RefreshTokenId, RevocationReason, TokenFamily, TokenHash,
 };
 use hellojohn_domain::user::UserId;
+use serde_json::json;
 use sqlx::FromRow;
 use sqlx::postgres::PgRow;
 use uuid::Uuid;
@@ -179,6 +181,16 @@ impl RefreshTokens<'_> {
             .bind(hears_logout)
             .bind(user_agent);
         call.run(query.execute(connection)).await?;
+        self.0.report(|tenant| NewEvent {
+            client_id: Some(family.client_id.to_string()),
+            session_id: Some(family.id.0),
+            ..NewEvent::new(
+                tenant,
+                EventType::SessionStarted,
+                Some(family.user_id.0),
+                json!({"kind": "tokens", "amr": family.amr}),
+            )
+        });
         Ok(())
     }
 

@@ -49,7 +49,9 @@ macro_rules! delete {
 /// it. Families come before accounts, so that few rows are left when an account goes. Rows are locked first, so that
 /// a portion does not look like the last one because another transaction removes the same rows. `audit_events` stay
 /// as evidence.
-const REMOVE: [(&str, i64); 14] = [
+const REMOVE: &[(&str, i64)] = &[
+    // First, so that the other deletions write no events.
+    (delete!("event_streams", "tenant"), 1),
     (delete!("token_families", "id"), 100),
     (delete!("users", "id"), 500),
     (delete!("given_usernames", "digest"), 1000),
@@ -64,6 +66,8 @@ const REMOVE: [(&str, i64); 14] = [
     (delete!("saml_metadata", "url"), 1000),
     (delete!("scim_groups", "id"), 1000),
     (delete!("logout_outbox", "session, client_uuid"), 1000),
+    (delete!("pending_events", "position"), 1000),
+    (delete!("events", "seq"), 1000),
 ];
 
 impl TenantGenerations<'_> {
@@ -131,7 +135,7 @@ impl TenantGenerations<'_> {
     /// Deletes some rows of the tenant and returns their number, 0 when none are left. Needs the lock of
     /// [`TenantGenerations::find_for_update`].
     pub(crate) async fn remove_portion(&mut self) -> Result<u64, StoreError> {
-        for (statement, limit) in REMOVE {
+        for &(statement, limit) in REMOVE {
             let (connection, tenant, call) = self.0.call("lives.remove_portion")?;
             let query = sqlx::query(statement).bind(tenant.as_str()).bind(limit);
             let removed = call.run(query.execute(connection)).await?.rows_affected();

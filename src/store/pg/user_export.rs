@@ -76,6 +76,8 @@ const TABLES: &[(&str, &str, &str)] = &[
     ("mail_outbox", "created_at, kind, attempts, dead_at, dead_reason", OF_USER),
     ("sms_outbox", "created_at, attempts", OF_USER),
     ("logout_outbox", "created_at, client_id, attempts", OF_USER),
+    ("pending_events", "at, type, client_id, session_id, data", OF_USER),
+    ("events", "at, type, client_id, session_id, data", OF_USER),
     ("audit_events", AUDIT_COLUMNS, "(actor = $1 || '/' || $2::text OR target = $2::text)"),
 ];
 

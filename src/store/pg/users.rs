@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::email::Email;
+use hellojohn_domain::event::{EventType, NewEvent};
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::held_roles::HeldRoles;
 use hellojohn_domain::user::{PasswordHash, User, UserId, name_key};
+use serde_json::json;
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use uuid::Uuid;
@@ -257,6 +259,11 @@ impl Users<'_> {
             .bind(to_db(now.plus(hold)));
         let row: Option<(i32, Option<time::OffsetDateTime>)> =
             call.run(query.fetch_optional(connection)).await?;
+        if row.is_some_and(|(count, _)| i64::from(count) == i64::from(max)) {
+            self.0.report(|tenant| {
+                NewEvent::new(tenant, EventType::UserLocked, Some(id.0), json!({"reason": "failed_logins"}))
+            });
+        }
         Ok(row.map(|(count, until)| FailedLogins {
             count: u32::try_from(count).unwrap_or(0),
             locked_until: until.map(from_db),

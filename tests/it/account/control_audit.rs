@@ -59,8 +59,8 @@ async fn copying_again_or_twice_at_once_makes_no_second_row() {
     let records = world.plane.view().audit().after(0).cloned().collect::<Vec<_>>();
     let global = world.state.stores.pools().global().unwrap();
     let all = u64::try_from(records.len()).unwrap();
-    assert_eq!(global.insert_control_audit(&records).await.unwrap(), all);
-    assert_eq!(global.insert_control_audit(&records).await.unwrap(), 0, "they are there");
+    assert_eq!(global.insert_control_audit(&records, |_| Vec::new()).await.unwrap(), all);
+    assert_eq!(global.insert_control_audit(&records, |_| Vec::new()).await.unwrap(), 0, "they are there");
     world.put_tenant("another", json!({})).await;
     let (one, other) = (copying(&world), copying(&world));
     let (first, second) = tokio::join!(one.run(), other.run());

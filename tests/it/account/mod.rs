@@ -13,6 +13,7 @@ mod changes;
 mod claim_sources;
 mod consents;
 mod control_audit;
+mod events;
 mod explain;
 mod export;
 mod generated;

@@ -21,7 +21,10 @@ use crate::harness::postgres::TestDb;
 /// Tables whose rows stay on purpose when their tenant is deleted.
 const KEPT: [&str; 2] = ["audit_events", "tenant_lives"];
 /// Tables that are emptied by name. The rows of all others depend on one of these.
-const ROOTS: [&str; 13] = [
+const ROOTS: [&str; 16] = [
+    "event_streams",
+    "events",
+    "pending_events",
     "client_revocations",
     "saml_metadata",
     "scim_groups",

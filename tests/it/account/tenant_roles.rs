@@ -43,6 +43,7 @@ const ALLOWED: &str = "
     AR GET /v1/admin/tenants/{slug}/keys
     A POST /v1/admin/tenants/{slug}/keys/rotate
     AR GET /v1/admin/audit
+    AR GET /v1/admin/events
     AR GET /v1/admin/changes
     AR GET /v1/admin/changes/{change_id}
     A POST /v1/admin/changes/{change_id}/revert

@@ -7,6 +7,7 @@ pub mod client;
 pub mod client_jwks;
 mod declare;
 mod directory;
+mod events;
 mod groups;
 mod logins;
 pub mod mail;
@@ -30,6 +31,7 @@ pub use client::{
 };
 pub use client_jwks::{ClientJwk, ClientJwks};
 pub use directory::{Directory, DirectoryPatch, ScimSource, ScimSourcePatch, SetupLink};
+pub use events::EventSettings;
 pub use groups::{ClientAccess, ClientAccessPatch, Group, GroupPatch};
 pub use logins::{LoginRules, PasskeySettings, PasskeySettingsPatch, SmsKind, SmsSettings};
 pub use mail::{SmtpOAuth, SmtpOAuthPatch, SmtpPatch, SmtpTls, TenantSmtp};

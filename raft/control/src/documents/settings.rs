@@ -10,8 +10,8 @@ use super::mail::TenantSmtp;
 use super::social::{SocialProvider, check_name};
 use super::value::{TextRule, choices};
 use super::{
-    Alg, Directory, Group, LoginRules, PasskeySettings, Patch, SamlSettings, ScimSource, SecretField,
-    SetupLink, SmsSettings,
+    Alg, Directory, EventSettings, Group, LoginRules, PasskeySettings, Patch, SamlSettings, ScimSource,
+    SecretField, SetupLink, SmsSettings,
 };
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, REGISTRATION_FORMAT};
 use crate::validate::DocumentErrors;
@@ -171,6 +171,8 @@ object! {
         budgets: Option<Budgets> = None, since ACCESS_FORMAT;
         /// The groups by name. `null` deletes a group, and its members leave it.
         groups: BTreeMap<String, Group> = BTreeMap::new(), since ACCESS_FORMAT;
+        /// The settings for events, which programs and browsers can follow. Set `{}` to switch events on. Default: off.
+        events: Option<EventSettings> = None, since ACCESS_FORMAT;
     }
 }
 

@@ -10,6 +10,7 @@ mod changes;
 mod clients;
 mod cluster;
 pub mod consents;
+mod events;
 mod explain;
 mod groups;
 mod import_line;
@@ -86,6 +87,7 @@ pub fn surface() -> Surface<AppState> {
         .route(Post, "/v1/admin/cluster/step-down", Control, Admin, cluster::step_down)
         .route(Post, "/v1/admin/cluster/snapshot", User, Admin, snapshot::save)
         .merge(audit::surface())
+        .merge(events::surface())
         .merge(import_users::surface())
         .merge(user_store::surface())
         .merge(users::surface())

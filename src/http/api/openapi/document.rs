@@ -34,6 +34,7 @@ const AREAS: &[(&str, &str)] = &[
     ("rbac.yaml", include_str!("rbac.yaml")),
     ("consents.yaml", include_str!("consents.yaml")),
     ("audit.yaml", include_str!("audit.yaml")),
+    ("events.yaml", include_str!("events.yaml")),
     ("changes.yaml", include_str!("changes.yaml")),
     ("explain.yaml", include_str!("explain.yaml")),
     ("discovery.yaml", include_str!("discovery.yaml")),

@@ -55,6 +55,10 @@ tags:
       A rotation publishes the new key, waits until the nodes have it, and then signs with it. The old key stays published for
       `graceSeconds`, by default as long as its tokens live. With `prepublishSeconds` the new key is published for longer
       before it signs, for applications that cache the key set.
+  - name: events
+    description: |
+      Facts about a tenant's users, sessions and configuration, for programs that act on them. A later release can add types and
+      fields, so ignore those that you do not know.
   - name: audit
     description: |
       Security events: who did what, from where, and whether it was refused. The row is written together with the change. Refusals that

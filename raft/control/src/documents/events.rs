@@ -1,0 +1,35 @@
+//! The settings of a tenant's events.
+
+use super::TenantSettings;
+use super::declare::object;
+
+object! {
+    /// The settings of the tenant's events.
+    pub struct EventSettings in "camelCase", patch EventSettingsPatch {
+        /// How many days an event can be read. Default: 7.
+        retention_days / "retentionDays": u16 [1..=30] = 7;
+        /// Whether every refresh of a token is an event. Default: false.
+        refreshes: bool = false;
+        /// How many failed logins from one IP address make the event `login.attack`. Default: 50.
+        attack_failures / "attackFailures": u32 [2..=10_000] = 50;
+        /// The time in which those failed logins are counted, in seconds. Default: 300.
+        attack_window_seconds / "attackWindowSeconds": u32 [1..=86_400] = 300;
+    }
+}
+
+impl TenantSettings {
+    /// Whether the tenant's events are written.
+    pub fn has_events(&self) -> bool {
+        self.events.is_some()
+    }
+
+    /// The settings of events that are set, or the defaults.
+    pub fn event_settings(&self) -> EventSettings {
+        self.events.clone().unwrap_or_default()
+    }
+
+    /// Whether somebody has subscribed to refreshes.
+    pub fn has_refresh_events(&self) -> bool {
+        self.events.as_ref().is_some_and(|events| events.refreshes)
+    }
+}

@@ -1,0 +1,70 @@
+//! Events: facts about a tenant that other programs follow.
+//!
+//! A transaction writes its events as pending rows, and takes no lock for that. The job in `numbering` gives the committed
+//! ones their order. `reading` follows that order with a cursor.
+
+mod numbering;
+mod reading;
+mod writing;
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use hellojohn_control::Slug;
+use tokio::sync::{Semaphore, watch};
+use tokio_util::sync::CancellationToken;
+
+use self::numbering::NumberingState;
+pub use self::reading::{EventPage, EventStart};
+pub(crate) use self::writing::report_login;
+use crate::user_store::UserStores;
+
+/// The events of all tenants. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct EventFeed(Arc<FeedParts>);
+
+#[derive(Debug)]
+struct FeedParts {
+    stores: UserStores,
+    stop: CancellationToken,
+    /// The number of the last event of each tenant that somebody watches.
+    ends: Mutex<HashMap<Slug, watch::Sender<i64>>>,
+    numbering: Mutex<HashMap<Slug, NumberingState>>,
+    global_turns: Semaphore,
+    long_polls: Semaphore,
+}
+
+impl EventFeed {
+    /// `stop` ends the waits of readers.
+    pub fn new(stores: UserStores, stop: CancellationToken) -> Self {
+        Self(Arc::new(FeedParts {
+            stores,
+            stop,
+            ends: Mutex::default(),
+            numbering: Mutex::default(),
+            global_turns: Semaphore::new(numbering::GLOBAL_TURNS),
+            long_polls: Semaphore::new(reading::LONG_POLLS),
+        }))
+    }
+
+    /// Changes when the tenant may have new events, whichever node wrote them. Call it before reading.
+    fn watch(&self, tenant: &Slug) -> watch::Receiver<i64> {
+        lock(&self.0.ends).entry(tenant.clone()).or_default().subscribe()
+    }
+
+    fn watched_tenants(&self) -> Vec<Slug> {
+        let mut ends = lock(&self.0.ends);
+        ends.retain(|_, end| !end.is_closed());
+        ends.keys().cloned().collect()
+    }
+
+    fn announce(&self, tenant: &Slug, seq: i64) {
+        if let Some(end) = lock(&self.0.ends).get(tenant) {
+            end.send_if_modified(|known| std::mem::replace(known, seq) != seq);
+        }
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

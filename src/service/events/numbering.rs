@@ -1,0 +1,212 @@
+//! The job that gives pending events their numbers. Every node runs it, so it needs no leader.
+//!
+//! A pending row is deleted after its event is committed, and an event is numbered once. So a node can fail at any step.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hellojohn_control::Slug;
+use hellojohn_control::documents::Tenant;
+use hellojohn_domain::event::{EventType, TenantEvent};
+use hellojohn_store::Database;
+use serde_json::json;
+
+use super::{EventFeed, lock};
+use crate::{Error, Result};
+
+/// Tenants of the global database that are served at once. Logins need the other connections.
+pub(super) const GLOBAL_TURNS: usize = 2;
+/// Events of one transaction.
+const PORTION: u16 = 500;
+/// Portions of a tenant before others get their turn.
+const PORTIONS: usize = 4;
+/// How long the leader waits until it knows every setting that other nodes know.
+const CATCH_UP: Duration = Duration::from_millis(500);
+
+/// What this node remembers of a tenant with events.
+#[derive(Debug, Default)]
+pub(super) struct NumberingState {
+    /// The revision of the tenant for which the stream was opened.
+    opened_at: Option<u64>,
+    is_running: bool,
+    is_failing: bool,
+}
+
+impl EventFeed {
+    /// Numbers pending events in the background, and wakes the readers of this node.
+    ///
+    /// # Errors
+    /// `storage_unavailable` for the global database. Tenants with their own are served all the same.
+    pub async fn tend(&self) -> Result<()> {
+        let view = self.0.stores.view();
+        let tenants: Vec<&Arc<Tenant>> = view
+            .tenants()
+            .values()
+            .map(|entry| &entry.tenant)
+            .filter(|tenant| tenant.settings.has_events())
+            .collect();
+        let known: Vec<Slug> = lock(&self.0.numbering).keys().cloned().collect();
+        if tenants.is_empty() && known.is_empty() {
+            return Ok(());
+        }
+        let global = self.0.stores.pools().global();
+        let found = match global {
+            Some(global) => global.tenants_with_pending_events().await,
+            None => Ok(Vec::new()),
+        };
+        for tenant in tenants {
+            self.start_numbering(tenant, found.as_ref().is_ok_and(|found| found.contains(&tenant.slug)));
+        }
+        let found = found?;
+        if let Some(global) = global {
+            let mut watched = self.watched_tenants();
+            watched.retain(|slug| {
+                view.tenant(slug).is_some_and(|entry| entry.tenant.settings.user_store.is_none())
+            });
+            self.announce_ends(global, &watched).await?;
+        }
+        for slug in known.iter().chain(&found) {
+            if !view.tenant(slug).is_some_and(|entry| entry.tenant.settings.has_events()) {
+                self.switch_off(slug).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Each tenant has a task of its own, so that a database that hangs delays no other tenant.
+    fn start_numbering(&self, tenant: &Arc<Tenant>, waits_in_global: bool) {
+        let mut states = lock(&self.0.numbering);
+        let state = states.entry(tenant.slug.clone()).or_default();
+        let is_open = state.opened_at == Some(tenant.revision);
+        if state.is_running || (is_open && !waits_in_global && tenant.settings.user_store.is_none()) {
+            return;
+        }
+        let database = match self.0.stores.database(tenant) {
+            Ok(database) => database,
+            Err(error) => return state.finish(tenant, Some(error)),
+        };
+        state.is_running = true;
+        let (feed, tenant) = (self.clone(), Arc::clone(tenant));
+        database.finish_in_background(async move {
+            let numbering = feed.number_tenant(&tenant, is_open, waits_in_global);
+            if let Some(result) = feed.0.stop.run_until_cancelled(Box::pin(numbering)).await {
+                lock(&feed.0.numbering).entry(tenant.slug.clone()).or_default().finish(&tenant, result.err());
+            }
+        });
+    }
+
+    async fn number_tenant(&self, tenant: &Tenant, is_open: bool, waits_in_global: bool) -> Result<()> {
+        let stores = &self.0.stores;
+        let own = tenant.settings.user_store.as_ref().map(|_| stores.database(tenant)).transpose()?;
+        let _turn = if own.is_none() { Some(self.0.global_turns.acquire().await) } else { None };
+        if !is_open {
+            // This also removes the pending events of a deleted tenant with the same slug.
+            self.end_of(tenant).await?;
+        }
+        // Events of the control plane wait in the global database, wherever the tenant's users are.
+        if let Some(global) = stores.pools().global().filter(|_| waits_in_global) {
+            self.number_from(global, tenant).await?;
+        }
+        if let Some(own) = &own {
+            self.number_from(own, tenant).await?;
+            if self.watched_tenants().contains(&tenant.slug) {
+                self.announce_ends(own, std::slice::from_ref(&tenant.slug)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn number_from(&self, source: &Database, tenant: &Tenant) -> Result<()> {
+        for _ in 0..PORTIONS {
+            let (positions, events): (Vec<_>, Vec<_>) =
+                source.pending_events(&tenant.slug, PORTION).await?.into_iter().unzip();
+            if !events.is_empty() {
+                self.append(tenant, events).await?;
+                source.delete_pending_events(&tenant.slug, &positions).await?;
+            }
+            if positions.len() < PORTION.into() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    async fn append(&self, tenant: &Tenant, mut events: Vec<TenantEvent>) -> Result<()> {
+        let (settings, now) = (tenant.settings.event_settings(), self.0.stores.now());
+        let expires_at = now.plus(Duration::from_hours(24) * settings.retention_days.into());
+        events.iter_mut().for_each(|event| name_group(tenant, event));
+        let mut work = self.0.stores.begin(tenant).await?;
+        let start = work.events().lock().await?;
+        let mut end = start;
+        let mut events = work.events().append(&mut end, events, expires_at).await?;
+        if events.iter().any(|event| event.type_name == EventType::LoginFailed.as_str()) {
+            let attacks = work.events().attacks(start, &settings).await?;
+            events.extend(work.events().append(&mut end, attacks, expires_at).await?);
+        }
+        work.commit().await?;
+        self.announce(&tenant.slug, end.seq);
+        for event_type in events.iter().filter_map(|event| EventType::parse(&event.type_name)) {
+            metrics::counter!("hellojohn_events_total", "type" => event_type.as_str()).increment(1);
+        }
+        Ok(())
+    }
+
+    async fn announce_ends(&self, database: &Database, tenants: &[Slug]) -> Result<()> {
+        if !tenants.is_empty() {
+            for (tenant, seq) in database.last_event_numbers(tenants).await? {
+                self.announce(&tenant, seq);
+            }
+        }
+        Ok(())
+    }
+
+    /// Only the leader knows that events are off. Another node may not have learned yet that they are on.
+    async fn switch_off(&self, slug: &Slug) -> Result<()> {
+        let stores = &self.0.stores;
+        if stores.plane().node().check_writable().is_err() {
+            lock(&self.0.numbering).remove(slug);
+        }
+        let Some(view) = stores.plane().leading_view(CATCH_UP).await else { return Ok(()) };
+        // One attempt, because a tenant's dead database must not hold up this job.
+        lock(&self.0.numbering).remove(slug);
+        if !view.tenant(slug).is_some_and(|entry| entry.tenant.settings.has_events()) {
+            let own = stores.own_database(slug)?;
+            for database in stores.pools().global().into_iter().chain(&own) {
+                database.switch_events_off(slug).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl NumberingState {
+    /// Logs a problem only when it begins or ends.
+    fn finish(&mut self, tenant: &Tenant, error: Option<Error>) {
+        let was_failing = std::mem::replace(&mut self.is_failing, error.is_some());
+        self.is_running = false;
+        self.opened_at = error.is_none().then_some(tenant.revision);
+        match error {
+            Some(error) if !was_failing => {
+                tracing::warn!(tenant = %tenant.slug, ?error, "events wait for the database");
+            }
+            None if was_failing => tracing::info!(tenant = %tenant.slug, "events flow again"),
+            _ => {}
+        }
+    }
+}
+
+/// The database stores a membership as a role. Only the tenant's settings say which roles are groups.
+fn name_group(tenant: &Tenant, event: &mut TenantEvent) {
+    let event_type = match EventType::parse(&event.type_name) {
+        Some(EventType::RoleGranted) => EventType::GroupMemberAdded,
+        Some(EventType::RoleRevoked) => EventType::GroupMemberRemoved,
+        _ => return,
+    };
+    let name = event.data["role"].as_str().unwrap_or_default();
+    let group = tenant.settings.groups.get(name);
+    if group.is_some() || tenant.deleted_groups.contains(name) {
+        let roles = group.map(|group| group.roles.as_slice()).unwrap_or_default();
+        event.data = json!({"email": event.data["email"], "group": name, "roles": roles});
+        event.type_name = event_type.as_str().to_owned();
+    }
+}

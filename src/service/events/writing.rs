@@ -1,0 +1,101 @@
+//! The events that follow from logins and from writes to the control plane. The store writes the others.
+
+use hellojohn_control::audit::AuditRecord;
+use hellojohn_domain::audit::{MAX_NAME, truncate_visible};
+use hellojohn_domain::change_id::ChangeId;
+use hellojohn_domain::event::{EventType, NewEvent};
+use hellojohn_store::UnitOfWork;
+use serde_json::json;
+
+use crate::audit::{AccountAction, AccountEvent, AuditEvent, AuditOutcome};
+use crate::correlation;
+use crate::user_store::UserStores;
+
+impl UserStores {
+    /// The events that are committed with an audit event.
+    pub(crate) fn events_of_audit<E: AuditEvent>(&self, event: &E) -> Vec<NewEvent> {
+        event.of_account().and_then(|event| self.event_of_account(event)).into_iter().collect()
+    }
+
+    fn event_of_account(&self, event: &AccountEvent<'_>) -> Option<NewEvent> {
+        let view = self.view();
+        let settings = view
+            .tenant(event.tenant)
+            .map(|entry| &entry.tenant.settings)
+            .filter(|settings| settings.has_events())?;
+        match (event.action, event.outcome) {
+            (AccountAction::Login, AuditOutcome::Ok) => Some(of_request(EventType::LoginSucceeded, event)),
+            (AccountAction::Login | AccountAction::MfaChallenge, AuditOutcome::Refused(reason)) => {
+                let mut failed = of_request(EventType::LoginFailed, event);
+                failed.data["reason"] = reason.into();
+                Some(failed)
+            }
+            (AccountAction::Refresh, AuditOutcome::Ok) if settings.has_refresh_events() => {
+                Some(NewEvent { session_id: event.target, ..of_request(EventType::TokenRefreshed, event) })
+            }
+            (AccountAction::ChangePassword | AccountAction::ResetPassword, AuditOutcome::Ok) => {
+                Some(NewEvent { data: json!({}), ..of_request(EventType::UserPasswordChanged, event) })
+            }
+            _ => None,
+        }
+    }
+
+    /// The events of a write to the control plane.
+    pub(crate) fn events_of_write(&self, record: &AuditRecord) -> Vec<NewEvent> {
+        self.event_of_change(record).into_iter().collect()
+    }
+
+    fn event_of_change(&self, record: &AuditRecord) -> Option<NewEvent> {
+        let view = self.view();
+        let tenant = &view.tenant(record.tenant.as_ref()?)?.tenant;
+        // An earlier record is that of a deleted tenant with the same slug.
+        if !tenant.settings.has_events() || record.reason.is_some() || record.at < tenant.created_at {
+            return None;
+        }
+        let event_type = match record.action.split_once('.')?.0 {
+            "client" => EventType::ClientChanged,
+            "scopes" => EventType::ScopesChanged,
+            "keys" => EventType::KeysChanged,
+            _ => EventType::TenantChanged,
+        };
+        let members = record.difference.iter().flat_map(|difference| &difference.members);
+        let fields: Vec<String> =
+            members.map(|member| truncate_visible(&member.path.join("."), MAX_NAME)).collect();
+        let change_id = ChangeId::of(record).to_string();
+        let data =
+            json!({"action": record.action, "actor": record.actor, "change_id": change_id, "fields": fields});
+        Some(NewEvent {
+            client_id: record.target.clone().filter(|_| event_type == EventType::ClientChanged),
+            correlation_id: Some(record.correlation_id.as_ref().unwrap_or(&record.request_id).clone()),
+            ..NewEvent::new(&tenant.slug, event_type, None, data)
+        })
+    }
+}
+
+/// Reports what the audit does not know of a login. `factors` is its `amr`, if it has used a second factor or a passkey.
+pub(crate) fn report_login(
+    work: &mut UnitOfWork,
+    login: &AccountEvent<'_>,
+    factors: Option<&[String]>,
+    is_new_device: bool,
+) {
+    if let Some(amr) = factors {
+        work.report(|_| {
+            let mut used = of_request(EventType::FactorUsed, login);
+            used.data["amr"] = amr.into();
+            used
+        });
+    }
+    if is_new_device {
+        work.report(|_| of_request(EventType::LoginNewDevice, login));
+    }
+}
+
+fn of_request(event_type: EventType, event: &AccountEvent<'_>) -> NewEvent {
+    let data = json!({"ip": event.requester.ip, "user_agent": event.requester.user_agent});
+    NewEvent {
+        client_id: event.client_id.map(str::to_owned),
+        correlation_id: correlation::current().map(|id| id.to_string()),
+        ..NewEvent::new(event.tenant, event_type, event.actor.map(|user| user.0), data)
+    }
+}
