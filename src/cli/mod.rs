@@ -16,6 +16,7 @@ pub mod context;
 pub mod dev;
 pub mod document;
 pub mod error;
+pub mod events;
 pub mod explain;
 pub mod healthcheck;
 pub mod keys;
@@ -121,6 +122,7 @@ fn dispatch(command: TopCommand, context: &mut CommandContext<'_>) -> Result<Exi
         TopCommand::Keys(keys) => block_on(keys.run(context)),
         TopCommand::Admin(admin) => block_on(admin.run(context)),
         TopCommand::Users(users) => block_on(users.run(context)),
+        TopCommand::Events(events) => block_on(events.run(context)),
         TopCommand::Changes(changes) => block_on(changes.run(context)),
         TopCommand::Explain(explain) => block_on(explain.run(context)),
         TopCommand::Whoami(whoami) => block_on(whoami.run(context)),

@@ -14,6 +14,7 @@ use super::cluster::ClusterCommand;
 use super::completions::Completions;
 use super::config::ConfigCommand;
 use super::dev::Dev;
+use super::events::ListEvents;
 use super::explain::Explain;
 use super::healthcheck::Healthcheck;
 use super::keys::KeysCommand;
@@ -96,6 +97,10 @@ pub enum TopCommand {
     /// List, show and revert configuration changes
     #[command(subcommand)]
     Changes(ChangesCommand),
+    /// Print a tenant's events, oldest first
+    ///
+    /// With --output json, each event is one line of JSON. The cursor to go on from is printed to standard error.
+    Events(ListEvents),
     Explain(Explain),
     Whoami(Whoami),
     /// Show and change the cluster, back it up and recover it

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use sqlx::Executor as _;
 
 use super::answer::{TestAnswer, TokenPair, call, send, text_of};
+use super::import_cli::{ran, serve};
 use super::world::{Choice, PASSWORD, World, context, slug};
 use crate::harness::postgres::TestDb;
 
@@ -294,5 +295,22 @@ async fn a_cursor_moves_with_the_database() {
     world.register("acme", ANN).await;
     let page = with_job(&world, page(&world, &format!("after={cursor}&wait=25"))).await.json();
     assert_eq!(page["items"][0]["type"], "user.created");
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_command_prints_events_and_where_to_go_on() {
+    let world = world_with(json!({"events": {}})).await;
+    let ((url, _), root) = (serve(world.router.clone(), &[]).await, world.root());
+    let run = async |more: &str| {
+        number(&world).await;
+        ran(&url, "".as_ref(), format!("events --tenant acme {more}").trim(), Some(&root)).await
+    };
+    world.register("acme", ANN).await;
+    let all = run("").await;
+    assert!(all.out.contains("user.created") && all.out.contains(ANN), "{}{}", all.out, all.err);
+    world.try_login("acme", ANN, "wrong").await;
+    let (_, after) = all.err.split_once("to go on: ").unwrap();
+    assert_eq!(run(&format!("--output json {after}")).await.json()["data"]["reason"], "wrong_password");
     world.end().await;
 }
