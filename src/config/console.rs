@@ -49,6 +49,12 @@ impl ConsoleConfig {
                 "administrators' sessions are sent without encryption; use https",
             );
         }
+        if server.https_only && url.as_ref().is_some_and(|url| !url.is_https()) {
+            intake.warn(
+                "console.public_url",
+                "server.https_only refuses the console at an http URL; use https",
+            );
+        }
         self.public_url = url.map(|url| url.as_str().to_owned());
     }
 }

@@ -5,6 +5,7 @@ use super::section_reader::SectionReader;
 use super::setting::section;
 use super::value::net::{self, ListenAddr, Network};
 use super::value::pem::{self, Pem};
+use super::value::switch;
 use super::value::url::{self, BaseUrl};
 
 section! {
@@ -34,6 +35,9 @@ section! {
         /// The networks of your reverse proxies. The node trusts `X-Forwarded-For` from these networks. It ignores the
         /// header from all other IP addresses.
         trusted_proxies: Vec<Network> = Literal(""), env ["TRUSTED_PROXIES"], Public, net::networks;
+        /// Refuse requests that did not arrive by TLS, directly or at a trusted proxy that sends `X-Forwarded-Proto`.
+        /// Health checks, metrics, discovery documents and key sets are still served.
+        https_only: bool = Literal("0"), env ["SERVER_HTTPS_ONLY"], Public, switch;
         /// The private networks to which the node may send requests, such as back-channel logouts and calls to identity
         /// providers. Public IP addresses are always allowed. The local machine is allowed when `server.public_url`
         /// points to it.
@@ -63,6 +67,20 @@ impl ServerConfig {
                 &KEYS,
                 "certificate and key belong together, and one is missing",
                 "set both server.tls_cert_file and server.tls_key_file, or none",
+            );
+        }
+        if self.https_only && !self.public_url.is_https() {
+            intake.conflict(
+                &["server.https_only", "server.public_url"],
+                "every login at an http URL would be refused",
+                "set server.public_url to an https URL",
+            );
+        }
+        if self.https_only && self.lacks_trusted_proxy() {
+            intake.conflict(
+                &["server.https_only", "server.trusted_proxies"],
+                "no request can arrive by TLS",
+                "name the proxy in server.trusted_proxies, or set server.tls_cert_file",
             );
         }
         if self.trusted_proxies.iter().any(Network::is_everything) {

@@ -74,6 +74,8 @@ codes! {
     RequestTimeout = "request_timeout", 1012, 408, 408 "invalid_request", "The request was not sent in time";
     /// The same `Idempotency-Key` was used with another body.
     IdempotencyKeyReused = "idempotency_key_reused", 1013, 422, 400 "invalid_request", "The idempotency key was used for another request";
+    /// The request did not arrive by TLS, and `SERVER_HTTPS_ONLY` is set.
+    HttpsRequired = "https_required", 1014, 403, 400 "invalid_request", "The request must use HTTPS";
 
     /// No tenant has this slug.
     TenantNotFound = "tenant_not_found", 2001, 404, 400 "invalid_request", "The tenant does not exist";

@@ -33,6 +33,8 @@ pub struct EdgeSettings {
     pub trusted_proxies: TrustedProxies,
     /// Whether `SERVER_PUBLIC_URL` is https: HSTS is sent, and no redirect ever leads to http.
     pub public_https: bool,
+    /// `SERVER_HTTPS_ONLY`.
+    pub https_only: bool,
     /// The addresses to which followers redirect.
     pub redirects: LeaderRedirects,
 }
@@ -46,6 +48,7 @@ impl Default for EdgeSettings {
             max_in_flight: 1024,
             trusted_proxies: TrustedProxies::default(),
             public_https: false,
+            https_only: false,
             redirects: LeaderRedirects::default(),
         }
     }
@@ -60,6 +63,7 @@ impl EdgeSettings {
             request_timeout: config.http.request_timeout,
             trusted_proxies: TrustedProxies::new(config.server.trusted_proxies.clone()),
             public_https: config.server.public_url.is_https(),
+            https_only: config.server.https_only,
             redirects: LeaderRedirects::from_config(&config.cluster),
             ..Self::default()
         }

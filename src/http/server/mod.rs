@@ -10,6 +10,7 @@ pub mod edge;
 pub mod error;
 pub mod extract;
 pub mod forward;
+pub(crate) mod https_only;
 pub mod middleware;
 pub(crate) mod older_routes;
 pub mod read_view;

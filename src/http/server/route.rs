@@ -1,5 +1,5 @@
-//! The declaration of a route, and the checks in front of its handler. Their order: 503 while the node has no
-//! catalogue yet, 401, 403, the leader gate, the body.
+//! The declaration of a route, and the checks in front of its handler. Their order: `SERVER_HTTPS_ONLY`, 503 while
+//! the node has no catalogue yet, 401, 403, the leader gate, the body.
 //!
 //! Only a request that has passed the leader gate gets a [`WriteContext`], which every write to the control plane
 //! needs.
@@ -247,6 +247,9 @@ pub(crate) async fn guard(
 }
 
 async fn admit(edge: &Edge, spec: &RouteSpec, request: &mut Request) -> Result<(), Error> {
+    if edge.settings().https_only {
+        super::https_only::check(spec.path, request, &edge.settings().trusted_proxies)?;
+    }
     // The routes for health and key sets make this check themselves.
     if spec.path.starts_with("/v1/") || oauth::speaks_at(spec.path) {
         edge.gate().check_knows()?;

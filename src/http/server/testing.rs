@@ -17,6 +17,7 @@ use hellojohn_service::{Authorizer, Code, Error, LeaderGate, Principal};
 use http_body_util::BodyExt as _;
 use tower::ServiceExt as _;
 
+use crate::server::forward::SharedForwarder;
 use crate::server::middleware::origins::Origins;
 use crate::{Edge, EdgeParts, EdgeSettings};
 
@@ -87,6 +88,14 @@ impl Authorizer for FakeTokens {
 
 pub(crate) fn edge_with(settings: EdgeSettings, gate: Arc<FakeGate>) -> Edge {
     Edge::new(parts(settings, gate, RateLimiter::none()))
+}
+
+pub(crate) fn edge_that_forwards(
+    settings: EdgeSettings,
+    gate: Arc<FakeGate>,
+    leader: SharedForwarder,
+) -> Edge {
+    Edge::new(EdgeParts { forwarder: Some(leader), ..parts(settings, gate, RateLimiter::none()) })
 }
 
 /// The default configuration, with these variables set.

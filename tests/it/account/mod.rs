@@ -17,6 +17,7 @@ mod events;
 mod explain;
 mod export;
 mod generated;
+mod https_only;
 mod import;
 mod import_cli;
 mod import_exports;

@@ -13,7 +13,8 @@ use crate::server::error::{ApiError, ApiResult};
 
 /// The header in which proxies name the client's address.
 pub(crate) const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
-const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
+/// The header in which proxies name the client's protocol.
+pub(crate) const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 /// Most hops of `X-Forwarded-For` that are read.
 const MAX_HOPS: usize = 32;
 /// Most characters of a user agent that are kept.

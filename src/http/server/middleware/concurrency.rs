@@ -11,7 +11,7 @@ use crate::server::edge::Edge;
 use crate::server::error::ApiError;
 
 /// Probes are always answered, so that a load balancer does not remove a busy node.
-pub(super) fn is_probe(path: &str) -> bool {
+pub(crate) fn is_probe(path: &str) -> bool {
     matches!(path, "/livez" | "/readyz" | "/metrics")
 }
 
