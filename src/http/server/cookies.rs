@@ -188,7 +188,7 @@ impl CookieRules {
     }
 }
 
-fn header_of(text: String) -> Result<HeaderValue> {
+pub(crate) fn header_of(text: String) -> Result<HeaderValue> {
     let mut header = HeaderValue::try_from(text).map_err(Error::internal)?;
     header.set_sensitive(true);
     Ok(header)

@@ -95,6 +95,11 @@ pub(crate) fn is_cross_site(headers: &HeaderMap) -> bool {
     headers.get(FETCH_SITE).is_some_and(|site| site == "cross-site")
 }
 
+/// Whether the browser says that a page of this very origin caused this request.
+pub(crate) fn is_same_origin(headers: &HeaderMap) -> bool {
+    headers.get(FETCH_SITE).is_some_and(|site| site == "same-origin")
+}
+
 /// Whether the content type is JSON, which no HTML form can send.
 fn is_json(headers: &HeaderMap) -> bool {
     let mut types = headers.get_all(header::CONTENT_TYPE).iter();

@@ -37,6 +37,6 @@ impl OAuthService {
         let resources = scope::parse_resources(params, client)?;
         let now = self.0.clock.now();
         let access = self.0.tokens.issue_for_client(view, entry, client, &scope, &resources, now)?;
-        Ok(TokenSet { access, refresh: None, id: None })
+        Ok(TokenSet { access, refresh: None, cookie: None, id: None })
     }
 }

@@ -6,6 +6,7 @@
 mod id_token;
 mod logout_token;
 pub(super) mod person_claims;
+mod refresh_cookie;
 pub(super) mod resources;
 pub(super) mod rights_claims;
 
@@ -24,6 +25,7 @@ use hellojohn_domain::role::{Permission, Role};
 use hellojohn_domain::user::User;
 use serde_json::{Map, Value, json};
 
+pub use self::refresh_cookie::RefreshCookieTerms;
 use self::rights_claims::RightsClaims;
 use super::principal::ADMIN_SCOPE;
 use super::{Code, Error, Result};
@@ -131,6 +133,8 @@ pub struct TokenSet {
     pub access: AccessToken,
     /// The refresh token, if the client may refresh.
     pub refresh: Option<SecretString>,
+    /// Present if the client wants the refresh token of `/v1/auth` in a cookie.
+    pub cookie: Option<RefreshCookieTerms>,
     /// The ID token, if `openid` is granted.
     pub id: Option<SecretString>,
 }
@@ -206,7 +210,9 @@ impl TokenIssuer {
                     Ok((self.id_token(grant, grant.rights.of_person(&claims.rights), &access, now)?, access))
                 });
             match signed {
-                Ok((id, access)) => return Ok(TokenSet { access, refresh, id }),
+                Ok((id, access)) => {
+                    return Ok(TokenSet { access, refresh, cookie: RefreshCookieTerms::of(grant, now), id });
+                }
                 Err(IssueError::Sign(SignError::TooLarge(_))) if drop_longest_right(&mut claims) => {}
                 Err(error) => return Err(error.into()),
             }

@@ -37,6 +37,7 @@ mod pages;
 mod path_mode;
 mod rbac;
 mod refresh;
+mod refresh_cookie;
 mod register;
 mod released;
 mod scim;

@@ -210,6 +210,9 @@ document! {
                 [TextRule::Short("finance")] = Vec::new(), since APPLICATIONS_FORMAT;
             /// The settings that make the client a SAML service provider (SP).
             saml: Option<SamlApplication> = None, since APPLICATIONS_FORMAT;
+            /// Whether `/v1/auth` keeps the refresh token in an `HttpOnly` cookie, which scripts cannot read. Pages of
+            /// `allowed_origins` may use the cookie. They must be on the same site as hellojohn. Default: false.
+            refresh_cookie / "refreshCookie": bool = false, since ACCESS_FORMAT;
             /// Who may use the client. Default: all users of the tenant.
             access: Option<ClientAccess> = None, since ACCESS_FORMAT;
             /// The only groups that the client receives in claims and SAML attributes. Default: all groups of the user.

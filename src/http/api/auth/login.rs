@@ -8,14 +8,16 @@ use hellojohn_crypto::recovery_code::RecoveryCode;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::mfa::TotpCode;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{Credentials, LoginService};
+use hellojohn_service::login::Credentials;
 use serde::Deserialize;
 
+use super::refresh_cookie::RefreshCookie;
 use super::response::login_response;
 use crate::ApiResult;
 use crate::api::mfa::proof_of;
-use crate::server::cookies::{self, CookieRules};
+use crate::server::cookies;
 use crate::server::extract::{Extracted, JsonBody};
+use crate::server::state::AppState;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -33,17 +35,18 @@ pub(super) struct LoginBody {
 }
 
 pub(super) async fn login(
-    State(login_service): State<LoginService>,
+    State(state): State<AppState>,
     Extracted(requester): Extracted<Requester>,
-    State(rules): State<CookieRules>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<LoginBody>,
 ) -> ApiResult<Response> {
     let LoginBody { tenant_id, client_id, email, password, mfa_code, recovery_code } = body;
     let proof = proof_of(mfa_code, recovery_code)?;
     let device = cookies::value_of(&headers, cookies::DEVICE);
-    let tenant = login_service.tenant_meant(tenant_id, Some(&client_id), None)?;
+    let tenant = state.login_service.tenant_meant(tenant_id, Some(&client_id), None)?;
+    // Refuses a page that could not get the cookie, before a session starts.
+    RefreshCookie::find(&state, &tenant, &client_id, &headers)?;
     let credentials = Credentials { tenant, email, password, proof, device };
-    let reached = login_service.log_in_for_tokens(&requester, &client_id, &credentials).await?;
-    Ok(login_response(&reached, &rules, &headers)?)
+    let reached = state.login_service.log_in_for_tokens(&requester, &client_id, &credentials).await?;
+    Ok(login_response(&reached, &state.cookies, &headers)?)
 }

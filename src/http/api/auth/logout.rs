@@ -1,35 +1,49 @@
-//! POST /v1/auth/logout. Always 204, also for invalid tokens.
+//! POST /v1/auth/logout. The answer is 204 also for invalid tokens.
 
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse as _, Response};
+use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::LoginService;
 use hellojohn_service::sessions::LogoutTokens;
 use serde::Deserialize;
 
+use super::refresh_cookie::RefreshCookie;
 use crate::ApiResult;
 use crate::server::bearer::bearer_of;
 use crate::server::extract::{Extracted, OptionalJsonBody};
+use crate::server::state::AppState;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LogoutBody {
     #[serde(default, alias = "refreshToken")]
     refresh_token: Option<SecretString>,
+    #[serde(default, alias = "tenantId")]
+    tenant_id: Option<Slug>,
+    #[serde(default, alias = "clientId")]
+    client_id: Option<ClientId>,
 }
 
 pub(super) async fn logout(
-    State(login_service): State<LoginService>,
+    State(state): State<AppState>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     OptionalJsonBody(body): OptionalJsonBody<LogoutBody>,
-) -> ApiResult<StatusCode> {
+) -> ApiResult<Response> {
+    let (sessions, mut response) = (state.login_service.sessions(), StatusCode::NO_CONTENT.into_response());
+    if let Some(client_id) = &body.client_id {
+        let tenant = state.login_service.tenant_meant(body.tenant_id, Some(client_id), None)?;
+        if let Some(cookie) = RefreshCookie::find(&state, &tenant, client_id, &headers)? {
+            sessions
+                .logout(&requester, &LogoutTokens { refresh_token: cookie.read(&headers), bearer: None })
+                .await?;
+            response.headers_mut().append(header::SET_COOKIE, cookie.removal()?);
+        }
+    }
     // A missing or malformed access token needs no denial.
     let bearer = bearer_of(&headers).ok().map(|bearer| SecretString::from(bearer.expose()));
-    login_service
-        .sessions()
-        .logout(&requester, &LogoutTokens { refresh_token: body.refresh_token, bearer })
-        .await?;
-    Ok(StatusCode::NO_CONTENT)
+    sessions.logout(&requester, &LogoutTokens { refresh_token: body.refresh_token, bearer }).await?;
+    Ok(response)
 }

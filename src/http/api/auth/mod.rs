@@ -7,13 +7,14 @@ mod logout;
 mod logout_all;
 mod mailed_links;
 mod refresh;
+mod refresh_cookie;
 mod register;
 mod response;
 
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
-pub(crate) use response::{OwnAccountBody, TokensBody, login_response, session_response};
+pub(crate) use response::{OwnAccountBody, login_response, session_response, tokens_response};
 use serde_json::json;
 
 use crate::server::state::AppState;

@@ -2,7 +2,7 @@
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
@@ -11,8 +11,10 @@ use hellojohn_service::login::{FirstSession, LoginService, Registration, Registr
 use hellojohn_service::sessions::NewSession;
 use serde::{Deserialize, Serialize};
 
+use super::refresh_cookie::add_refresh_cookie;
 use super::response::{OwnAccountBody, TokensBody};
 use crate::ApiResult;
+use crate::server::cookies::CookieRules;
 use crate::server::extract::{Extracted, JsonBody};
 
 #[derive(Debug, Deserialize)]
@@ -40,6 +42,8 @@ struct RegisteredBody<'a> {
 pub(super) async fn register(
     State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
+    State(rules): State<CookieRules>,
+    headers: HeaderMap,
     JsonBody(body): JsonBody<RegisterBody>,
 ) -> ApiResult<Response> {
     let registration = Registration {
@@ -56,9 +60,14 @@ pub(super) async fn register(
         RegistrationOutcome::ToldByMail => return Ok(super::accepted()),
     };
     let tokens = match &registered.started {
-        Some(NewSession::Tokens(tokens)) => Some(TokensBody::from(tokens)),
+        Some(NewSession::Tokens(tokens)) => Some(tokens),
         Some(NewSession::Browser(_)) | None => None,
     };
-    let answer = RegisteredBody { user: OwnAccountBody::from(&registered.user), tokens };
-    Ok((StatusCode::CREATED, Json(answer)).into_response())
+    let answer =
+        RegisteredBody { user: OwnAccountBody::from(&registered.user), tokens: tokens.map(TokensBody::from) };
+    let mut response = (StatusCode::CREATED, Json(answer)).into_response();
+    if let Some(tokens) = tokens {
+        add_refresh_cookie(&mut response, tokens, &rules, &headers)?;
+    }
+    Ok(response)
 }

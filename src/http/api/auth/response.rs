@@ -13,6 +13,7 @@ use hellojohn_service::sessions::NewSession;
 use hellojohn_service::tokens::TokenSet;
 use serde::Serialize;
 
+use super::refresh_cookie::add_refresh_cookie;
 use crate::server::cookies::CookieRules;
 
 /// An account, as its owner sees it.
@@ -49,7 +50,7 @@ impl<'a> From<&'a User> for OwnAccountBody<'a> {
 
 /// Tokens (RFC 6749 §5.1), with the absolute expiry as well.
 #[derive(Serialize)]
-pub(crate) struct TokensBody<'a> {
+pub(super) struct TokensBody<'a> {
     access_token: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     refresh_token: Option<&'a str>,
@@ -65,7 +66,11 @@ impl<'a> From<&'a TokenSet> for TokensBody<'a> {
     fn from(tokens: &'a TokenSet) -> Self {
         Self {
             access_token: tokens.access.token.expose(),
-            refresh_token: tokens.refresh.as_ref().map(SecretString::expose),
+            refresh_token: tokens
+                .refresh
+                .as_ref()
+                .filter(|_| tokens.cookie.is_none())
+                .map(SecretString::expose),
             id_token: tokens.id.as_ref().map(SecretString::expose),
             token_type: "Bearer",
             expires_in: tokens.access.expires_in,
@@ -107,6 +112,20 @@ pub(crate) fn login_response(
     }
 }
 
+/// The answer with tokens. The refresh token is in the body or in a cookie, as the client says.
+///
+/// # Errors
+/// `internal`, as [`CookieRules::set`].
+pub(crate) fn tokens_response(
+    tokens: &TokenSet,
+    rules: &CookieRules,
+    headers: &HeaderMap,
+) -> Result<Response> {
+    let mut response = Json(TokensBody::from(tokens)).into_response();
+    add_refresh_cookie(&mut response, tokens, rules, headers)?;
+    Ok(response)
+}
+
 /// The answer for a new session: tokens in the body, or a cookie.
 ///
 /// # Errors
@@ -117,7 +136,7 @@ pub(crate) fn session_response(
     headers: &HeaderMap,
 ) -> Result<Response> {
     match session {
-        NewSession::Tokens(tokens) => Ok(Json(TokensBody::from(tokens)).into_response()),
+        NewSession::Tokens(tokens) => tokens_response(tokens, rules, headers),
         NewSession::Browser(start) => {
             let return_to = start.return_to.as_ref().map(ReturnTo::as_str);
             let mut response = Json(BrowserSessionBody { return_to }).into_response();

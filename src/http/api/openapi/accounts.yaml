@@ -40,7 +40,7 @@ paths:
       x-codes:
         [unauthorized_client, consent_required, tenant_not_found, client_not_found, tenant_suspended, client_disabled, provider_not_allowed, invalid_credentials,
          account_disabled, account_locked, email_unverified, invalid_mfa_code, provider_failed, email_taken, unmet_authentication_requirements, access_denied,
-         tenant_db_missing, tenant_db_error]
+         csrf_refused, tenant_db_missing, tenant_db_error]
       requestBody:
         required: true
         content:
@@ -58,9 +58,10 @@ paths:
       description: >-
         Every use replaces the refresh token. For ten seconds, and until the new token is used, the old one returns the same new token
         again. A later use of the old token ends the whole session.
+        For a client with `refresh_cookie`, send `client_id` in place of `refresh_token`. The token is then read from the cookie.
       security: []
       x-codes:
-        [invalid_refresh_token, tenant_not_found, client_not_found, tenant_suspended, client_disabled, provider_not_allowed,
+        [invalid_refresh_token, csrf_refused, tenant_not_found, client_not_found, tenant_suspended, client_disabled, provider_not_allowed,
          account_disabled, tenant_db_missing, tenant_db_error]
       requestBody:
         required: true
@@ -78,8 +79,9 @@ paths:
       description: >-
         Ends the session of the refresh token and the session of the bearer token. One of them is enough. The answer is 204 also for
         invalid tokens. 503 means that the database does not answer and no session was ended.
+        `client_id` of a client with `refresh_cookie` ends the session of its cookie, and deletes the cookie.
       security: [{}, {person: []}]
-      x-codes: [tenant_db_missing, tenant_db_error]
+      x-codes: [csrf_refused, tenant_db_missing, tenant_db_error]
       requestBody:
         content:
           application/json:
@@ -153,7 +155,7 @@ components:
         recovery_code: {$ref: '#/components/schemas/MaybeRecoveryCode'}
     Exchange:
       type: object
-      required: [refresh_token]
+      x-minimal: [refresh_token]
       additionalProperties: false
       properties:
         refresh_token: {$ref: '#/components/schemas/RefreshToken'}
@@ -169,6 +171,12 @@ components:
       properties:
         refresh_token:
           anyOf: [{$ref: '#/components/schemas/RefreshToken'}, {type: 'null'}]
+        tenant_id:
+          description: The tenant of `client_id`.
+          anyOf: [{$ref: '#/components/schemas/Slug'}, {type: 'null'}]
+        client_id:
+          description: The client whose refresh cookie is deleted.
+          anyOf: [{$ref: '#/components/schemas/ClientId'}, {type: 'null'}]
     RefreshToken:
       type: string
       description: Opaque.
@@ -179,7 +187,7 @@ components:
       required: [access_token, token_type, expires_in, expires_at, scope]
       properties:
         access_token: {type: string}
-        refresh_token: {type: string, description: Absent for a client without the grant type `refresh_token`.}
+        refresh_token: {type: string, description: Absent for a client with `refresh_cookie` or without the grant type `refresh_token`.}
         id_token: {type: string, description: 'A JWT (OpenID Connect Core §2), if the scope has `openid`.'}
         token_type: {const: Bearer}
         expires_in: {type: integer, minimum: 1, description: Seconds.}

@@ -16,6 +16,7 @@ use tower_http::cors::{AllowCredentials, AllowOrigin, CorsLayer};
 
 use super::limit;
 use super::origins::Origins;
+use crate::server::same_origin::is_same_origin;
 use crate::server::{error::oauth, extract::conditions, request_id};
 
 /// What a page of an origin may do.
@@ -25,6 +26,8 @@ pub enum Access {
     Refused,
     /// Call and read answers, without cookies.
     Allowed,
+    /// Call with the cookie of a refresh token. The handler checks that the origin belongs to the cookie's client.
+    WithRefreshCookie,
     /// Call with cookies: the operator's own pages only.
     WithCredentials,
 }
@@ -42,20 +45,34 @@ fn access(origins: &Origins, origin: &HeaderValue, path: &str) -> Access {
 #[derive(Debug)]
 pub(crate) struct Cors {
     layer: CorsLayer,
+    origins: Arc<Origins>,
     /// The headers for requests without an `Origin`, which are always the same.
     without_origin: HeaderMap,
 }
 
 impl Cors {
     pub(crate) fn new(origins: Arc<Origins>) -> Self {
-        let layer = layer(origins);
+        let layer = layer(Arc::clone(&origins));
         // The layer is ready at once, because looking up an origin does not block.
         let told = cors_headers(&layer, Request::new(())).now_or_never().unwrap_or_default();
-        Self { layer, without_origin: told.into_parts().0.headers }
+        Self { layer, origins, without_origin: told.into_parts().0.headers }
+    }
+
+    /// Any tenant can name an origin. Its pages must not read what the cookie of a trusted device or of a login at a
+    /// provider would get them. The two routes that read the refresh cookie read no other.
+    fn hide_other_cookies(&self, request: &mut Request) {
+        let (path, headers) = (request.uri().path(), request.headers());
+        let granted = headers.get(header::ORIGIN).map(|origin| access(&self.origins, origin, path));
+        if granted == Some(Access::WithRefreshCookie)
+            && !matches!(path, "/v1/auth/refresh" | "/v1/auth/logout")
+            && !is_same_origin(headers)
+        {
+            request.headers_mut().remove(header::COOKIE);
+        }
     }
 
     /// Answers preflight requests; adds the CORS headers to the answers of `next`.
-    pub(super) async fn share<F>(&self, request: Request, next: impl FnOnce(Request) -> F) -> Response
+    pub(super) async fn share<F>(&self, mut request: Request, next: impl FnOnce(Request) -> F) -> Response
     where
         F: Future<Output = Response>,
     {
@@ -68,6 +85,7 @@ impl Cors {
             if request.method() == Method::OPTIONS {
                 return told;
             }
+            self.hide_other_cookies(&mut request);
             Cow::Owned(told.into_parts().0.headers)
         } else {
             Cow::Borrowed(&self.without_origin)
@@ -99,7 +117,8 @@ fn layer(origins: Arc<Origins>) -> CorsLayer {
             access(origins.as_ref(), origin, parts.uri.path()) != Access::Refused
         }))
         .allow_credentials(AllowCredentials::predicate(move |origin, parts| {
-            access(for_credentials.as_ref(), origin, parts.uri.path()) == Access::WithCredentials
+            let granted = access(for_credentials.as_ref(), origin, parts.uri.path());
+            matches!(granted, Access::WithCredentials | Access::WithRefreshCookie)
         }))
         .allow_methods([Method::GET, Method::POST, Method::PUT, Method::PATCH, Method::DELETE])
         .allow_headers([

@@ -23,6 +23,8 @@ pub struct Origins {
     /// `UI_PUBLIC_ORIGIN`.
     ui: Option<String>,
     counts: ArcSwap<Counts>,
+    /// The same for the clients with `refresh_cookie`.
+    cookie_counts: ArcSwap<Counts>,
     /// The tenants that were counted.
     counted: Mutex<OrdMap<Slug, Arc<TenantEntry>>>,
 }
@@ -30,26 +32,33 @@ pub struct Origins {
 impl Origins {
     /// The configured origins alone, until the first refresh.
     pub fn new(configured: BTreeSet<String>, ui: Option<String>) -> Self {
-        Self { configured, ui, counts: ArcSwap::default(), counted: Mutex::default() }
+        Self {
+            configured,
+            ui,
+            counts: ArcSwap::default(),
+            cookie_counts: ArcSwap::default(),
+            counted: Mutex::default(),
+        }
     }
 
     /// Takes over the origins of the view's clients. Looks at what has changed since the last call.
     pub fn refresh(&self, view: &View) {
         let mut counted = self.counted.lock().unwrap_or_else(PoisonError::into_inner);
         let mut counts = Counts::clone(&self.counts.load());
+        let mut cookie_counts = Counts::clone(&self.cookie_counts.load());
         for_each_difference(&counted, view.tenants(), |old, new| {
             for_each_difference(&clients_of(old), &clients_of(new), |old, new| {
-                for origin in origins_of(new) {
-                    *counts.entry(origin.clone()).or_default() += 1;
-                }
-                for origin in origins_of(old) {
-                    leave(&mut counts, origin);
-                }
+                recount(&mut counts, old, new);
+                let [old, new] = [old, new].map(|client| client.filter(|client| client.refresh_cookie));
+                recount(&mut cookie_counts, old, new);
             });
         });
         *counted = view.tenants().clone();
         if !counts.ptr_eq(&self.counts.load()) {
             self.counts.store(Arc::new(counts));
+        }
+        if !cookie_counts.ptr_eq(&self.cookie_counts.load()) {
+            self.cookie_counts.store(Arc::new(cookie_counts));
         }
     }
 
@@ -57,6 +66,11 @@ impl Origins {
     pub fn access(&self, origin: &str, path: &str) -> Access {
         if self.ui.as_deref() == Some(origin) {
             Access::WithCredentials
+        } else if path.starts_with("/v1/")
+            && is_for_applications(path)
+            && self.cookie_counts.load().contains_key(origin)
+        {
+            Access::WithRefreshCookie
         } else if self.configured.contains(origin)
             || is_for_applications(path) && self.counts.load().contains_key(origin)
         {
@@ -75,6 +89,15 @@ fn clients_of(entry: Option<&Arc<TenantEntry>>) -> Clients {
 
 fn origins_of(client: Option<&Arc<Client>>) -> &[String] {
     client.filter(|client| client.enabled).map(|client| client.allowed_origins.as_slice()).unwrap_or_default()
+}
+
+fn recount(counts: &mut Counts, old: Option<&Arc<Client>>, new: Option<&Arc<Client>>) {
+    for origin in origins_of(new) {
+        *counts.entry(origin.clone()).or_default() += 1;
+    }
+    for origin in origins_of(old) {
+        leave(counts, origin);
+    }
 }
 
 fn leave(counts: &mut Counts, origin: &str) {

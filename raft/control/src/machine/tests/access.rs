@@ -61,6 +61,7 @@ fn groups_and_access_wait_for_the_format() {
     for patch in [
         json!({"access": {}}),
         json!({"visible_groups": []}),
+        json!({"refresh_cookie": true}),
         json!({"claim_sources": {"profile": {"teams": "groups"}}}),
     ] {
         assert!(matches!(machine.try_client("web", patch, 1), Err(Reject::UpgradePending { .. })));
