@@ -31,6 +31,8 @@ pub enum MailKind {
     Invite,
     /// Log in with this code.
     LoginCode,
+    /// The password was right; finish the login with this code.
+    PasswordCode,
     /// Confirm with this code that the account gets another address.
     AddressCode,
     /// A passkey or a phone number was added.
@@ -46,7 +48,7 @@ pub struct InvalidMailKind;
 
 impl MailKind {
     /// Every kind.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::Verify,
         Self::Reset,
         Self::Registered,
@@ -60,6 +62,7 @@ impl MailKind {
         Self::RecoveryCodeUsed,
         Self::Invite,
         Self::LoginCode,
+        Self::PasswordCode,
         Self::AddressCode,
         Self::FactorAdded,
         Self::FactorRemoved,
@@ -81,6 +84,7 @@ impl MailKind {
             Self::RecoveryCodeUsed => "recovery_code_used",
             Self::Invite => "invite",
             Self::LoginCode => "login_code",
+            Self::PasswordCode => "password_code",
             Self::AddressCode => "address_code",
             Self::FactorAdded => "factor_added",
             Self::FactorRemoved => "factor_removed",
@@ -91,7 +95,7 @@ impl MailKind {
     #[must_use]
     pub const fn stored_as(self) -> Self {
         match self {
-            Self::VerifyCode | Self::LoginCode | Self::AddressCode => Self::Verify,
+            Self::VerifyCode | Self::LoginCode | Self::PasswordCode | Self::AddressCode => Self::Verify,
             Self::Invite => Self::Reset,
             Self::Linked
             | Self::Reclaimed
@@ -117,6 +121,7 @@ impl MailKind {
             | Self::MfaOn
             | Self::MfaOff
             | Self::LoginCode
+            | Self::PasswordCode
             | Self::AddressCode
             | Self::FactorAdded
             | Self::FactorRemoved

@@ -12,6 +12,8 @@ pub const SENT_CODE_TTL: Duration = Duration::from_secs(10 * 60);
 pub enum CodePurpose {
     /// The first factor of a login.
     MailLogin,
+    /// Follows the password of a user without a second factor.
+    AfterPassword,
     /// The second factor of one pending login.
     SmsLogin,
     /// Confirms a number.
@@ -27,6 +29,7 @@ impl CodePurpose {
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::MailLogin => "mail_login",
+            Self::AfterPassword => "after_password",
             Self::SmsLogin => "sms_login",
             Self::NewNumber => "new_number",
             Self::OldAddress => "old_address",
@@ -46,6 +49,6 @@ impl CodePurpose {
 
     /// How soon another code may be sent.
     pub const fn cool_down(self) -> Duration {
-        Duration::from_secs(if matches!(self, Self::MailLogin) { 60 } else { 15 })
+        Duration::from_secs(if matches!(self, Self::MailLogin | Self::AfterPassword) { 60 } else { 15 })
     }
 }

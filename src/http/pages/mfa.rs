@@ -117,9 +117,9 @@ async fn values(
     has_sms: bool,
 ) -> Result<Value> {
     let settings = &form_page.tenant.document().settings;
-    let offered = match pending_login_cookie::read(form_page)
-        .filter(|_| settings.passkeys.is_some() || settings.sms.is_some())
-    {
+    let offered = match pending_login_cookie::read(form_page).filter(|_| {
+        settings.passkeys.is_some() || settings.sms.is_some() || settings.mails_code_after_password()
+    }) {
         Some(token) => {
             login_service
                 .second_factors()
@@ -128,13 +128,14 @@ async fn values(
         }
         None => None,
     };
-    let OfferedFactors { totp, passkey, phone } =
-        offered.unwrap_or(OfferedFactors { totp: true, passkey: None, phone: None });
+    let OfferedFactors { totp, passkey, phone, email } =
+        offered.unwrap_or(OfferedFactors { totp: true, passkey: None, phone: None, email: None });
     Ok(context! {
         totp,
         passkey => passkey.map(|options| options.to_string()),
         sent => has_sms && phone.is_some(),
         phone,
+        mailed_to => email,
         trust_life => duration(form_page.request.language, DEVICE_TTL),
         trusts => sent.is_some_and(|sent| sent.get("remember_device").is_some()),
         recovery_code => sent.and_then(|sent| sent.get("recovery_code")),
@@ -145,6 +146,9 @@ async fn values(
 fn proof(form_page: &FormPage, params: &Params) -> Option<SecondFactorProof> {
     if let Some(proof) = form_page.read_passkey(params) {
         return Some(SecondFactorProof::Passkey(Box::new(proof)));
+    }
+    if let Some(code) = params.get("mail_code") {
+        return Some(SecondFactorProof::Mailed(SecretString::from(code)));
     }
     match params.get("code") {
         Some(code) => code.parse().ok().map(SecondFactorProof::Totp),

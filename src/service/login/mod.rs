@@ -6,6 +6,7 @@
 pub(crate) mod audited;
 mod browser_login;
 mod change_notice;
+mod code_after_password;
 mod constant_time;
 mod directory;
 mod federation;

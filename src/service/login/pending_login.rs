@@ -153,8 +153,8 @@ impl LoginService {
         let tenant = &entry.tenant.slug;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         let (target, user) = self.recheck_pending_login(&mut work, hash, login, tenant).await?;
-        let device = answer
-            .remember_device
+        // A trusted device stands for a second factor, which a mailed code is not.
+        let device = (answer.remember_device && !matches!(answer.proof, SecondFactorProof::Mailed(_)))
             .then(|| OpaqueToken::generate_of(TokenKind::Device, self.0.rng.as_ref(), tenant));
         let login = VerifiedLogin {
             target: &target,

@@ -122,9 +122,13 @@ impl LoginService {
         if let SecondFactorInput::Pending { token, .. } = second {
             account.pending = Some(token);
         }
+        account.awaits_mailed_code = login.needs_mailed_code(&methods);
         let verified_factor = match second {
+            SecondFactorInput::SameRequest { .. } if account.awaits_mailed_code => {
+                return Ok(Box::pin(self.ask_for_mailed_code(work, &login)).await?);
+            }
             SecondFactorInput::SameRequest { .. } if methods.is_empty() => None,
-            SecondFactorInput::Pending { .. } if methods.is_empty() => {
+            SecondFactorInput::Pending { .. } if methods.is_empty() && !account.awaits_mailed_code => {
                 return Err(AuditedError::new(Code::InvalidMfaToken, "factor_gone"));
             }
             SecondFactorInput::SameRequest { proof: None, device } => {
@@ -174,7 +178,9 @@ impl LoginService {
             auth_time: first_factor_at.map_or(now, |first_factor_at| first_factor_at.min(now)),
         };
         let used_factor = matches!(first, FirstFactor::Passkey)
-            || verified_factor.is_some_and(|factor| factor.action != Some(AccountAction::UseTrustedDevice));
+            || verified_factor.is_some_and(|factor| {
+                !factor.amr.is_empty() && factor.action != Some(AccountAction::UseTrustedDevice)
+            });
         report_login(&mut work, &event, used_factor.then_some(&authentication.amr), device.is_new);
         let session = self
             .0

@@ -5,6 +5,7 @@
 //! does not. Must never read the clock before it holds the lock.
 
 pub(crate) mod both_factors;
+pub(crate) mod mailed_code;
 mod offered;
 pub(crate) mod passkey;
 pub(crate) mod recovery_code;
@@ -77,6 +78,8 @@ pub enum SecondFactorProof {
     Recovery(RecoveryCode),
     /// The answer of a passkey.
     Passkey(Box<PasskeyProof>),
+    /// The code that was mailed after the password. No kind of second factor accepts it.
+    Mailed(SecretString),
 }
 
 /// A second factor that was verified and used.
@@ -139,6 +142,8 @@ pub(crate) struct FactorAccount<'a> {
     totp: Option<TotpFactor>,
     /// The pending login that a proof is for.
     pub(crate) pending: Option<&'a TokenHash>,
+    /// Whether that login takes the mailed code, and no other proof.
+    pub(crate) awaits_mailed_code: bool,
 }
 
 macro_rules! kinds {
@@ -196,7 +201,11 @@ impl FactorAccount<'_> {
         if self.work.wrong_proofs().is_locked(self.user.id, now).await? {
             return Err(Error::new(Code::AccountLocked).context("too many wrong second factors"));
         }
-        let verdict = self.verify_kind(proof).await?;
+        let verdict = if self.awaits_mailed_code {
+            mailed_code::verify(self, proof).await?
+        } else {
+            self.verify_kind(proof).await?
+        };
         if verdict.is_ok() {
             self.work.wrong_proofs().release(self.user.id).await?;
         }
@@ -218,7 +227,15 @@ impl SecondFactors {
         user: &'a User,
     ) -> Result<FactorAccount<'a>> {
         let totp = work.totp().find(user.id).await?;
-        Ok(FactorAccount { parts: &self.0, work, tenant, user, totp, pending: None })
+        Ok(FactorAccount {
+            parts: &self.0,
+            work,
+            tenant,
+            user,
+            totp,
+            pending: None,
+            awaits_mailed_code: false,
+        })
     }
 
     /// Verifies a second factor for an action of an account that has one. Counts a wrong one.

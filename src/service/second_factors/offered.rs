@@ -11,7 +11,7 @@ use hellojohn_store::UnitOfWork;
 use serde_json::Value;
 
 use crate::Result;
-use crate::second_factors::{PasskeyKind, SecondFactor, SecondFactors, SmsCodeKind, TotpKind};
+use crate::second_factors::{PasskeyKind, SecondFactor, SecondFactors, SmsCodeKind, TotpKind, mailed_code};
 
 /// The second factors of an account, besides its recovery codes.
 #[derive(Debug, Clone)]
@@ -22,6 +22,8 @@ pub struct OfferedFactors {
     pub passkey: Option<Value>,
     /// The end of the number that gets its codes.
     pub phone: Option<String>,
+    /// The email address that has got a code, if the account has no second factor.
+    pub email: Option<String>,
 }
 
 impl SecondFactors {
@@ -36,10 +38,13 @@ impl SecondFactors {
     ) -> Result<Option<OfferedFactors>> {
         let Some((mut work, entry, _, user)) = self.open_pending_login(token).await? else { return Ok(None) };
         let account = &mut self.of_account(&mut work, &entry.tenant, &user).await?;
+        let by_mail = entry.tenant.settings.mails_code_after_password()
+            && mailed_code::is_offered(&entry.tenant, &user, &account.methods().await?);
         Ok(Some(OfferedFactors {
             totp: TotpKind::challenge(account, browser).await?.is_some(),
             passkey: PasskeyKind::challenge(account, browser).await?,
             phone: SmsCodeKind::challenge(account, browser).await?,
+            email: by_mail.then(|| user.email.shown().to_owned()),
         }))
     }
 

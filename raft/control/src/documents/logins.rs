@@ -16,6 +16,9 @@ object! {
         password: bool = true;
         /// Whether users can log in with a code that they receive by email. Default: false.
         mail_code / "mailCode": bool = false;
+        /// Whether users without a second factor must enter a code from an email after their password. The code does not
+        /// count as MFA. Without a mail server these users cannot log in. Default: false.
+        mail_code_after_password / "mailCodeAfterPassword": bool = false, since ACCESS_FORMAT;
         /// Whether all users need MFA at every application and in the console. A user without a second factor sets one
         /// up during the login. Default: false.
         require_mfa / "requireMfa": bool = false, since ACCESS_FORMAT;

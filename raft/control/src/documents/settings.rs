@@ -207,6 +207,11 @@ impl TenantSettings {
         self.logins.as_ref().is_some_and(|logins| logins.require_mfa)
     }
 
+    /// Whether users without a second factor get a code by email after their password.
+    pub fn mails_code_after_password(&self) -> bool {
+        self.logins.as_ref().is_some_and(|logins| logins.mail_code_after_password)
+    }
+
     /// The domain that passkeys are made for, if they are switched on.
     pub fn passkey_domain(&self) -> Option<&str> {
         self.passkeys.as_ref().filter(|passkeys| passkeys.enabled)?.rp_id.as_deref()

@@ -10,7 +10,7 @@ use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{LoginService, PendingLoginAnswer};
 use serde::Deserialize;
 
-use super::proof::required_proof;
+use super::proof::proof_of_login;
 use crate::ApiResult;
 use crate::api::auth::session_response;
 use crate::server::cookies::CookieRules;
@@ -25,6 +25,8 @@ pub(super) struct ChallengeBody {
     code: Option<TotpCode>,
     #[serde(default, alias = "recoveryCode")]
     recovery_code: Option<RecoveryCode>,
+    #[serde(default, alias = "mailCode")]
+    mail_code: Option<SecretString>,
     #[serde(default, alias = "rememberDevice")]
     remember_device: bool,
 }
@@ -36,10 +38,10 @@ pub(super) async fn challenge(
     headers: HeaderMap,
     JsonBody(body): JsonBody<ChallengeBody>,
 ) -> ApiResult<Response> {
-    let ChallengeBody { mfa_token, code, recovery_code, remember_device } = body;
+    let ChallengeBody { mfa_token, code, recovery_code, mail_code, remember_device } = body;
     let challenge = PendingLoginAnswer {
         token: mfa_token,
-        proof: required_proof(code, recovery_code)?,
+        proof: proof_of_login(code, recovery_code, mail_code)?,
         remember_device,
         sessions: rules.sessions_in(&headers),
         no_cookie: rules.pages().check(&headers).err(),

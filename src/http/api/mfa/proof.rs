@@ -1,6 +1,7 @@
 //! The second factor in a request body: a TOTP code or a recovery code.
 
 use hellojohn_crypto::recovery_code::RecoveryCode;
+use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::mfa::TotpCode;
 use hellojohn_service::second_factors::SecondFactorProof;
 use hellojohn_service::{Error, Result};
@@ -33,4 +34,22 @@ pub(super) fn required_proof(
 ) -> Result<SecondFactorProof> {
     let missing = || Error::invalid_field("code", "required", "send `code` or `recovery_code`");
     proof_of(code, recovery_code)?.ok_or_else(missing)
+}
+
+/// As [`required_proof`], for a pending login, which can also wait for a mailed code.
+///
+/// # Errors
+/// `validation_failed` for none or several.
+pub(super) fn proof_of_login(
+    code: Option<TotpCode>,
+    recovery_code: Option<RecoveryCode>,
+    mail_code: Option<SecretString>,
+) -> Result<SecondFactorProof> {
+    match mail_code {
+        None => required_proof(code, recovery_code),
+        Some(mailed) if code.is_none() && recovery_code.is_none() => Ok(SecondFactorProof::Mailed(mailed)),
+        Some(_) => {
+            Err(Error::invalid_field("mail_code", "conflict", "send it without `code` and `recovery_code`"))
+        }
+    }
 }

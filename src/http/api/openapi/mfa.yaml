@@ -68,10 +68,11 @@ paths:
         Send the `mfa_token` of the login, and `code` or `recovery_code`. `remember_device` sets the cookie `hj_device`: later logins from
         this browser need no second factor. A login that started at `/v1/session/login` ends with a cookie and without tokens; the rules
         for origin and content type of that operation apply.
+        If the `methods` of the login have `mail_code`, send the code from the email as `mail_code`.
       security: []
       x-codes:
         [access_denied, consent_required, invalid_mfa_token, invalid_mfa_code, csrf_refused, account_disabled, account_locked, email_unverified, tenant_suspended, client_disabled,
-         provider_not_allowed, tenant_db_missing, tenant_db_error]
+         provider_not_allowed, unmet_authentication_requirements, tenant_db_missing, tenant_db_error]
       requestBody:
         required: true
         content:
@@ -159,7 +160,7 @@ components:
       properties:
         mfa_required: {const: true}
         mfa_token: {type: string, description: Valid for five minutes.}
-        methods: {type: array, items: {enum: [passkey, totp, sms, recovery_code]}}
+        methods: {type: array, items: {enum: [passkey, totp, sms, recovery_code, mail_code]}}
     SmsRequest:
       type: object
       required: [mfa_token]
@@ -224,11 +225,15 @@ components:
       required: [mfa_token]
       additionalProperties: false
       x-minimal: [code]
-      x-exclusive: [code, recovery_code]
+      x-exclusive: [code, recovery_code, mail_code]
       properties:
         mfa_token: {type: string, description: Opaque., example: hjm_acme.AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA}
         code: {$ref: '#/components/schemas/MaybeTotpCode'}
         recovery_code: {$ref: '#/components/schemas/MaybeRecoveryCode'}
+        mail_code:
+          type: [string, 'null']
+          description: The code that was mailed after the password. It does not count as MFA, and `remember_device` has no effect with it.
+          example: ABCD-EFGH
         remember_device: {type: boolean}
     NewRecoveryCodes:
       type: object

@@ -110,7 +110,7 @@ impl MailSamples {
                 code: code.filter(|_| kind == MailKind::VerifyCode),
                 ..common
             },
-            (MailKind::LoginCode | MailKind::AddressCode, None) => {
+            (MailKind::LoginCode | MailKind::PasswordCode | MailKind::AddressCode, None) => {
                 MailValues { valid_for: Some(SENT_CODE_TTL), code, link: None, ..common }
             }
             (MailKind::Linked | MailKind::Reclaimed, None) => MailValues { provider, ..common },

@@ -3,6 +3,7 @@
 mod access;
 mod address;
 mod authenticator;
+mod code_after_password;
 mod directory;
 mod events;
 mod mail_code;
