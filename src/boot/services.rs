@@ -170,8 +170,13 @@ impl Services {
             Arc::new(SocialLogins::new(&config, sealing.clone(), outbound.clone(), Arc::clone(&clock))?);
         let access = AccessPolicy::new(policy, Arc::clone(&social));
         let catalogue = CatalogueService::new(plane.clone(), sealing.clone(), defaults, access.clone());
-        let authenticator =
-            Authenticator::new(plane.clone(), stores.clone(), Arc::clone(&clock), access.clone());
+        let authenticator = Authenticator::new(
+            plane.clone(),
+            stores.clone(),
+            Arc::clone(&clock),
+            access.clone(),
+            Arc::clone(&keys),
+        );
         let tokens =
             Arc::new(TokenIssuer::new(Arc::clone(&keys), Arc::clone(&rng), lifetimes, admin_tenants));
         let settings = Arc::new(AccountSettings::new(&config, blacklist));

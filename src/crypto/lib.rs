@@ -10,6 +10,7 @@ pub mod hash_pool;
 pub mod jwt;
 pub mod keys;
 pub mod opaque_token;
+pub mod paseto;
 pub mod password;
 pub mod pkce;
 pub mod recovery_code;

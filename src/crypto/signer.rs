@@ -16,6 +16,7 @@ use serde::Serialize;
 
 use super::jwt::{AccessClaims, MAX_TOKEN_BYTES, TokenType};
 use super::keys::{self, KeyError, PrivateKey};
+use super::paseto::PasetoKey;
 use super::sealed::Sealer;
 
 /// Why a token cannot be signed.
@@ -37,6 +38,7 @@ pub struct SigningKeyHandle {
     kid: Kid,
     alg: Alg,
     key: PrivateKey,
+    paseto: Option<PasetoKey>,
 }
 
 impl SigningKeyHandle {
@@ -53,6 +55,17 @@ impl SigningKeyHandle {
     /// Signs an access token.
     pub fn sign_access(&self, claims: &AccessClaims) -> Result<String, SignError> {
         self.sign(TokenType::Access, claims)
+    }
+
+    /// The PASETO key that is derived from this key. Only an EdDSA key has one.
+    pub fn paseto(&self) -> Option<&PasetoKey> {
+        self.paseto.as_ref()
+    }
+
+    /// Signs an access token with [`Self::paseto`].
+    pub fn sign_paseto(&self, claims: &AccessClaims) -> Result<String, SignError> {
+        let key = self.paseto().ok_or_else(|| refused("only an EdDSA key has a PASETO key"))?;
+        check_length(key.sign_access(&self.kid, claims).map_err(refused)?)
     }
 
     /// Signs `claims`, which must serialise to a JSON object, as a compact JWS (RFC 7515 §3.1).
@@ -72,8 +85,12 @@ impl SigningKeyHandle {
         let signature = self.key.sign(token.as_bytes()).map_err(refused)?;
         token.push('.');
         URL_SAFE_NO_PAD.encode_string(signature, &mut token);
-        if token.len() > MAX_TOKEN_BYTES { Err(SignError::TooLarge(token.len())) } else { Ok(token) }
+        check_length(token)
     }
+}
+
+fn check_length(token: String) -> Result<String, SignError> {
+    if token.len() > MAX_TOKEN_BYTES { Err(SignError::TooLarge(token.len())) } else { Ok(token) }
 }
 
 /// Appends base64url of the JSON of `part` (RFC 7515 §7.1).
@@ -111,7 +128,11 @@ impl KeyOpener {
             return Ok(Arc::clone(handle));
         }
         let private = keys::open_key(&self.sealer, tenant, key)?;
-        let handle = Arc::new(SigningKeyHandle { kid: key.kid.clone(), alg: key.alg, key: private });
+        let paseto = match &private {
+            PrivateKey::Ed25519(pair) => Some(PasetoKey::derive_from(pair)?),
+            PrivateKey::P256(_) | PrivateKey::Rsa(_) => None,
+        };
+        let handle = Arc::new(SigningKeyHandle { kid: key.kid.clone(), alg: key.alg, key: private, paseto });
         self.opened.rcu(|current| {
             let mut next = OpenedKeys::clone(current);
             next.insert(cache_key.clone(), Arc::clone(&handle));

@@ -12,6 +12,8 @@ use futures::future::{BoxFuture, FutureExt as _};
 use hellojohn_cluster::ControlPlane;
 use hellojohn_control::{KeyRing, Slug, TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::{AccessClaims, ExpectedClaims, TokenError, UnverifiedToken, keys_of};
+use hellojohn_crypto::paseto::{UnverifiedPaseto, is_paseto};
+use hellojohn_crypto::signer::KeyOpener;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::role::Role;
@@ -21,6 +23,7 @@ use serde_json::{Map, Value};
 
 use super::principal::{ADMIN_SCOPE, Authorizer, Principal};
 use super::tokens::SYS_CLAIM;
+use super::tokens::paseto::verifies_paseto;
 use super::user_store::UserStores;
 use super::{AdminRights, Code, Error, Result};
 use crate::access::client_tokens::check_client_token;
@@ -63,6 +66,8 @@ pub struct Authenticator {
     stores: UserStores,
     clock: Arc<dyn Clock>,
     access: AccessPolicy,
+    /// The view has no public PASETO keys. They are derived from opened keys.
+    keys: Arc<KeyOpener>,
     /// `jti` of the last break-glass token that was logged, and the minute in which it was.
     logged_break_glass: Arc<ArcSwapOption<(String, i64)>>,
 }
@@ -85,8 +90,14 @@ struct LiveToken {
 
 impl Authenticator {
     /// An authenticator that trusts the keys of `plane`'s view.
-    pub fn new(plane: ControlPlane, stores: UserStores, clock: Arc<dyn Clock>, access: AccessPolicy) -> Self {
-        Self { plane, stores, clock, access, logged_break_glass: Arc::default() }
+    pub fn new(
+        plane: ControlPlane,
+        stores: UserStores,
+        clock: Arc<dyn Clock>,
+        access: AccessPolicy,
+        keys: Arc<KeyOpener>,
+    ) -> Self {
+        Self { plane, stores, clock, access, keys, logged_break_glass: Arc::default() }
     }
 
     /// The person that a token of ours speaks for. Does not check whether the session is still live.
@@ -110,20 +121,38 @@ impl Authenticator {
     }
 
     /// The claims of an access token of ours, for any audience, and the person's account, if the token and its session,
-    /// client and tenant are live.
+    /// client and tenant are live. Only this function accepts PASETO.
     ///
     /// # Errors
     /// `invalid_token`; `storage_unavailable` if a look-up fails.
     pub(super) async fn verify_live(&self, bearer: &str) -> Result<(AccessClaims, Option<User>)> {
         let view = self.plane.view();
-        let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
-        let verified = verify_for_any_audience(&view, token, self.clock.now())?;
+        let verified = if is_paseto(bearer) {
+            self.verify_paseto(&view, bearer)?
+        } else {
+            let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
+            verify_for_any_audience(&view, token, self.clock.now())?
+        };
         if verified.claims.sid.is_some() {
             let live = self.check_live(&verified, AccessPoint::Introspection).await?;
             return Ok((verified.claims, Some(live.user)));
         }
         check_client_token(&self.stores, &verified.entry, &verified.claims).await?;
         Ok((verified.claims, None))
+    }
+
+    fn verify_paseto(&self, view: &View, bearer: &str) -> Result<VerifiedToken> {
+        let token = UnverifiedPaseto::parse(bearer).map_err(token_refused)?;
+        let issuer = token.iss().to_owned();
+        let (entry, ring, global) = find_key_set(view, token.tid(), &issuer)?;
+        let slug = &entry.tenant.slug;
+        let key = ring.get(token.kid().as_str()).filter(|key| verifies_paseto(key));
+        let key = key.ok_or_else(|| token_refused(TokenError::UnknownKey))?;
+        let opened = self.keys.open((!global).then_some(slug), key).map_err(Error::internal)?;
+        let key = opened.paseto().ok_or_else(|| token_refused(TokenError::UnfitKey))?;
+        let expect = ExpectedClaims { issuer: &issuer, audience: None, tenant: Some(slug.as_str()) };
+        let claims = token.verify(key, self.clock.now(), &expect).map_err(token_refused)?;
+        Ok(VerifiedToken { claims, entry: Arc::clone(entry), global })
     }
 
     async fn check_live(
@@ -264,18 +293,29 @@ fn verify_for_us(view: &View, token: UnverifiedToken<'_>, now: Timestamp) -> Res
 
 /// As [`verify_for_us`], for any audience.
 fn verify_for_any_audience(view: &View, token: UnverifiedToken<'_>, now: Timestamp) -> Result<VerifiedToken> {
-    let slug = Slug::parse(token.tid()).map_err(|_| invalid_token("the token names no tenant"))?;
-    let entry = view.tenant(&slug).ok_or_else(|| invalid_token("the token names an unknown tenant"))?;
     let issuer = token.iss().to_owned();
+    let (entry, ring, global) = find_key_set(view, token.tid(), &issuer)?;
+    let slug = &entry.tenant.slug;
+    let find = keys_of(|kid| ring.get(kid.as_str()).map(AsRef::as_ref));
+    let expect = ExpectedClaims { issuer: &issuer, audience: None, tenant: Some(slug.as_str()) };
+    let claims = token.verify(&find, now, &expect).map_err(token_refused)?;
+    Ok(VerifiedToken { claims, entry: Arc::clone(entry), global })
+}
+
+/// The tenant that a token names, the keys of its issuer, and whether that is the global issuer.
+fn find_key_set<'a>(
+    view: &'a View,
+    tenant: &str,
+    issuer: &str,
+) -> Result<(&'a Arc<TenantEntry>, &'a KeyRing, bool)> {
+    let slug = Slug::parse(tenant).map_err(|_| invalid_token("the token names no tenant"))?;
+    let entry = view.tenant(&slug).ok_or_else(|| invalid_token("the token names an unknown tenant"))?;
     let global = issuer == view.global_issuer();
     if !global && issuer != view.issuer_of(entry) {
         return Err(token_refused(TokenError::WrongIssuer));
     }
     let ring: &KeyRing = if global { view.global_keys() } else { &entry.keys };
-    let find = keys_of(|kid| ring.get(kid.as_str()).map(AsRef::as_ref));
-    let expect = ExpectedClaims { issuer: &issuer, audience: None, tenant: Some(slug.as_str()) };
-    let claims = token.verify(&find, now, &expect).map_err(token_refused)?;
-    Ok(VerifiedToken { claims, entry: Arc::clone(entry), global })
+    Ok((entry, ring, global))
 }
 
 /// The person that a principal is.

@@ -164,6 +164,8 @@ codes! {
     UnsupportedGrantType = "unsupported_grant_type", 3045, 400, 400 "unsupported_grant_type", "The grant type is not supported";
     /// The response type is not supported (RFC 6749 §4.1.2.1).
     UnsupportedResponseType = "unsupported_response_type", 3046, 400, 400 "unsupported_response_type", "The response type is not supported";
+    /// Tokens of this type cannot be revoked (RFC 7009 §2.2.1).
+    UnsupportedTokenType = "unsupported_token_type", 3059, 400, 400 "unsupported_token_type", "The token type is not supported";
     /// A resource is malformed, or not one that the client may ask for (RFC 8707 §2).
     InvalidTarget = "invalid_target", 3047, 400, 400 "invalid_target", "The resource is not one that the client may ask for";
     /// The user denied access, or the client does not allow the user (RFC 6749 §4.1.2.1).

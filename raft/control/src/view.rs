@@ -10,7 +10,7 @@ use imbl::OrdMap;
 use crate::audit::AuditQueue;
 use crate::command::{Command, KeyRef};
 use crate::discovery;
-use crate::documents::{Activation, Alg, Client, IssuerMode, KeySet, KeyState};
+use crate::documents::{Activation, Alg, Client, IssuerMode, KeySet, KeyState, TokenFormat};
 use crate::envelope::Idempotency;
 use crate::keyring::KeyRing;
 use crate::outcome::Reject;
@@ -237,7 +237,9 @@ fn chosen_algs(entry: &TenantEntry) -> BTreeSet<Alg> {
         IssuerMode::Global => BTreeSet::new(),
         IssuerMode::Path => {
             let of_clients = entry.clients.values().flat_map(|client| {
-                [client.id_token_signed_response_alg, client.access_token_signed_response_alg]
+                // The PASETO key is derived from the EdDSA key.
+                let for_paseto = (client.resource_token_format == TokenFormat::Paseto).then_some(Alg::EdDsa);
+                [client.id_token_signed_response_alg, client.access_token_signed_response_alg, for_paseto]
             });
             entry.tenant.settings.signing_algs.iter().copied().chain(of_clients.flatten()).collect()
         }

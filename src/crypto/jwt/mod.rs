@@ -11,7 +11,7 @@ mod id_token_hint;
 mod jws;
 mod logout_claims;
 mod signature_cache;
-mod strict_json;
+pub(crate) mod strict_json;
 mod verify;
 
 #[cfg(test)]
@@ -24,6 +24,8 @@ pub use external_id_token::{ExpectedIdToken, ExternalTokenError, IssuerKeys, ver
 pub use id_claims::{IdClaims, at_hash};
 pub use id_token_hint::{IdTokenHint, parse_id_token_hint, verify_id_token_hint};
 pub use logout_claims::{LogoutClaims, logout_event};
+pub(crate) use signature_cache::SignatureCache;
+pub(crate) use verify::check_claims;
 pub use verify::{ExpectedClaims, TokenError, UnverifiedToken, keys_of};
 
 /// Longest token that is accepted or signed, in bytes.

@@ -19,16 +19,16 @@ type SignatureDigest = [u8; 32];
 
 /// A cache of fixed size that is read without a lock.
 #[derive(Debug)]
-pub(super) struct SignatureCache(Vec<ArcSwapOption<SignatureDigest>>);
+pub(crate) struct SignatureCache(Vec<ArcSwapOption<SignatureDigest>>);
 
 impl SignatureCache {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self((0..SLOTS).map(|_| ArcSwapOption::empty()).collect())
     }
 
     /// Whether the signature is valid, from the cache or from `verify`. Only valid signatures are cached, so nobody
     /// can fill the cache without one of our keys.
-    pub(super) fn check(
+    pub(crate) fn check(
         &self,
         key: JwkMembers<'_>,
         message: &str,

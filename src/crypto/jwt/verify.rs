@@ -19,6 +19,9 @@ pub enum TokenError {
     /// Not three parts of canonical base64url.
     #[error("the token is not a compact JWS of three base64url parts")]
     Malformed,
+    /// Not `v4.public` in canonical base64url, or with another footer than ours.
+    #[error("the token is not a v4.public PASETO with a footer of exactly kid")]
+    MalformedPaseto,
     /// The header has unknown, repeated, missing or wrongly typed members.
     #[error("the token's header is not exactly alg, kid and typ")]
     Header,
@@ -116,7 +119,7 @@ impl<'a> UnverifiedToken<'a> {
     }
 }
 
-fn check_claims(
+pub(crate) fn check_claims(
     claims: &AccessClaims,
     now: Timestamp,
     expect: &ExpectedClaims<'_>,

@@ -18,6 +18,7 @@ mod introspect;
 mod logout;
 mod page_tenant;
 mod params;
+mod paserk;
 mod revoke;
 mod scope;
 mod tenant_lookup;

@@ -3,18 +3,19 @@
 
 use hellojohn_control::documents::ClientType;
 use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_crypto::paseto::is_paseto;
 use hellojohn_domain::refresh_token::{RevocationReason, TokenHash};
 
 use super::{OAuthService, PresentedClient, TenantHint};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::login::TenantClient;
-use crate::{Code, Result};
+use crate::{Code, Error, Result};
 
 impl OAuthService {
     /// Revokes a refresh token with its session, or a single access token.
     ///
     /// # Errors
-    /// `invalid_client`; `storage_unavailable`, and then nothing was revoked.
+    /// `invalid_client`; `unsupported_token_type`; `storage_unavailable`, and then nothing was revoked.
     pub async fn revoke(
         &self,
         requester: &Requester,
@@ -111,6 +112,11 @@ impl OAuthService {
         tenant_client: &TenantClient,
         token: &str,
     ) -> Result<()> {
+        // With 200 the client would believe that the token is revoked.
+        if is_paseto(token) {
+            return Err(Error::new(Code::UnsupportedTokenType)
+                .detail("a PASETO token cannot be revoked alone: revoke its refresh token, or its client"));
+        }
         let Ok(claims) = self.0.authenticator.verify(token) else { return Ok(()) };
         let (tenant, client) =
             (tenant_client.entry.tenant.slug.as_str(), tenant_client.client.client_id.as_str());

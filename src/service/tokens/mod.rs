@@ -5,6 +5,7 @@
 
 mod id_token;
 mod logout_token;
+pub mod paseto;
 pub(super) mod person_claims;
 mod refresh_cookie;
 pub(super) mod resources;
@@ -13,7 +14,7 @@ pub(super) mod rights_claims;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn_control::documents::{Alg, Client, KeySet};
+use hellojohn_control::documents::{Alg, Client, KeySet, TokenFormat};
 use hellojohn_control::{ScopeName, Slug, TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::AccessClaims;
 use hellojohn_crypto::secret::SecretString;
@@ -142,13 +143,14 @@ pub struct TokenSet {
 /// Why a token was not signed.
 enum IssueError {
     Key(Error),
+    Target(Error),
     Sign(SignError),
 }
 
 impl From<IssueError> for Error {
     fn from(error: IssueError) -> Self {
         match error {
-            IssueError::Key(error) => error,
+            IssueError::Key(error) | IssueError::Target(error) => error,
             IssueError::Sign(error) => Self::internal(error),
         }
     }
@@ -194,7 +196,7 @@ impl TokenIssuer {
     ///
     /// # Errors
     /// `cluster_not_formed` or `signing_key_pending` while there is no key yet; `internal` if a key cannot be
-    /// opened.
+    /// opened; `invalid_target` for a PASETO token with several resources.
     pub fn issue(
         &self,
         grant: &AuthorizedGrant<'_>,
@@ -228,9 +230,21 @@ impl TokenIssuer {
         lifetime: Duration,
         now: Timestamp,
     ) -> std::result::Result<AccessToken, IssueError> {
-        let key = self.signing_key(view, entry, access_alg(entry, client)).map_err(IssueError::Key)?;
-        let token = key.sign_access(claims).map_err(IssueError::Sign)?;
-        metrics::counter!("hellojohn_tokens_issued_total", "kind" => "access").increment(1);
+        let token = match paseto::choose_format(client, claims).map_err(IssueError::Target)? {
+            TokenFormat::Jwt => {
+                let key =
+                    self.signing_key(view, entry, access_alg(entry, client)).map_err(IssueError::Key)?;
+                let token = key.sign_access(claims).map_err(IssueError::Sign)?;
+                metrics::counter!("hellojohn_tokens_issued_total", "kind" => "access").increment(1);
+                token
+            }
+            TokenFormat::Paseto => {
+                let key = self.signing_key(view, entry, Alg::EdDsa).map_err(IssueError::Key)?;
+                let token = key.sign_paseto(claims).map_err(IssueError::Sign)?;
+                metrics::counter!("hellojohn_tokens_issued_total", "kind" => "paseto").increment(1);
+                token
+            }
+        };
         Ok(AccessToken {
             token: SecretString::from(token),
             expires_in: lifetime.as_secs(),

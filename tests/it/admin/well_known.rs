@@ -75,6 +75,7 @@ async fn unknown_tenants_are_404_and_names_that_are_none_are_400() {
         "/t/none/.well-known/openid-configuration",
         "/.well-known/oauth-authorization-server/t/none",
         "/.well-known/jwks/none.json",
+        "/.well-known/paserk/none.json",
     ] {
         let answer = node.get(path).await;
         assert_eq!((answer.status, answer.code().as_str()), (404, "tenant_not_found"), "{path}");

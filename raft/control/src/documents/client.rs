@@ -61,10 +61,21 @@ pub enum ResponseMode {
     FormPost,
 }
 
+/// The format of an access token.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TokenFormat {
+    /// RFC 9068.
+    Jwt,
+    /// PASETO `v4.public`.
+    Paseto,
+}
+
 choices! {
     ClientType { Public, Confidential }
     GrantType { AuthorizationCode, RefreshToken, ClientCredentials }
     AuthMethod { None, ClientSecretBasic, ClientSecretPost, PrivateKeyJwt }
+    TokenFormat { Jwt, Paseto }
     ResponseMode { Query, FormPost }
 }
 
@@ -177,6 +188,9 @@ document! {
             /// The resource indicators that the client may request (RFC 8707). Each is an absolute URI without a
             /// fragment.
             resources: Vec<String> [TextRule::Resource("https://api.example.com")] = Vec::new(), since OIDC_FORMAT;
+            /// The format of access tokens that are requested with a `resource`. `paseto` is PASETO `v4.public`, with one
+            /// resource in each token. All other tokens are JWTs. Default: `jwt`.
+            resource_token_format / "resourceTokenFormat": TokenFormat = TokenFormat::Jwt, since ACCESS_FORMAT;
             /// The URL of the application's logo. The consent page shows it.
             logo_uri / "logoUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com/logo.png")] = None, since OIDC_FORMAT;

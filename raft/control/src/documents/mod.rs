@@ -28,6 +28,7 @@ pub use budgets::Budgets;
 pub use claim_source::{ClaimSource, UnknownClaimSource};
 pub use client::{
     AuthMethod, Client, ClientPatch, ClientSecret, ClientType, GrantType, NewClientSecret, ResponseMode,
+    TokenFormat,
 };
 pub use client_jwks::{ClientJwk, ClientJwks};
 pub use directory::{Directory, DirectoryPatch, ScimSource, ScimSourcePatch, SetupLink};

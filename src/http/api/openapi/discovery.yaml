@@ -85,6 +85,38 @@ paths:
       responses:
         200: {$ref: '#/components/responses/KeySet'}
         default: {$ref: '#/components/responses/Problem'}
+  /.well-known/paserk.json:
+    get:
+      operationId: getPaserkSet
+      summary: Get the PASETO keys of the global issuer
+      tags: [discovery]
+      security: []
+      parameters:
+        - {$ref: '#/components/parameters/Consistency'}
+        - {$ref: '#/components/parameters/MinIndex'}
+      responses:
+        200: {$ref: '#/components/responses/PaserkSet'}
+        default: {$ref: '#/components/responses/Problem'}
+  /.well-known/paserk/{file}:
+    get:
+      operationId: getTenantPaserkSet
+      summary: Get the PASETO keys of a tenant
+      tags: [discovery]
+      description: A tenant with the global issuer has the global key set.
+      security: []
+      x-codes: [tenant_not_found]
+      parameters:
+        - name: file
+          in: path
+          required: true
+          description: '`{slug}.json`. Other names are answered with 400 `invalid_slug`.'
+          schema: {type: string, pattern: '^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?\.json$'}
+          example: acme.json
+        - {$ref: '#/components/parameters/Consistency'}
+        - {$ref: '#/components/parameters/MinIndex'}
+      responses:
+        200: {$ref: '#/components/responses/PaserkSet'}
+        default: {$ref: '#/components/responses/Problem'}
 components:
   responses:
     Discovery:
@@ -99,6 +131,12 @@ components:
       content:
         application/json:
           schema: {$ref: '#/components/schemas/KeySet'}
+    PaserkSet:
+      description: The public keys for verifying PASETO access tokens. A token's footer names the `kid`.
+      headers: {X-Applied-Index: {$ref: '#/components/headers/AppliedIndex'}}
+      content:
+        application/json:
+          schema: {$ref: '#/components/schemas/PaserkSet'}
   schemas:
     Discovery:
       type: object
@@ -184,6 +222,19 @@ components:
         keys:
           type: array
           items: {$ref: '#/components/schemas/JsonWebKey'}
+    PaserkSet:
+      type: object
+      required: [keys]
+      properties:
+        keys:
+          type: array
+          items: {$ref: '#/components/schemas/PaserkEntry'}
+    PaserkEntry:
+      type: object
+      required: [kid, paserk]
+      properties:
+        kid: {$ref: '#/components/schemas/Kid'}
+        paserk: {type: string, description: The public key as a PASERK of the type `k4.public`.}
     JsonWebKey:
       type: object
       required: [kty, kid, alg, use]

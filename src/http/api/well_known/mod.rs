@@ -1,10 +1,12 @@
 //! Discovery documents and key sets (OIDC Discovery §4, RFC 8414 §3, RFC 7517 §5). Every node answers them from
 //! memory, also without a database or a quorum.
 
+use axum::extract::State;
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use hellojohn_control::{Slug, TenantEntry, View};
+use hellojohn_service::oauth::OAuthService;
 use hellojohn_service::{Code, Error};
 
 use crate::server::extract::{PathParam, Segment};
@@ -25,6 +27,8 @@ pub fn surface() -> Surface<AppState> {
         .route(Get, "/t/{slug}/.well-known/openid-configuration", Control, Public, tenant_discovery)
         .route(Get, "/.well-known/jwks.json", Control, Public, global_jwks)
         .route(Get, "/.well-known/jwks/{file}", Control, Public, tenant_jwks)
+        .route(Get, "/.well-known/paserk.json", Control, Public, global_paserk)
+        .route(Get, "/.well-known/paserk/{file}", Control, Public, tenant_paserk)
 }
 
 /// A document that the state has ready as bytes; it is not copied.
@@ -78,6 +82,23 @@ async fn tenant_jwks(
 ) -> ApiResult<Rendered> {
     let body = view.jwks_of(tenant(&view, &slug)?);
     Ok(Rendered { index: view.applied_index(), body })
+}
+
+async fn global_paserk(State(oauth): State<OAuthService>, ReadView(view): ReadView) -> ApiResult<Rendered> {
+    render_paserk(&oauth, &view, None)
+}
+
+async fn tenant_paserk(
+    State(oauth): State<OAuthService>,
+    ReadView(view): ReadView,
+    Segment(KeySetFile(slug)): Segment<KeySetFile>,
+) -> ApiResult<Rendered> {
+    render_paserk(&oauth, &view, Some(tenant(&view, &slug)?))
+}
+
+fn render_paserk(oauth: &OAuthService, view: &View, entry: Option<&TenantEntry>) -> ApiResult<Rendered> {
+    let body = serde_json::to_vec(&oauth.paserk_set(view, entry)?).map_err(Error::internal)?;
+    Ok(Rendered { index: view.applied_index(), body: Bytes::from(body) })
 }
 
 fn tenant<'a>(view: &'a View, slug: &Slug) -> Result<&'a TenantEntry, Error> {

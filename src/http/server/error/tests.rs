@@ -16,6 +16,7 @@ fn every_code_has_an_oauth_name_of_the_rfcs() {
         "invalid_scope",
         "unsupported_grant_type",
         "unsupported_response_type",
+        "unsupported_token_type",
         "access_denied",
         "invalid_target",
         "login_required",

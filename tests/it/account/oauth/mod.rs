@@ -12,6 +12,7 @@ mod errors;
 mod id_token;
 mod introspect;
 mod logout;
+mod paseto;
 mod redirect;
 mod refusals;
 mod resources;

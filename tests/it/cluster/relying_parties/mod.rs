@@ -8,6 +8,7 @@ mod fixture;
 mod generated_clients;
 mod guide;
 mod node;
+mod paseto;
 mod passkey_answers;
 mod program;
 mod python;

@@ -60,6 +60,7 @@ fn groups_and_access_wait_for_the_format() {
     ));
     for patch in [
         json!({"access": {}}),
+        json!({"resource_token_format": "paseto"}),
         json!({"visible_groups": []}),
         json!({"refresh_cookie": true}),
         json!({"claim_sources": {"profile": {"teams": "groups"}}}),

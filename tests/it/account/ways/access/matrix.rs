@@ -15,13 +15,14 @@ use super::super::authenticator::SoftPasskey;
 use super::company::{CompanyProvider, START};
 use super::{ACME, ADA};
 use crate::account::mail::Mailing;
-use crate::account::oauth::{CALLBACK, CHALLENGE, VERIFIER, basic};
+use crate::account::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, encoded, with};
 use crate::account::pages::PageBrowser;
 use crate::account::tenant_roles::AUDITOR;
 use crate::account::world::{PASSWORD, TokenPair, World, slug, text_of};
 use crate::harness::directory::{DIRECTORY_PASSWORD, OpenLdap};
 
 const SCOPE: &str = "openid account sys:admin";
+const RESOURCE: &str = "https://api.example";
 const GATEWAY_PASSWORD: &str = "0123456789abcdef0123456789abcdef";
 
 /// Lists every variant: one that is missing does not compile.
@@ -96,6 +97,7 @@ struct Credentials<'a> {
     browser: PageBrowser<'a>,
     code: String,
     tokens: TokenPair,
+    paseto: String,
 }
 
 struct Matrix {
@@ -122,6 +124,9 @@ impl Matrix {
                 "app",
                 json!({"scopes": ["openid", "account", "sys:admin"], "require_verified_email": true}),
             )
+            .await;
+        world
+            .put_client("acme", "app", json!({"resources": [RESOURCE], "resource_token_format": "paseto"}))
             .await;
         let saml = json!({"entity_id": "wiki", "acs_urls": ["https://wiki.example/acs"]});
         world.put_client("acme", "wiki", json!({"saml": saml, "providers": ["password", "corp"]})).await;
@@ -181,7 +186,10 @@ impl Matrix {
         let mut browser = self.log_in(method, "").await.unwrap();
         assert!(browser.enters_console().await, "{method:?}");
         let tokens = TokenPair::of(&world.redeem(&browser.code_for(SCOPE).await.unwrap(), &[]).await);
-        Credentials { code: browser.code_for(SCOPE).await.unwrap(), browser, tokens }
+        let ask = encoded(&with(&ASK, &[("scope", SCOPE), ("resource", RESOURCE)]));
+        let code = browser.open(&format!("/oauth2/authorize?{ask}")).await.sent("code").unwrap();
+        let paseto = TokenPair::of(&world.redeem(&code, &[]).await).access;
+        Credentials { code: browser.code_for(SCOPE).await.unwrap(), browser, tokens, paseto }
     }
 
     /// Whether the place accepts the user; `None` if it does not have the method.
@@ -206,8 +214,8 @@ impl Matrix {
             }
             AccessPoint::Userinfo => world.accepts(access).await,
             AccessPoint::Introspection => {
-                let mut is_active = false;
-                for token in [access, refresh] {
+                let mut active = Vec::new();
+                for token in [access, &held.paseto, refresh] {
                     let told = world
                         .form(
                             "/t/acme/oauth2/introspect",
@@ -215,9 +223,10 @@ impl Matrix {
                             &[("token", token)],
                         )
                         .await;
-                    is_active |= told.json()["active"] == true;
+                    active.push(told.json()["active"] == true);
                 }
-                is_active
+                assert_eq!(active[0], active[1], "a JWT and a PASETO token get the same decision");
+                active.contains(&true)
             }
             AccessPoint::Saml => {
                 let begun = browser.open("/t/acme/saml/start/wiki").await;
