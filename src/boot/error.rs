@@ -54,6 +54,9 @@ pub enum BootError {
     /// The authorities of mail servers.
     #[error("SMTP_CA_FILE: {0}")]
     MailAuthorities(String),
+    /// The settings of the bucket are unusable.
+    #[error(transparent)]
+    PictureBucket(#[from] hellojohn_connectors::outbound::S3Error),
     /// The global database.
     #[error("STORAGE_DSN: {0}")]
     Dsn(#[from] InvalidDsn),

@@ -258,6 +258,7 @@ fn start_jobs(process: &ProcessHandles, life: &Lifecycle, assembled: &Assembled)
         catalogue: state.catalogue.clone(),
         login_service: login_service.clone(),
         people: state.people.clone(),
+        pictures: state.pictures.clone(),
         stores: state.stores.clone(),
         audit: AuditCopy::new(assembled.plane.clone(), state.stores.clone()),
         events: state.events.clone(),

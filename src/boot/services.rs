@@ -47,6 +47,7 @@ use hellojohn_service::oauth::{OAuthParts, OAuthService, OAuthSettings};
 use hellojohn_service::own_account::{OwnAccountParts, OwnAccountService};
 use hellojohn_service::passkey_ceremonies::PasskeyCeremonies;
 use hellojohn_service::people::{PeopleParts, PeopleService};
+use hellojohn_service::pictures::PictureService;
 use hellojohn_service::second_factors::{FactorParts, SecondFactors};
 use hellojohn_service::sessions::{SessionParts, Sessions};
 use hellojohn_service::tokens::{TokenIssuer, TokenLifetimes};
@@ -244,7 +245,9 @@ impl Services {
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
         });
+        let pictures = PictureService::new(Arc::clone(&config), stores.clone())?;
         let own_account = OwnAccountService::new(OwnAccountParts {
+            pictures: pictures.clone(),
             login: login_service.clone(),
             sessions: sessions.clone(),
             factors: factors.clone(),
@@ -350,6 +353,7 @@ impl Services {
             catalogue,
             login_service,
             own_account,
+            pictures,
             people,
             oauth,
             console,

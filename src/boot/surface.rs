@@ -20,6 +20,7 @@ pub fn surface() -> Surface<AppState> {
         .merge(mfa::surface())
         .merge(oauth2::surface())
         .merge(pages::surface())
+        .merge(hellojohn_http::api::pictures::surface())
         .merge(scim::surface())
         .merge(admin::surface())
         .merge(well_known::surface())

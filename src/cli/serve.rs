@@ -56,6 +56,7 @@ pub(super) fn failed(error: &BootError) -> CommandError {
         | BootError::Blacklist { .. }
         | BootError::Templates(_)
         | BootError::MailAuthorities(_)
+        | BootError::PictureBucket(_)
         | BootError::Dsn(_)
         | BootError::Database(_)
         | BootError::Limits(_)

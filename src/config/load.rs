@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use super::cluster::ClusterSettings;
 use super::error::{ConfigError, ConfigErrors, ErrorKind, Warning};
 use super::layers::{Flag, Resolved, Source};
+use super::pictures::PicturesConfig;
 use super::section_reader::SectionReader;
 use super::setting::ShownSetting;
 use super::{
@@ -110,6 +111,8 @@ pub struct Config {
     pub email: EmailConfig,
     /// Mail server of tenants that have none of their own.
     pub smtp: SmtpConfig,
+    /// Uploaded pictures and logos.
+    pub pictures: PicturesConfig,
     /// Password policy.
     pub password: PasswordConfig,
     /// Password hashing.
@@ -224,6 +227,7 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
     let social = SocialConfig::read(intake);
     let mut email = EmailConfig::read(intake);
     let smtp = SmtpConfig::read(intake);
+    let pictures = PicturesConfig::read(intake);
     let password = PasswordConfig::read(intake);
     let argon2 = Argon2Config::read(intake);
     let cache = CacheConfig::read(intake);
@@ -272,6 +276,9 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
     if let Some((smtp, storage)) = smtp.as_ref().zip(storage.as_ref()) {
         smtp.validate(storage.dsn.is_some(), intake);
     }
+    if let Some(pictures) = &pictures {
+        pictures.validate(intake);
+    }
     if let Some(password) = &password {
         password.validate(intake);
     }
@@ -311,6 +318,7 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
         social: social?,
         email: email?,
         smtp: smtp?,
+        pictures: pictures?,
         password: password?,
         argon2: argon2?,
         cache: cache?,

@@ -1,6 +1,7 @@
 //! The one table of all settings, in the order of the documentation.
 
 use super::cluster::ClusterSettings;
+use super::pictures::PicturesConfig;
 use super::setting::Setting;
 use super::{
     AdminConfig, Argon2Config, AuditConfig, AuthConfig, CacheConfig, ConsoleConfig, ControlPlaneConfig,
@@ -28,6 +29,7 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = &[
     ("Login with accounts of other identity providers: Google for all tenants.", SocialConfig::SETTINGS),
     ("Emails to users.", EmailConfig::SETTINGS),
     ("Mail server of tenants without their own.", SmtpConfig::SETTINGS),
+    ("Uploaded pictures and logos.", PicturesConfig::SETTINGS),
     ("Password policy.", PasswordConfig::SETTINGS),
     ("Password hashing (Argon2id).", Argon2Config::SETTINGS),
     ("Counters of the rate limits.", CacheConfig::SETTINGS),

@@ -20,6 +20,7 @@ use hellojohn_service::events::EventFeed;
 use hellojohn_service::limits::RateLimiter;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::people::PeopleService;
+use hellojohn_service::pictures::PictureService;
 use hellojohn_service::user_store::UserStores;
 use metrics_exporter_prometheus::PrometheusHandle;
 pub use timer::Timer;
@@ -34,6 +35,8 @@ pub struct JobParts {
     pub login_service: LoginService,
     /// The accounts of people.
     pub people: PeopleService,
+    /// Uploaded pictures and logos.
+    pub pictures: PictureService,
     /// The user databases.
     pub stores: UserStores,
     /// Copies audit records of the control plane to the global database.
@@ -115,6 +118,8 @@ pub const JOBS: &[Job] = jobs! {
     "directories", secs(20), minutes(10), None, |node| node.login_service.watch_directories();
     // Fetches the metadata of SAML providers and applications, each once an hour.
     "saml metadata", minutes(5), minutes(10), None, |node| node.login_service.saml().refresh_metadata();
+    // Removes deleted pictures from the bucket. The leader's duty.
+    "pictures", minutes(1), minutes(10), None, |node| node.catalogue.clean_bucket(&node.stores, &node.pictures);
     // Lets roles follow the groups of SCIM sources.
     "scim", secs(20), minutes(10), None, |node| node.people.follow_scim_groups();
     // Drops what this process derived from an older view: opened keys and connection pools of tenants.

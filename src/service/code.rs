@@ -117,6 +117,8 @@ codes! {
     EventsOff = "events_off", 2070, 409, 400 "invalid_request", "The tenant's events are off";
     /// Events after this cursor are gone: they have expired, events were off, or the database was restored.
     CursorExpired = "cursor_expired", 2071, 410, 400 "invalid_request", "Events after this cursor are gone";
+    /// The operator has not set `PICTURES_STORE`.
+    PicturesOff = "pictures_off", 2090, 409, 400 "invalid_request", "Uploads of pictures are switched off";
     /// The tenant has no database of its own.
     TenantDbMissing = "tenant_db_missing", 2601, 501, 500 "server_error", "The tenant has no user database of its own";
     /// The tenant's database refuses the connection or does not answer.

@@ -28,6 +28,7 @@ pub mod oauth;
 pub mod own_account;
 pub mod passkey_ceremonies;
 pub mod people;
+pub mod pictures;
 pub mod principal;
 pub mod saml;
 pub mod second_factors;

@@ -14,8 +14,10 @@ use crate::cli::error::{CommandError, ExitKind};
 use crate::cli::keys::{self, RotationRequest};
 use crate::cli::terminal::{cell, pairs, table};
 
+mod logo;
 mod migrate;
 
+use logo::SetLogo;
 use migrate::MigrateTenants;
 
 #[derive(Debug, Subcommand)]
@@ -45,6 +47,12 @@ pub enum TenantsCommand {
     #[command(after_long_help = "Examples:
   hellojohn admin tenants set-issuer-mode --slug acme --mode path")]
     SetIssuerMode(SetIssuerMode),
+    /// Upload the logo for a tenant's pages and emails
+    ///
+    /// The nodes need the setting PICTURES_STORE.
+    #[command(after_long_help = "Examples:
+  hellojohn admin tenants set-logo acme --file logo.png")]
+    SetLogo(SetLogo),
     /// Rotate the signing keys of a tenant that has its own keys
     #[command(after_long_help = "Examples:
   hellojohn admin tenants rotate-keys --slug acme --grace-seconds 3600")]
@@ -169,6 +177,7 @@ impl TenantsCommand {
                 show(&answer, context)?;
             }
             TenantsCommand::Put(put) => put.run(context).await?,
+            TenantsCommand::SetLogo(logo) => logo.run(context).await?,
             TenantsCommand::SetIssuerMode(SetIssuerMode { slug, mode, connection }) => {
                 let mode = match mode {
                     IssuerModeChoice::Path => "path",

@@ -81,6 +81,8 @@ pub(super) struct ApiCall<'a> {
     /// Path and query; made of parsed identifiers and of [`escaped`] texts.
     pub(super) path: &'a str,
     pub(super) body: Option<&'a Value>,
+    /// A body that is no JSON.
+    pub(super) file: Option<&'a [u8]>,
     pub(super) condition: Condition,
     /// Wait until the answering node has applied this index; 0 for no wait.
     pub(super) min_index: u64,
@@ -205,6 +207,11 @@ impl ApiClient {
         self.call(ApiCall { body: Some(body), ..call(Method::POST, path) }).await
     }
 
+    /// Sends a file as the body.
+    pub async fn post_file(&self, path: &str, file: &[u8]) -> Result<ApiAnswer, CallError> {
+        self.call(ApiCall { file: Some(file), ..call(Method::POST, path) }).await
+    }
+
     /// Removes a document.
     pub async fn delete(&self, path: &str) -> Result<ApiAnswer, CallError> {
         self.call(call(Method::DELETE, path)).await
@@ -267,6 +274,7 @@ fn call(method: Method, path: &str) -> ApiCall<'_> {
         method,
         path,
         body: None,
+        file: None,
         condition: Condition::Always,
         min_index: 0,
         credentials: true,

@@ -92,6 +92,9 @@ impl ApiClient {
         if let Some(authorization) = self.authorization.as_ref().filter(|_| call.credentials) {
             request = request.header(AUTHORIZATION, authorization.clone());
         }
+        if let Some(file) = call.file {
+            request = request.header("content-type", "application/octet-stream").body(file.to_vec());
+        }
         if let Some(body) = call.body {
             request = request.json(body);
         }

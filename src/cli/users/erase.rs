@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use clap::Args;
+use hellojohn_connectors::outbound::S3Bucket;
 use hellojohn_control::Slug;
+use hellojohn_service::pictures::delete_unused_objects;
 use hellojohn_store::{Database, StoreError};
 use serde_json::json;
 
@@ -36,14 +38,17 @@ pub struct EraseUsers {
 
 impl EraseUsers {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let (slug, pools) = (&self.deleted_tenant, global_pool(&context.config()?.config)?);
+        let config = Box::new(context.config()?.config);
+        let (slug, pools) = (&self.deleted_tenant, global_pool(&config)?);
+        let bucket =
+            S3Bucket::new(&config.pictures).map_err(|error| CommandError::failed(error.to_string()))?;
         // A restore of the control plane brings a tenant back, and the database still has it as deleted.
         let api = self.connection.authorised(context).await?;
         if api.find(&format!("/v1/admin/tenants/{slug}?consistency=linearizable")).await?.is_some() {
             return Err(CommandError::new(ExitKind::Conflict, format!("the tenant {slug} exists"))
                 .remedy(format!("delete it first: hellojohn admin tenants delete {slug}")));
         }
-        let erased = self.erase(global(&pools)?, &mut context.terminal).await;
+        let erased = self.erase(global(&pools)?, bucket.as_ref(), &mut context.terminal).await;
         pools.close(Duration::from_secs(5)).await;
         let rows = erased?;
         let text = || format!("erased {rows} rows; this database has no user of {slug} left\n");
@@ -51,7 +56,12 @@ impl EraseUsers {
         Ok(ExitKind::Ok)
     }
 
-    async fn erase(&self, database: &Database, terminal: &mut Terminal<'_>) -> Result<u64, CommandError> {
+    async fn erase(
+        &self,
+        database: &Database,
+        bucket: Option<&S3Bucket>,
+        terminal: &mut Terminal<'_>,
+    ) -> Result<u64, CommandError> {
         let slug = &self.deleted_tenant;
         let failed = |error: StoreError| {
             CommandError::new(ExitKind::Unavailable, "the users could not be erased")
@@ -75,12 +85,21 @@ impl EraseUsers {
         loop {
             let portion = database.erase_deleted_tenant(slug).await.map_err(failed)?;
             if portion == 0 {
-                return Ok(rows);
+                break;
             }
             rows += portion;
             if rows % PROGRESS_ROWS < portion {
                 terminal.note(&format!("{rows} rows so far"));
             }
         }
+        // No node looks into the own database of a deleted tenant.
+        if let Some(bucket) = bucket {
+            delete_unused_objects(bucket, database).await.map_err(|error| {
+                CommandError::new(ExitKind::Unavailable, "the pictures could not be erased")
+                    .because(error.private_context().unwrap_or_default())
+                    .remedy("remove the cause, and run this again")
+            })?;
+        }
+        Ok(rows)
     }
 }

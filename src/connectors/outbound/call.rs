@@ -19,7 +19,7 @@ use super::{AllowedAddresses, ForbiddenAddress};
 /// Limit for connecting.
 const CONNECT: Duration = Duration::from_secs(5);
 /// Limit for a call, from the look-up to the last byte of the answer.
-const WHOLE: Duration = Duration::from_secs(10);
+pub(super) const WHOLE: Duration = Duration::from_secs(10);
 /// Most bytes of an answer that are read.
 const MAX_ANSWER: usize = 256 * 1024;
 
@@ -139,7 +139,7 @@ impl OutboundClient {
 }
 
 /// A call that is about to be made.
-pub struct OutboundCall(RequestBuilder);
+pub struct OutboundCall(pub(super) RequestBuilder);
 
 impl fmt::Debug for OutboundCall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -8,10 +8,12 @@
 mod allowed_addresses;
 mod call;
 pub mod oauth_error;
+mod s3_bucket;
 pub mod sms_gateway;
 
 pub use allowed_addresses::{AllowedAddresses, ForbiddenAddress};
 pub use call::{OutboundCall, OutboundClient, OutboundError, OutboundResponse};
+pub use s3_bucket::{S3Bucket, S3Error};
 
 #[cfg(test)]
 mod tests;

@@ -127,6 +127,8 @@ stable_names! {
         TestUserStore = "user_store.test",
         /// The schema of a tenant's own database was migrated.
         MigrateUserStore = "user_store.migrate",
+        /// A logo was uploaded.
+        UploadLogo = "logo.upload",
         /// A snapshot was downloaded, which has the sealed keys of every tenant.
         SaveSnapshot = "cluster.snapshot",
         /// The leader was asked to step down.

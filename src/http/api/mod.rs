@@ -7,6 +7,7 @@ pub mod me;
 pub mod mfa;
 pub mod oauth2;
 pub mod openapi;
+pub mod pictures;
 pub mod scim;
 pub mod session;
 pub(crate) mod sessions;

@@ -1,16 +1,18 @@
 //! A tenant's branding, beside its real login page and mails.
 
-use axum::body::to_bytes;
+use axum::body::{Bytes, to_bytes};
 use axum::http::{HeaderValue, Method, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_domain::mail::MailKind;
-use hellojohn_service::{AdminTask, Error, WriteCondition};
+use hellojohn_service::audit::Administrator;
+use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use serde_json::{Value, json};
 
 use super::Shown;
 use super::api::segment;
 use super::editor::Editor;
 use super::fields::TENANT;
+use super::form::file_of;
 use super::visit::{Visit, go_to};
 
 /// The operator may have replaced the templates of mails, so they get no script and no origin.
@@ -45,8 +47,23 @@ pub(super) async fn edit(visit: Visit) -> Shown {
         "form": editor.values(&tenant, tenant["revision"].as_u64().unwrap_or(0)),
         "mails": MailKind::ALL.into_iter().map(subject).collect::<Result<Vec<_>, Error>>()?,
         "kind": mail_kind(&visit).as_str(),
+        "takes_logo": visit.app().pictures.is_on(),
     });
     visit.show_again("look", values, problem.as_ref())
+}
+
+pub(super) async fn upload_logo(visit: Visit) -> Shown {
+    if !visit.is_post() {
+        return go_to(&visit.tenant_page("/look"));
+    }
+    let actor = visit.user.as_ref().ok_or_else(|| Error::new(Code::InvalidToken))?.principal.actor();
+    let by = Administrator { actor, rights: visit.rights().clone(), requester: visit.requester.clone() };
+    let file = std::future::ready(Ok(Bytes::from(file_of(visit.value("file")))));
+    let url = visit.app().pictures.upload_logo(&by, &visit.tenant()?, file).await?;
+    visit
+        .send(Method::PUT, &visit.tenant_api(""), &json!({"settings": {"branding": {"logoUrl": url}}}))
+        .await?;
+    go_to(&visit.tenant_page("/look?done=saved"))
 }
 
 /// The hosted login page, without its cookies and with a form that goes nowhere.

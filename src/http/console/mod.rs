@@ -103,6 +103,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants", Never, tenants::list)
         .form("/tenants/{slug}", ToWrite(tenants::changes_access), tenants::settings)
         .form("/tenants/{slug}/look", Never, look::edit)
+        .form("/tenants/{slug}/look/logo", Never, look::upload_logo)
         .page(Get, "/tenants/{slug}/look/login", Administrator, look::login_page)
         .page(Get, "/tenants/{slug}/look/mail", Administrator, look::mail)
         .page(Post, "/tenants/{slug}/test/{id}", Administrator, checks::test)

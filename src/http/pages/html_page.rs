@@ -47,6 +47,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "account_passkeys.html",
     "account_password.html",
     "account_phone.html",
+    "account_picture.html",
     "account_profile.html",
     "account_providers.html",
     "account_security.html",

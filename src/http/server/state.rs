@@ -16,6 +16,7 @@ use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::OAuthService;
 use hellojohn_service::own_account::OwnAccountService;
 use hellojohn_service::people::PeopleService;
+use hellojohn_service::pictures::PictureService;
 use hellojohn_service::user_store::UserStores;
 
 use crate::Edge;
@@ -39,6 +40,8 @@ pub struct AppParts {
     pub own_account: OwnAccountService,
     /// Administration of people's accounts.
     pub people: PeopleService,
+    /// Uploaded pictures and logos.
+    pub pictures: PictureService,
     /// Clients: authorize, redeem, look at and revoke tokens.
     pub oauth: OAuthService,
     /// Sessions of the console.

@@ -19,6 +19,7 @@ mod members;
 pub(super) mod new_documents;
 mod parallel;
 mod pasted_settings;
+mod picture_cleanup;
 mod removed_sources;
 mod revert;
 mod saml_settings;

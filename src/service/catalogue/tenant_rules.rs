@@ -4,6 +4,7 @@
 //! The functions here only check, and name the field that they refuse.
 
 use hellojohn_config::value::net::{Host, Network};
+use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{IssuerMode, SettingsPatch, Tenant, TenantStatus};
 use hellojohn_control::format::APPLICATIONS_FORMAT;
@@ -14,6 +15,7 @@ use percent_encoding::percent_decode_str;
 
 use super::login_settings::{changed, check_directories, check_group_roles, check_tokens};
 use super::tenants::TenantInput;
+use crate::pictures::picture_id;
 use crate::{Code, Error, Result};
 
 /// Settings of this installation that the rules need.
@@ -132,8 +134,11 @@ pub(super) fn check_dsn_is_known_to_all(input: &TenantInput, format: u16) -> Res
 fn check_logo(settings: &SettingsPatch<SecretString>, current: Option<&Tenant>) -> Result<()> {
     let logo = settings.branding.as_set().and_then(|branding| branding.logo_url.as_set());
     let stored = current.and_then(|tenant| tenant.settings.branding.as_ref()?.logo_url.as_ref());
+    // An installation on localhost has no https for its uploads.
+    let is_local_upload =
+        |url: &str| picture_id(url).is_some() && BaseUrl::parse(url).is_ok_and(|url| url.is_loopback());
     match logo {
-        Some(url) if !url.starts_with("https://") && Some(url) != stored => {
+        Some(url) if !url.starts_with("https://") && !is_local_upload(url) && Some(url) != stored => {
             Err(Error::invalid_field("settings.branding.logoUrl", "invalid_url", "must begin with https://"))
         }
         Some(_) | None => Ok(()),

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use data_encoding::BASE64;
 use hellojohn_store::pg::user_export::UserExport;
 
 use super::OwnAccountService;
@@ -25,8 +26,14 @@ impl OwnAccountService {
         // Committed first, so that an export that is abandoned counts too.
         work.commit().await?;
         let (_, mut work) = self.begin(principal).await?;
-        let export = work.export_user(person.user).await?;
+        let mut export = work.export_user(person.user).await?;
         work.commit().await?;
+        if let Some(row) = export.picture_mut()
+            && let Some(id) = row["id"].as_str().and_then(|id| id.parse().ok())
+            && let Some(file) = self.0.pictures.find(&person.tenant, id).await?
+        {
+            row["base64"] = BASE64.encode(&file.content).into();
+        }
         Ok(export)
     }
 }

@@ -9,6 +9,7 @@ mod factor_change;
 mod mfa_setup;
 mod passkeys;
 mod phone;
+mod picture;
 mod profile;
 mod provider_links;
 mod second_factor;
@@ -39,6 +40,7 @@ use crate::delivery::sent_codes::SentCodes;
 use crate::limits::RateLimiter;
 use crate::login::{AccountSettings, LoginService, SocialLogins};
 use crate::passkey_ceremonies::PasskeyCeremonies;
+use crate::pictures::PictureService;
 use crate::second_factors::SecondFactors;
 pub use crate::second_factors::totp::NewTotpSecret;
 use crate::sessions::Sessions;
@@ -58,6 +60,8 @@ pub struct OwnAccountParts {
     pub codes: SentCodes,
     /// Makes the challenge for a new passkey.
     pub passkeys: PasskeyCeremonies,
+    /// Takes and serves pictures.
+    pub pictures: PictureService,
     /// Knows the names of identity providers.
     pub social: Arc<SocialLogins>,
     /// Decides who gets in.

@@ -12,6 +12,7 @@ use crate::account_fields::FieldErrors;
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::person_of;
 use crate::login::BUSY_RETRY;
+use crate::pictures::picture_id;
 use crate::user_store::UserStores;
 use crate::{Code, Error, Principal, Result};
 
@@ -109,11 +110,15 @@ pub(crate) async fn update_account(
         let mut work = stores.begin(tenant).await?;
         let found = work.users().find_by_id(id).await?;
         let Some(mut user) = found else { return Ok((work, None)) };
+        let uploaded = user.picture.as_deref().and_then(picture_id);
         apply(&mut user)?;
         match work.users().update(&user, clock.now()).await {
             Ok(updated_at) => user.updated_at = updated_at,
             Err(store::StoreError::Conflict(_)) => continue,
             Err(error) => return Err(error.into()),
+        }
+        if uploaded.is_some() && uploaded != user.picture.as_deref().and_then(picture_id) {
+            work.delete_picture_of(id).await?;
         }
         return Ok((work, Some(user)));
     }

@@ -29,6 +29,7 @@ pub mod outbox;
 pub mod passkeys;
 pub mod pending_events;
 pub mod phone_numbers;
+pub mod pictures;
 pub mod provider_logins;
 pub mod recovery_codes;
 pub mod refresh_rotation;

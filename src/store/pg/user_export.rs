@@ -68,6 +68,8 @@ const TABLES: &[(&str, &str, &str)] = &[
         OF_USER,
     ),
     ("phone_numbers", "created_at, number, address_verified", OF_USER),
+    ("pictures", "created_at, id, media_type", OF_USER),
+    ("picture_objects", "id", "picture IN (SELECT id FROM pictures WHERE tenant = $1 AND user_id = $2)"),
     ("wrong_proofs", "wrong_proofs, held_until", OF_USER),
     ("trusted_devices", "created_at, expires_at", OF_USER),
     ("known_devices", "seen_at, expires_at", OF_USER),
@@ -88,6 +90,13 @@ pub struct UserExport {
     data: BTreeMap<&'static str, Vec<Value>>,
     /// The tables that have more rows.
     truncated: Vec<&'static str>,
+}
+
+impl UserExport {
+    /// The row of the uploaded picture. It lacks the content, which may be in a bucket.
+    pub fn picture_mut(&mut self) -> Option<&mut Value> {
+        self.data.get_mut("pictures")?.first_mut()
+    }
 }
 
 impl UnitOfWork {

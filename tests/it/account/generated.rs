@@ -10,12 +10,14 @@ use crate::openapi::instances::{Members, Place, instance, places, with, without}
 use crate::openapi::requests::{RequestParameters, TENANT};
 
 /// Operations whose examples are refused, because they need something that no example can have.
-const REFUSED: [(&str, &str); 23] = [
+const REFUSED: [(&str, &str); 25] = [
     ("startSocialLogin", "provider_not_allowed"),
     ("finishSocialLogin", "invalid_login_state"),
     ("exchangeSocialLogin", "invalid_login_code"),
     ("resetPassword", "invalid_mail_token"),
     ("confirmMyEmail", "invalid_mail_token"),
+    ("uploadMyPicture", "pictures_off"),
+    ("uploadLogo", "pictures_off"),
     ("verifyTotp", "mfa_enrolment_not_found"),
     ("answerMfaChallenge", "invalid_mfa_token"),
     ("sendMfaSms", "invalid_mfa_token"),

@@ -35,6 +35,7 @@ mod older_systems;
 mod own;
 mod pages;
 mod path_mode;
+mod pictures;
 mod rbac;
 mod refresh;
 mod refresh_cookie;

@@ -19,9 +19,9 @@ use crate::harness::node::until;
 use crate::harness::postgres::TestDb;
 
 /// Tables whose rows stay on purpose when their tenant is deleted.
-const KEPT: [&str; 2] = ["audit_events", "tenant_lives"];
+const KEPT: [&str; 3] = ["audit_events", "picture_objects", "tenant_lives"];
 /// Tables that are emptied by name. The rows of all others depend on one of these.
-const ROOTS: [&str; 16] = [
+const ROOTS: [&str; 17] = [
     "event_streams",
     "events",
     "pending_events",
@@ -34,6 +34,7 @@ const ROOTS: [&str; 16] = [
     "finished_attempts",
     "logout_outbox",
     "provider_logins",
+    "pictures",
     "form_answers",
     "role_permissions",
     "users",

@@ -30,7 +30,9 @@ const PAGES: [&str; 11] = [
 fn is_left_out(path: &str) -> bool {
     let segments: Vec<&str> = path.split('/').skip(1).collect();
     let is_page = match segments.as_slice() {
-        [""] | ["t", _] | ["t", _, "saml" | "scim" | "setup", ..] | ["__dev", "shutdown"] => true,
+        [""] | ["t", _] | ["t", _, "pictures" | "saml" | "scim" | "setup", ..] | ["__dev", "shutdown"] => {
+            true
+        }
         [page] | ["t", _, page] => PAGES.contains(page),
         ["account", _] | ["t", _, "account", _] | ["t", _, "login", "console"] => true,
         _ => false,

@@ -8,6 +8,7 @@ mod edit;
 mod email;
 mod export;
 mod password;
+mod picture;
 mod profile;
 mod sessions;
 
@@ -34,6 +35,8 @@ pub fn surface() -> Surface<AppState> {
         .route(Verb::Put, "/v1/me", Plane::User, Auth::Owner, edit::edit)
         .route(Verb::Delete, "/v1/me", Plane::User, Auth::Owner, delete::delete)
         .route(Verb::Post, "/v1/me/password", Plane::User, Auth::Owner, password::change)
+        .route(Verb::Put, "/v1/me/picture", Plane::User, Auth::Owner, picture::put)
+        .route(Verb::Delete, "/v1/me/picture", Plane::User, Auth::Owner, picture::delete)
         .route(Verb::Post, "/v1/me/email/confirm", Plane::User, Auth::Owner, email::confirm)
         .route(Verb::Get, "/v1/me/export", Plane::User, Auth::Owner, export::get)
         .route(Verb::Get, "/v1/me/sessions", Plane::User, Auth::Owner, sessions::list)

@@ -15,6 +15,7 @@ mod mfa;
 mod passkeys;
 mod password;
 mod phone;
+mod picture;
 mod profile;
 mod providers;
 mod security;
@@ -43,6 +44,8 @@ pub(super) fn surface() -> Surface<AppState> {
     Surface::new()
         .form_page(tenant_paths!("/account"), show, submit)
         .form_page(tenant_paths!("/account/profile"), profile::show, profile::submit)
+        .public(Verb::Get, tenant_paths!("/account/picture"), PageHandler::plain(picture::show))
+        .public(Verb::Post, tenant_paths!("/account/picture"), PageHandler::plain(picture::submit))
         .form_page(tenant_paths!("/account/email"), email::show, email::submit)
         .form_page(tenant_paths!("/account/password"), password::show, password::submit)
         .form_page(tenant_paths!("/account/security"), security::show, security::submit)
@@ -105,6 +108,7 @@ async fn overview(state: &AppState, page: &AccountPage) -> Result<Value> {
     };
     let pages = [
         ("profile", "about_profile", true),
+        ("picture", "about_picture", state.pictures.is_on()),
         ("address", "about_address", can_verify && state.own_account.owns_address(&page.principal()).await?),
         ("password", "about_password", is_local),
         ("passkeys", "about_passkeys", settings.passkey_domain().is_some()),

@@ -7,7 +7,8 @@ use hellojohn_control::documents::Patch;
 use hellojohn_service::Payload;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
-use hellojohn_service::own_account::{OwnAccountService, ProfilePatch};
+use hellojohn_service::own_account::ProfilePatch;
+use hellojohn_service::pictures::picture_id;
 use hellojohn_texts::{Language, text};
 use minijinja::{Value, context};
 
@@ -15,6 +16,7 @@ use super::account_page::{AccountPage, account_error};
 use crate::ApiResult;
 use crate::pages::keep_language;
 use crate::server::extract::Extracted;
+use crate::server::state::AppState;
 
 const PAGE: &str = "account_profile";
 /// Field names, as in the API, with the text for an invalid value.
@@ -38,12 +40,12 @@ const LANGUAGES: [(&str, &str); 10] = [
     ("pt-BR", "Português (Brasil)"),
 ];
 
-pub(super) async fn show(page: AccountPage) -> ApiResult<Response> {
-    Ok(page.show(PAGE, stored_values(&page))?)
+pub(super) async fn show(State(state): State<AppState>, page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(PAGE, stored_values(&state, &page))?)
 }
 
 pub(super) async fn submit(
-    State(account): State<OwnAccountService>,
+    State(state): State<AppState>,
     Extracted(requester): Extracted<Requester>,
     mut page: AccountPage,
     Extracted(params): Extracted<Params>,
@@ -52,11 +54,11 @@ pub(super) async fn submit(
     let patch = ProfilePatch {
         given_name: field("given_name"),
         family_name: field("family_name"),
-        picture: field("picture"),
+        picture: if picture_page(&state, &page).is_some() { Patch::Keep } else { field("picture") },
         locale: field("locale"),
     };
     let edited = match page.check(&params) {
-        Ok(()) => account.edit_profile(&requester, &page.principal(), patch).await,
+        Ok(()) => state.own_account.edit_profile(&requester, &page.principal(), patch).await,
         Err(error) => Err(error),
     };
     let error = match edited {
@@ -66,7 +68,7 @@ pub(super) async fn submit(
                 page.request = page.request.with_new_profile(user.locale.as_deref());
             }
             page.login.user = user;
-            let mut response = page.show_done(PAGE, stored_values(&page), "saved")?;
+            let mut response = page.show_done(PAGE, stored_values(&state, &page), "saved")?;
             if is_new_language {
                 keep_language(response.headers_mut(), None, page.request.rules.is_https());
             }
@@ -83,17 +85,28 @@ pub(super) async fn submit(
         }
         _ => ([""; 4], account_error(&error)),
     };
-    let typed = values(FIELDS.map(|(name, _)| params.get(name)), wrong);
+    let typed =
+        values(FIELDS.map(|(name, _)| params.get(name)), wrong, picture_page(&state, &page).as_deref());
     Ok(page.show_error(PAGE, typed, error, told)?)
 }
 
-fn stored_values(page: &AccountPage) -> Value {
-    let user = &page.login.user;
-    let fields = [&user.given_name, &user.family_name, &user.picture, &user.locale];
-    values(fields.map(Option::as_deref), [""; 4])
+/// The link that replaces the field for a URL, once the user has uploaded a picture.
+fn picture_page(state: &AppState, page: &AccountPage) -> Option<String> {
+    picture_id(page.login.user.picture.as_deref()?)?;
+    state.pictures.is_on().then(|| page.request.link_to("account/picture"))
 }
 
-fn values([given_name, family_name, picture, locale]: [Option<&str>; 4], wrong: [&str; 4]) -> Value {
+fn stored_values(state: &AppState, page: &AccountPage) -> Value {
+    let user = &page.login.user;
+    let fields = [&user.given_name, &user.family_name, &user.picture, &user.locale];
+    values(fields.map(Option::as_deref), [""; 4], picture_page(state, page).as_deref())
+}
+
+fn values(
+    [given_name, family_name, picture, locale]: [Option<&str>; 4],
+    wrong: [&str; 4],
+    picture_page: Option<&str>,
+) -> Value {
     let own = Language::all().map(|language| (language.tag(), text(language, "own_name")));
     let mut offered: Vec<_> = own.chain(LANGUAGES).collect();
     // A language that is not in the list stays selected.
@@ -107,6 +120,7 @@ fn values([given_name, family_name, picture, locale]: [Option<&str>; 4], wrong: 
         picture => picture.unwrap_or_default(),
         locale => locale.unwrap_or_default(),
         offered,
+        picture_page,
         wrong => context! {
             given_name => wrong_given,
             family_name => wrong_family,

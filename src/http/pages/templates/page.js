@@ -34,6 +34,10 @@ for (const link of all("a[data-hint]")) {
   });
 }
 
+for (const field of all("[data-max]")) {
+  const { max, large } = field.dataset;
+  field.addEventListener("change", () => field.setCustomValidity(field.files[0]?.size > max ? large : ""));
+}
 for (const button of all("button.print")) {
   button.hidden = false;
   button.addEventListener("click", () => print());

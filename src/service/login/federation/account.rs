@@ -216,6 +216,10 @@ impl LoginService {
             return Ok(None);
         }
         if !user.email_verified {
+            // An upload may be that of a stranger who registered the email address.
+            if user.picture.is_some() {
+                work.delete_picture_of(id).await?;
+            }
             describe(&mut user, identity);
         } else if provider.settings.sync_profile {
             follow_names(&mut user, &mut ProviderProfile::default(), &profile_of(identity));

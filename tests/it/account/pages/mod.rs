@@ -20,6 +20,7 @@ mod stay;
 
 use std::collections::BTreeMap;
 
+use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue};
 use url::Url;
 
@@ -106,13 +107,13 @@ impl PageBrowser<'_> {
         method: &str,
         url: Url,
         headers: &[(&'static str, &str)],
-        body: &str,
+        body: &(impl AsRef<[u8]> + ?Sized),
     ) -> VisitedPage {
         let path = match url.query() {
             Some(query) => format!("{}?{query}", url.path()),
             None => url.path().to_owned(),
         };
-        let mut request = call(method, &path, None, body);
+        let mut request = call(method, &path, None, "").map(|_| Body::from(body.as_ref().to_vec()));
         let jar = self.jar.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>();
         let own = [
             ("accept", "text/html"),

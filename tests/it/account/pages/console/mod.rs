@@ -5,6 +5,7 @@ mod documents;
 mod groups;
 mod import;
 mod own_pages;
+mod pictures;
 mod trials;
 
 use hellojohn::boot::{Services, console_service};

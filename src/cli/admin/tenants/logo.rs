@@ -1,0 +1,50 @@
+//! `hellojohn admin tenants set-logo`: uploads a logo and puts it into the tenant's branding.
+
+use std::fs::File;
+use std::io::Read as _;
+use std::path::PathBuf;
+
+use clap::Args;
+use hellojohn_control::Slug;
+use hellojohn_service::pictures::MAX_PICTURE_BYTES;
+use serde_json::json;
+
+use crate::cli::api::Condition;
+use crate::cli::connection::ApiConnection;
+use crate::cli::context::CommandContext;
+use crate::cli::error::CommandError;
+
+#[derive(Debug, Args)]
+pub struct SetLogo {
+    /// Slug of the tenant
+    #[arg(value_parser = Slug::parse)]
+    slug: Slug,
+    /// JPEG, PNG or WebP file of up to 10 MiB
+    #[arg(long, value_name = "IMAGE")]
+    file: PathBuf,
+    #[command(flatten)]
+    connection: ApiConnection,
+}
+
+impl SetLogo {
+    pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
+        let (file, tenant) = (self.read_file()?, super::path(&self.slug));
+        let api = self.connection.authorised(context).await?;
+        let logo = api.post_file(&format!("{tenant}/user-store/logos"), &file).await?;
+        let patch = json!({"settings": {"branding": {"logoUrl": logo.body["url"]}}});
+        super::show(&api.put(&tenant, &patch, Condition::Always).await?, context)
+    }
+
+    fn read_file(&self) -> Result<Vec<u8>, CommandError> {
+        let (mut content, name) = (Vec::new(), self.file.display());
+        File::open(&self.file)
+            .and_then(|file| file.take(MAX_PICTURE_BYTES as u64 + 1).read_to_end(&mut content))
+            .map_err(|error| CommandError::usage(format!("cannot read {name}")).because(error.to_string()))?;
+        if content.len() > MAX_PICTURE_BYTES {
+            return Err(
+                CommandError::usage(format!("{name} has more than 10 MiB")).remedy("scale the image down")
+            );
+        }
+        Ok(content)
+    }
+}

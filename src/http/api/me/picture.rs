@@ -1,0 +1,30 @@
+//! PUT and DELETE /v1/me/picture.
+
+use axum::extract::{Request, State};
+use axum::http::StatusCode;
+use axum::response::Response;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::own_account::OwnAccountService;
+
+use crate::ApiResult;
+use crate::server::extract::{Caller, Extracted, upload};
+
+pub(super) async fn put(
+    State(account): State<OwnAccountService>,
+    Caller(principal): Caller,
+    Extracted(requester): Extracted<Requester>,
+    request: Request,
+) -> ApiResult<Response> {
+    let user =
+        account.upload_picture(&requester, &principal, Box::pin(upload::read_picture(request))).await?;
+    Ok(super::me_response(&user, &principal))
+}
+
+pub(super) async fn delete(
+    State(account): State<OwnAccountService>,
+    Caller(principal): Caller,
+    Extracted(requester): Extracted<Requester>,
+) -> ApiResult<StatusCode> {
+    account.remove_picture(&requester, &principal).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

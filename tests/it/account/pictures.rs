@@ -1,0 +1,204 @@
+//! Uploaded pictures and logos, in PostgreSQL and in a bucket.
+
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::Body;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+use tokio::process::{Child, Command};
+
+use super::import_cli::{ran, serve};
+use super::world::{Choice, ISSUER, TestAnswer, World, call, send, slug, text_of};
+use crate::harness::process::free_port;
+use crate::harness::programs::MINIO;
+
+pub(super) const PHOTO: &[u8] = include_bytes!("../../../src/service/pictures/testdata/turned.jpg");
+const MINE: &str = "/v1/me/picture";
+const LOGOS: &str = "/v1/admin/tenants/acme/user-store/logos";
+const PICTURES: &str = "SELECT count(*) FROM pictures";
+const S3_SECRET: &str = "secret/of+a-test";
+
+fn in_postgres() -> Choice {
+    Choice { env: vec![("PICTURES_STORE", "postgres".to_owned())], ..Choice::default() }
+}
+
+async fn world_with(mut choice: Choice) -> World {
+    choice.env.push(("SERVER_PUBLIC_URL", ISSUER.to_owned()));
+    let world = World::with(choice).await;
+    world.wait_for_newest_format().await;
+    world
+}
+
+async fn upload(router: &Router, path: &str, token: &str, file: &[u8]) -> TestAnswer {
+    let request = call(if path == MINE { "PUT" } else { "POST" }, path, Some(token), "");
+    send(router, request.map(|_| Body::from(file.to_vec()))).await
+}
+
+/// Returns the URL.
+async fn upload_photo(world: &World, token: &str) -> String {
+    let answer = upload(&world.router, MINE, token, PHOTO).await;
+    assert_eq!(answer.status, 200, "{}", answer.text());
+    text_of(&answer.json()["user"], "picture")
+}
+
+async fn fetch(world: &World, url: &str) -> TestAnswer {
+    world.send(call("GET", url.strip_prefix(ISSUER).unwrap(), None, "")).await
+}
+
+#[tokio::test]
+async fn a_picture_is_served_and_exported_until_it_is_removed() {
+    let world = world_with(in_postgres()).await;
+    let ann = world.session("acme", "ann@example.com").await;
+    let (first, url) = (upload_photo(&world, &ann.access).await, upload_photo(&world, &ann.access).await);
+    let served = fetch(&world, &url).await;
+    assert_eq!(served.header("content-type"), Some("image/jpeg"));
+    assert_eq!(served.header("x-content-type-options"), Some("nosniff"));
+    assert_eq!(fetch(&world, &first).await.status, 404);
+    assert_eq!(fetch(&world, &url.replace("/acme/", "/local/")).await.status, 404);
+    assert_eq!(world.get("/userinfo", &ann.access).await.json()["picture"], url);
+    let export = world.get("/v1/me/export", &ann.access).await.json();
+    assert_eq!(export["data"]["pictures"][0]["base64"], STANDARD.encode(&served.body));
+
+    // Another user's link to the picture gives no power over it.
+    let bob = world.session("acme", "bob@example.com").await.access;
+    assert_eq!(world.ask("PUT", "/v1/me", &bob, json!({"picture": url})).await.status, 200);
+    assert_eq!(world.ask("DELETE", MINE, &bob, Value::Null).await.status, 204);
+    assert_eq!(fetch(&world, &url).await.status, 200);
+
+    let (root, user) = (world.root(), format!("/v1/admin/users/{}?tenant_id=acme", ann.claims().sub));
+    for (method, path, token, body) in [
+        ("DELETE", MINE, &ann.access, Value::Null),
+        ("PUT", "/v1/me", &ann.access, json!({"picture": "https://pics.example/ann.png"})),
+        ("PATCH", user.as_str(), &root, json!({"picture": null})),
+        ("DELETE", user.as_str(), &root, Value::Null),
+    ] {
+        upload_photo(&world, &ann.access).await;
+        assert!(world.ask(method, path, token, body).await.status.is_success());
+        assert_eq!(world.count(PICTURES).await, 0, "{method} {path}");
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn uploads_are_limited_in_size_and_number() {
+    let world = world_with(in_postgres()).await;
+    let ann = world.session("acme", "ann@example.com").await.access;
+    // Phones append videos to their photos.
+    let mut file = [PHOTO, &vec![0; (10 << 20) - PHOTO.len()]].concat();
+    assert_eq!(upload(&world.router, MINE, &ann, &file).await.status, 200);
+    file.push(0);
+    assert_eq!(upload(&world.router, MINE, &ann, &file).await.status, 413);
+    for _ in 2..20 {
+        assert_eq!(upload(&world.router, MINE, &ann, b"<svg/>").await.errors(), ["file: unsupported_format"]);
+    }
+    assert_eq!(upload(&world.router, MINE, &ann, PHOTO).await.status, 429);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_command_sets_a_logo_that_outlasts_unused_ones() {
+    let world = world_with(in_postgres()).await;
+    let (root, directory) = (world.root(), tempfile::tempdir().unwrap());
+    std::fs::write(directory.path().join("logo.jpg"), PHOTO).unwrap();
+    let (node, _) = serve(world.router.clone(), &[]).await;
+    let run = ran(
+        &node,
+        directory.path(),
+        "hellojohn admin tenants set-logo acme --file DIR/logo.jpg",
+        Some(&root),
+    )
+    .await;
+    assert_eq!(run.code, 0, "{}", run.err);
+    for _ in 0..13 {
+        world.clock.advance(Duration::from_secs(1));
+        assert_eq!(upload(&world.router, LOGOS, &root, PHOTO).await.status, 201);
+    }
+    assert_eq!(world.count(PICTURES).await, 12);
+    let tenant = world.get("/v1/admin/tenants/acme", &root).await.json();
+    let logo = fetch(&world, &text_of(&tenant["settings"]["branding"], "logoUrl")).await;
+    assert_eq!(logo.header("content-type"), Some("image/png"));
+    world.end().await;
+}
+
+/// MinIO takes a directory for a bucket, and has an entry in it for each object.
+async fn start_minio(programs: &Path, data: &Path) -> (Child, String) {
+    std::fs::create_dir(data.join("pictures")).unwrap();
+    let [api, console] = [free_port(), free_port()].map(|port| format!("127.0.0.1:{port}"));
+    let server = Command::new(programs.join("minio"))
+        .args(["server", "--address", &api, "--console-address", &console])
+        .arg(data)
+        .envs([
+            ("MINIO_ROOT_USER", "root"),
+            ("MINIO_ROOT_PASSWORD", S3_SECRET),
+            ("MINIO_UPDATE", "off"),
+            ("MINIO_BROWSER", "off"),
+        ])
+        .stdout(Stdio::null())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    drop(rustls::crypto::ring::default_provider().install_default());
+    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let health = format!("http://{api}/minio/health/cluster");
+    let ready = async {
+        while !client.get(&health).send().await.is_ok_and(|answer| answer.status() == 200) {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(90), ready).await.unwrap();
+    (server, format!("http://{api}"))
+}
+
+#[tokio::test]
+async fn a_bucket_checks_signatures_and_keeps_only_pictures_in_use() {
+    let Some(programs) = MINIO.find().await else { return };
+    let data = tempfile::tempdir().unwrap();
+    let (_server, endpoint) = start_minio(&programs, data.path()).await;
+    let with_secret = |secret: &str| {
+        let env = [
+            ("PICTURES_STORE", "s3"),
+            ("PICTURES_S3_ENDPOINT", endpoint.as_str()),
+            ("PICTURES_S3_BUCKET", "pictures"),
+            ("PICTURES_S3_ACCESS_KEY_ID", "root"),
+            ("PICTURES_S3_SECRET_ACCESS_KEY", secret),
+        ];
+        Choice { env: env.map(|(name, value)| (name, value.to_owned())).into(), ..Choice::default() }
+    };
+    let objects = || std::fs::read_dir(data.path().join("pictures/acme")).map_or(0, Iterator::count);
+    let world = world_with(with_secret(S3_SECRET)).await;
+    let (state, root) = (&world.state, world.root());
+    let ann = world.session("acme", "ann@example.com").await;
+    upload_photo(&world, &ann.access).await;
+    let url = upload_photo(&world, &ann.access).await;
+    assert_eq!(upload(&world.router, LOGOS, &root, PHOTO).await.status, 201);
+    assert_eq!((world.count("SELECT count(content) FROM pictures").await, objects()), (0, 3));
+
+    let (wrong, router) = world.twin(&with_secret("another secret"));
+    assert_eq!(upload(&router, MINE, &ann.access, PHOTO).await.status, 503);
+    let error = state.catalogue.clean_bucket(&state.stores, &wrong.state.pictures).await.unwrap_err();
+    let cause = error.private_context().unwrap();
+    assert!(cause.contains("403 SignatureDoesNotMatch") && !cause.contains("X-Amz"), "{cause}");
+
+    let objects_after_job = async || {
+        state.catalogue.clean_bucket(&state.stores, &state.pictures).await.unwrap();
+        objects()
+    };
+    assert_eq!(objects_after_job().await, 2);
+    assert!(fetch(&world, &url).await.body.starts_with(&[0xff, 0xd8]));
+    let user = format!("/v1/admin/users/{}?tenant_id=acme", ann.claims().sub);
+    assert!(world.ask("DELETE", &user, &root, Value::Null).await.status.is_success());
+    assert_eq!(objects_after_job().await, 1);
+
+    assert!(world.ask("DELETE", "/v1/admin/tenants/acme", &root, Value::Null).await.status.is_success());
+    let database = state.stores.pools().global().unwrap();
+    while database.erase_deleted_tenant(&slug("acme")).await.unwrap() > 0 {}
+    // The refused upload is due later.
+    assert_eq!(world.sql("UPDATE picture_objects SET keep_until = now() WHERE keep_until > now()").await, 1);
+    assert_eq!(objects_after_job().await, 0);
+    assert_eq!(world.count("SELECT count(*) FROM picture_objects").await, 0);
+    world.end().await;
+}
