@@ -93,11 +93,16 @@ cluster_configure() {
           # What measures a cluster sends all it can from one address.
           echo "RATE_ENABLED=0"
         fi
-      } | with_kept_settings >"$HJ_HOME/node$n.env.new"
+      } | with_kept_settings | with_own_grpc_port "$n" >"$HJ_HOME/node$n.env.new"
     )
     mv "$HJ_HOME/node$n.env.new" "$HJ_HOME/node$n.env"
   done
   ln -sfn "$HJ_BIN" "$HJ_HOME/bin/hellojohn"
+}
+
+# with_own_grpc_port N: the nodes share this machine, so node1 has the port of GRPC_ADDR and the others have the next ones.
+with_own_grpc_port() {
+  awk -F: -v OFS=: -v n="$1" '/^GRPC_ADDR=.*:/ { sub(/[0-9]+/, $NF + n - 1, $NF) } { print }'
 }
 
 # Development certificates: one CA, one certificate a node.

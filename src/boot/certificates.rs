@@ -1,4 +1,4 @@
-//! Certificates that are replaced while the process runs: those of the peer connections and of the public listener.
+//! Certificates that are replaced while the process runs: those of the peer connections and of the listeners.
 //!
 //! The files are read every few seconds. A file that cannot be used, such as a certificate whose key has not been
 //! written yet, is logged once and read again later. The old certificates stay in use meanwhile.
@@ -13,6 +13,7 @@ use hellojohn_config::{Config, Secret};
 use hellojohn_control::Timestamp;
 use hellojohn_http::server::successor;
 
+use super::grpc_tls::GrpcTls;
 use super::tls::ServerTls;
 
 /// How often the files are read.
@@ -27,6 +28,7 @@ pub(super) struct Certificates {
     plane: ControlPlane,
     peers: Option<Box<RaftTls>>,
     server: Option<(Pem, Pem, ServerTls)>,
+    grpc: Option<GrpcTls>,
     state: Mutex<CertificatesInUse>,
 }
 
@@ -41,7 +43,12 @@ struct CertificatesInUse {
 
 impl Certificates {
     /// Those that the configuration names.
-    pub(super) fn new(config: &Config, plane: ControlPlane, server: Option<ServerTls>) -> Self {
+    pub(super) fn new(
+        config: &Config,
+        plane: ControlPlane,
+        server: Option<ServerTls>,
+        grpc: Option<GrpcTls>,
+    ) -> Self {
         let peers = config.cluster.embedded.as_ref().and_then(|embedded| match &embedded.security {
             Security::Tls(tls) => Some(tls.clone()),
             Security::LoopbackPlaintext | Security::AllowedPlaintext => None,
@@ -55,7 +62,7 @@ impl Certificates {
             server: server.as_ref().map(|(cert, key, _)| [cert.text.clone(), key.text.clone()]),
             handed_over: None,
         };
-        Self { plane, peers, server, state: Mutex::new(state) }
+        Self { plane, peers, server, grpc, state: Mutex::new(state) }
     }
 
     /// Reads the files once, and uses what is new.
@@ -64,12 +71,13 @@ impl Certificates {
     /// Why new files are not used; the old certificates stay in use.
     pub(super) async fn look(self: Arc<Self>) -> Result<(), String> {
         let looker = Arc::clone(&self);
-        let (peers, server) =
-            tokio::task::spawn_blocking(move || (looker.renew_peers(), looker.renew_server()))
-                .await
-                .map_err(|error| error.to_string())?;
+        let (peers, server, grpc) = tokio::task::spawn_blocking(move || {
+            (looker.renew_peers(), looker.renew_server(), looker.grpc.as_ref().map_or(Ok(()), GrpcTls::renew))
+        })
+        .await
+        .map_err(|error| error.to_string())?;
         self.mind_the_end().await;
-        peers.and(server)
+        peers.and(server).and(grpc)
     }
 
     fn renew_peers(&self) -> Result<(), String> {
@@ -127,13 +135,13 @@ impl Certificates {
     }
 }
 
-fn reread(setting: &str, pem: &Pem) -> Result<Secret, String> {
+pub(super) fn reread(setting: &str, pem: &Pem) -> Result<Secret, String> {
     pem.source
         .load(pem.kind)
         .map(|pem| pem.text)
         .map_err(|invalid| format!("{setting}: {}; {}", invalid.reason, invalid.remedy))
 }
 
-fn same<const N: usize>(a: &[Secret; N], b: &[Secret; N]) -> bool {
+pub(super) fn same<const N: usize>(a: &[Secret; N], b: &[Secret; N]) -> bool {
     a.iter().zip(b).all(|(a, b)| a.expose() == b.expose())
 }

@@ -10,6 +10,7 @@ use hellojohn_service::limits::RateLimiter;
 use hellojohn_store::migrate::test_connection;
 
 use super::assemble::{blacklist, dsn, hash_params, sealers, templates};
+use super::grpc_tls::GrpcTls;
 use super::services::mail_server;
 use super::tls::ServerTls;
 use super::{BootError, raft};
@@ -27,6 +28,7 @@ pub struct Findings {
 pub fn check(config: &Config, clock: &Arc<dyn Clock>) -> Findings {
     let mut findings = Findings::default();
     findings.attempt(ServerTls::of(config));
+    findings.attempt(GrpcTls::of(config));
     if let Some(Some(peers)) = findings.attempt(raft::identity(config, clock.now())) {
         findings.warnings.extend(peers.expired_authorities().into_iter().map(|expired| {
             format!("RAFT_TLS_CA: a CA certificate in it expired at {expired} and is left out; take it from the file")

@@ -25,7 +25,10 @@ pub enum BootError {
     /// A listener.
     #[error(transparent)]
     Bind(#[from] BindError),
-    /// TLS of the public listener.
+    /// The descriptors that are built in.
+    #[error("gRPC reflection cannot start: {0}; report this as a bug")]
+    Reflection(#[from] hellojohn_http::grpc::ReflectionError),
+    /// TLS of a listener.
     #[error(transparent)]
     Tls(#[from] TlsError),
     /// A master key.

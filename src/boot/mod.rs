@@ -5,6 +5,7 @@ mod certificates;
 pub mod check;
 pub mod error;
 mod forwarding;
+mod grpc_tls;
 pub mod lifecycle;
 pub mod listeners;
 mod node_list;

@@ -10,6 +10,7 @@ use hellojohn_domain::rng::OsRng;
 use hellojohn_http::api::admin;
 use hellojohn_http::api::health::metrics_surface;
 use hellojohn_http::console;
+use hellojohn_http::grpc;
 use hellojohn_http::server::forward::ForwardedRequests;
 use hellojohn_http::server::response_cache::ListenerService;
 use hellojohn_http::server::successor;
@@ -21,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 use super::assemble::{Assembled, ProcessHandles, assemble};
 use super::certificates::Certificates;
 use super::forwarding::Answering;
+use super::grpc_tls::GrpcTls;
 use super::lifecycle::{Exit, Lifecycle};
 use super::listeners::{Limits, Listener, ListenerSettings};
 use super::tls::ServerTls;
@@ -137,11 +139,25 @@ async fn serve(
         }
         None => None,
     };
+    let grpc_tls = GrpcTls::of(&config)?;
+    let grpc = match grpc_listener(&config, grpc_tls.as_ref()) {
+        Some(settings) => Some(Listener::bind(settings).await?),
+        None => None,
+    };
     let assembled = assemble(Arc::clone(&config), &process).await?;
     let started = start(&config, &process, &life, &assembled, public, metrics).and_then(|()| {
+        if let Some(listener) = grpc {
+            let services = &assembled.services;
+            listen(
+                &life,
+                "grpc",
+                listener,
+                grpc::service(&services.edge, &services.state, process.leaving.clone())?,
+            );
+        }
         console.map_or(Ok(()), |listener| start_console(&process, &life, &assembled, listener))
     });
-    let certificates = Certificates::new(&config, assembled.plane.clone(), tls);
+    let certificates = Certificates::new(&config, assembled.plane.clone(), tls, grpc_tls);
     watch_certificates(&process, &life, certificates);
     let follows_nodes = config.cluster.embedded.as_ref().is_some_and(|embedded| embedded.follow_nodes);
     if let Some(reader) = reader.filter(|_| follows_nodes) {
@@ -310,6 +326,11 @@ fn plain_timer(name: &'static str, every: Duration, limit: Duration, process: &P
 fn public_listener(config: &Config, tls: Option<&ServerTls>) -> ListenerSettings {
     let (addr, tls) = (config.server.addr.clone(), tls.map(ServerTls::config));
     ListenerSettings { setting: "SERVER_ADDR", addr, tls, limits: Limits::from_config(&config.http) }
+}
+
+fn grpc_listener(config: &Config, tls: Option<&GrpcTls>) -> Option<ListenerSettings> {
+    let (addr, tls) = (config.grpc.addr.clone()?, tls.map(GrpcTls::config));
+    Some(ListenerSettings { setting: "GRPC_ADDR", addr, tls, limits: Limits::from_config(&config.http) })
 }
 
 fn metrics_listener(config: &Config) -> Option<ListenerSettings> {

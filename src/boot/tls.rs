@@ -1,4 +1,4 @@
-//! TLS of the public listeners (`SERVER_TLS_CERT_FILE`, `SERVER_TLS_KEY_FILE`): rustls with ring.
+//! TLS of the listeners (`SERVER_TLS_*`, `GRPC_TLS_*`): rustls with ring.
 
 use std::sync::Arc;
 
@@ -8,34 +8,39 @@ use rustls::ServerConfig;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::server::{ClientHello, ResolvesServerCert};
+use rustls::server::danger::ClientCertVerifier;
+use rustls::server::{ClientHello, NoServerSessionStorage, ResolvesServerCert, WebPkiClientVerifier};
 use rustls::sign::CertifiedKey;
 
 use super::BootError;
 
-/// Why the listener cannot speak TLS. Names the setting and the remedy.
+/// Why the listener cannot speak TLS. Names the setting and the remedy. The first field is the prefix of the settings.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// The certificates cannot be decoded.
-    #[error("SERVER_TLS_CERT_FILE: damaged PEM; give the certificate and its chain in PEM form")]
-    Certificates,
+    #[error("{0}_TLS_CERT_FILE: damaged PEM; give the certificate and its chain in PEM form")]
+    Certificates(&'static str),
     /// The key cannot be decoded.
-    #[error("SERVER_TLS_KEY_FILE: damaged PEM; give the unencrypted private key in PEM form")]
-    Key,
+    #[error("{0}_TLS_KEY_FILE: damaged PEM; give the unencrypted private key in PEM form")]
+    Key(&'static str),
     /// The key is that of a later certificate in the file.
     #[error(
-        "SERVER_TLS_CERT_FILE: certificate {0} is that of SERVER_TLS_KEY_FILE; put it first, and each issuer behind what \
+        "{0}_TLS_CERT_FILE: certificate {1} is that of {0}_TLS_KEY_FILE; put it first, and each issuer behind what \
          it issued"
     )]
-    Order(usize),
+    Order(&'static str, usize),
     /// Certificate and key do not fit, or are of a kind that is not supported.
-    #[error("SERVER_TLS_CERT_FILE and SERVER_TLS_KEY_FILE do not make a usable pair: {0}")]
-    Pair(#[from] rustls::Error),
+    #[error("{0}_TLS_CERT_FILE and {0}_TLS_KEY_FILE do not make a usable pair: {1}")]
+    Pair(&'static str, #[source] rustls::Error),
+    /// The CAs for mutual TLS cannot be decoded.
+    #[error("GRPC_TLS_CLIENT_CA_FILE: damaged certificate; give the callers' CA certificates in PEM form")]
+    ClientCa,
 }
 
 /// TLS of a listener, whose certificate can be replaced.
 #[derive(Debug, Clone)]
 pub struct ServerTls {
+    prefix: &'static str,
     config: Arc<ServerConfig>,
     current: Arc<Current>,
 }
@@ -59,14 +64,32 @@ impl ServerTls {
 
     /// TLS with this certificate chain and its key.
     pub fn new(certificates: &Secret, key: &Secret) -> Result<Self, TlsError> {
+        Self::with_verifier("SERVER", certificates, key, WebPkiClientVerifier::no_client_auth())
+    }
+
+    /// As [`Self::new`], with a check of the callers' certificates. Errors name the settings with this prefix.
+    pub(super) fn with_verifier(
+        prefix: &'static str,
+        certificates: &Secret,
+        key: &Secret,
+        verifier: Arc<dyn ClientCertVerifier>,
+    ) -> Result<Self, TlsError> {
+        let is_mutual = verifier.offer_client_auth();
         let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let current = Arc::new(Current(ArcSwap::from_pointee(certified(&provider, certificates, key)?)));
+        let current =
+            Arc::new(Current(ArcSwap::from_pointee(certified(prefix, &provider, certificates, key)?)));
         let mut config = ServerConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()?
-            .with_no_client_auth()
+            .with_safe_default_protocol_versions()
+            .map_err(|error| TlsError::Pair(prefix, error))?
+            .with_client_cert_verifier(verifier)
             .with_cert_resolver(Arc::clone(&current) as _);
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-        Ok(Self { config: Arc::new(config), current })
+        if is_mutual {
+            // A resumed session shows no certificate, so it would outlive its CA.
+            config.session_storage = Arc::new(NoServerSessionStorage {});
+            config.send_tls13_tickets = 0;
+        }
+        Ok(Self { prefix, config: Arc::new(config), current })
     }
 
     /// For a listener.
@@ -76,26 +99,29 @@ impl ServerTls {
 
     /// Uses this certificate for new connections; on an error the old one stays.
     pub fn renew(&self, certificates: &Secret, key: &Secret) -> Result<(), TlsError> {
-        let new = certified(self.config.crypto_provider(), certificates, key)?;
+        let new = certified(self.prefix, self.config.crypto_provider(), certificates, key)?;
         self.current.0.store(Arc::new(new));
         Ok(())
     }
 }
 
 fn certified(
+    prefix: &'static str,
     provider: &CryptoProvider,
     certificates: &Secret,
     key: &Secret,
 ) -> Result<CertifiedKey, TlsError> {
     let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(certificates.expose_bytes())
         .collect::<Result<_, _>>()
-        .map_err(|_| TlsError::Certificates)?;
-    let key = PrivateKeyDer::from_pem_slice(key.expose_bytes()).map_err(|_| TlsError::Key)?;
+        .map_err(|_| TlsError::Certificates(prefix))?;
+    let key = PrivateKeyDer::from_pem_slice(key.expose_bytes()).map_err(|_| TlsError::Key(prefix))?;
     let certified = |chain: Vec<_>| CertifiedKey::from_der(chain, key.clone_key(), provider);
     certified(chain.clone()).map_err(|error| {
         // RFC 8446 section 4.4.2: the certificate of the server comes first.
         let place = chain.into_iter().position(|one| certified(vec![one]).is_ok());
-        place.filter(|place| *place > 0).map_or(TlsError::Pair(error), |place| TlsError::Order(place + 1))
+        place
+            .filter(|place| *place > 0)
+            .map_or(TlsError::Pair(prefix, error), |place| TlsError::Order(prefix, place + 1))
     })
 }
 

@@ -63,6 +63,7 @@ pub(super) fn failed(error: &BootError) -> CommandError {
         | BootError::RaftAddr { .. } => ExitKind::Usage,
         BootError::Runtime(_)
         | BootError::Metrics(_)
+        | BootError::Reflection(_)
         | BootError::HashPool(_)
         | BootError::Raft(_)
         | BootError::RaftTask(_)

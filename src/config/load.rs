@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use super::cluster::ClusterSettings;
 use super::error::{ConfigError, ConfigErrors, ErrorKind, Warning};
+use super::grpc::GrpcConfig;
 use super::layers::{Flag, Resolved, Source};
 use super::pictures::PicturesConfig;
 use super::section_reader::SectionReader;
@@ -127,6 +128,8 @@ pub struct Config {
     pub audit: AuditConfig,
     /// The console.
     pub console: ConsoleConfig,
+    /// The gRPC listener.
+    pub grpc: GrpcConfig,
     /// Logs and metrics.
     pub observability: ObservabilityConfig,
     /// Switches.
@@ -221,6 +224,7 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
     let cluster = ClusterSettings::read(intake);
     let admin = AdminConfig::read(intake);
     let mut console = ConsoleConfig::read(intake);
+    let grpc = GrpcConfig::read(intake);
     let register = RegisterConfig::read(intake);
     let auth = AuthConfig::read(intake);
     let oauth = OAuthConfig::read(intake);
@@ -294,6 +298,9 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
     if let Some((http, cluster)) = http.as_ref().zip(cluster.as_ref()) {
         http.validate(cluster.write_timeout, intake);
     }
+    if let Some((grpc, server)) = grpc.as_ref().zip(server.as_ref()) {
+        grpc.validate(server, intake);
+    }
     if let Some((console, server)) = console.as_mut().zip(server.as_ref()) {
         console.complete(server, intake);
     }
@@ -326,6 +333,7 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
         http: http?,
         audit: audit?,
         console: console?,
+        grpc: grpc?,
         observability: observability?,
         flags: flags?,
     })

@@ -1,6 +1,7 @@
 //! The one table of all settings, in the order of the documentation.
 
 use super::cluster::ClusterSettings;
+use super::grpc::GrpcConfig;
 use super::pictures::PicturesConfig;
 use super::setting::Setting;
 use super::{
@@ -23,6 +24,7 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = &[
     ("Cluster: three nodes with embedded Raft. Lists take ',' and ';'.", ClusterSettings::SETTINGS),
     ("Administrators.", AdminConfig::SETTINGS),
     ("The console.", ConsoleConfig::SETTINGS),
+    ("The gRPC listener.", GrpcConfig::SETTINGS),
     ("Self-registration.", RegisterConfig::SETTINGS),
     ("Lockout, email links and browser sessions.", AuthConfig::SETTINGS),
     ("OAuth and OpenID Connect.", OAuthConfig::SETTINGS),

@@ -146,15 +146,15 @@ fn unknown_yaml_keys_are_refused_with_a_suggestion() {
     assert_eq!(
         refusal(&with_yaml(text)),
         "config.yaml: server.adress: is not a setting; the keys of server are: addr, public_url, tls_cert_file, \
-         tls_key_file, cors_allowed_origins, ui_public_origin, trusted_proxies, outbound_networks, directory_networks\n\
+         tls_key_file, cors_allowed_origins, ui_public_origin, trusted_proxies, https_only, outbound_networks, directory_networks\n\
          config.yaml: server.adr: is not a setting; did you mean server.addr?\n\
-         config.yaml: ldap: is not a setting; the sections are: server, jwt, keys, storage, control_plane, cluster, admin, console, register, auth, oauth, \
+         config.yaml: ldap: is not a setting; the sections are: server, jwt, keys, storage, control_plane, cluster, admin, console, grpc, register, auth, oauth, \
          social, email, smtp, pictures, password, argon2, cache, rate, http, audit, observability, flags\n\
          config.yaml: server.addr (SERVER_ADDR): is not a setting; write 'addr' indented under 'server:'\n\
          config.yaml: SERVER_ADDR: is not a setting; did you mean server.addr?\n\
          config.yaml: cluter: is not a setting; did you mean cluster?\n\
          config.yaml: has a key that is not a text; remove it\n\
-         config.yaml: a\\nb: is not a setting; the sections are: server, jwt, keys, storage, control_plane, cluster, admin, console, register, auth, oauth, \
+         config.yaml: a\\nb: is not a setting; the sections are: server, jwt, keys, storage, control_plane, cluster, admin, console, grpc, register, auth, oauth, \
          social, email, smtp, pictures, password, argon2, cache, rate, http, audit, observability, flags\n\
          config.yaml: jwt: is a section, not a value; indent its keys under it\n"
     );
@@ -252,7 +252,7 @@ fn bad_flags_are_refused_and_secrets_on_the_command_line_are_told() {
     assert_eq!(
         refusal(&unknown),
         "flag: server.port: is not a setting; the keys of server are: addr, public_url, \
-         tls_cert_file, tls_key_file, cors_allowed_origins, ui_public_origin, trusted_proxies, outbound_networks, directory_networks\n"
+         tls_cert_file, tls_key_file, cors_allowed_origins, ui_public_origin, trusted_proxies, https_only, outbound_networks, directory_networks\n"
     );
     let secret = Inputs { flags: flags(&[&format!("storage.dsn={DSN}")]), ..inputs(&[]) };
     assert!(load(&secret).unwrap().warnings.iter().any(|warning| warning.text.contains("process list")));
@@ -282,6 +282,7 @@ fn contradictions_and_foreign_values_are_refused() {
             vec![("ARGON2_MEMORY_KIB", "8")],
             "argon2.memory_kib (ARGON2_MEMORY_KIB): 8 KiB are too little for 2 lanes",
         ),
+        (vec![("GRPC_ADDR", ":8080")], "grpc.addr (GRPC_ADDR): is the address of the public"),
         (
             vec![("METRICS_ADDR", ":8080")],
             "observability.metrics_addr (METRICS_ADDR): is the address of the public",

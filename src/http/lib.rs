@@ -2,6 +2,7 @@
 
 pub mod api;
 pub mod console;
+pub mod grpc;
 pub mod pages;
 pub mod server;
 

@@ -67,6 +67,19 @@ impl<'a> RightsClaims<'a> {
         self.claims.values().any(|claim| claim.source == source)
     }
 
+    /// The token's list that is made of this. It is empty if no scope gives it, and `None` if it did not fit into the token.
+    pub(crate) fn list_in<'t>(
+        &self,
+        in_access_token: &'t Map<String, Value>,
+        source: &ClaimSource,
+    ) -> Option<&'t [Value]> {
+        if !self.need(source) {
+            return Some(&[]);
+        }
+        let mut claims = self.claims.iter().filter(|(_, claim)| claim.source == source);
+        claims.find_map(|(name, _)| in_access_token.get(*name)?.as_array()).map(Vec::as_slice)
+    }
+
     /// The claims for an access token. Somebody without roles has an empty list: some applications refuse a person
     /// without the claim.
     pub(crate) fn of_access_token(&self, user: &User, rights: &RoleClaims) -> Map<String, Value> {

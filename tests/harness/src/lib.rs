@@ -5,6 +5,7 @@
 pub mod bad_disk;
 pub mod client;
 pub mod cluster;
+pub mod grpc;
 pub mod process;
 pub mod saml_provider;
 pub mod totp;

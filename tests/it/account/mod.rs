@@ -17,6 +17,7 @@ mod events;
 mod explain;
 mod export;
 mod generated;
+mod grpc;
 mod https_only;
 mod import;
 mod import_cli;

@@ -2,7 +2,8 @@
 
 use axum::Json;
 use axum::extract::{Request, State};
-use hellojohn_service::oauth::{Introspection, IntrospectionCaller, OAuthService};
+use axum::http::HeaderMap;
+use hellojohn_service::oauth::{Introspection, IntrospectionCaller, OAuthService, Params};
 use hellojohn_service::{Code, Error};
 
 use super::token::{error_of_client, tenant_hint};
@@ -15,6 +16,20 @@ pub(super) fn missing_token() -> Error {
     Error::bad_input(Code::InvalidParameter, detail)
 }
 
+/// The operator, or a client whose credentials are still to be checked.
+pub(crate) fn read_caller(
+    oauth: &OAuthService,
+    headers: &HeaderMap,
+    params: &Params,
+) -> Result<IntrospectionCaller, Error> {
+    let presented = client_credentials::read_client(headers, params)?;
+    Ok(if oauth.is_operator(&presented) {
+        IntrospectionCaller::Operator
+    } else {
+        IntrospectionCaller::Client(Box::new(presented))
+    })
+}
+
 pub(super) async fn introspect(
     State(oauth): State<OAuthService>,
     PathTenant(path): PathTenant,
@@ -23,12 +38,7 @@ pub(super) async fn introspect(
     let (headers, params) = parameters::read_form(request).await?;
     let whereabouts = tenant_hint(path, &params);
     let told = async {
-        let presented = client_credentials::read_client(&headers, &params)?;
-        let introspector = if oauth.is_operator(&presented) {
-            IntrospectionCaller::Operator
-        } else {
-            IntrospectionCaller::Client(Box::new(presented))
-        };
+        let introspector = read_caller(&oauth, &headers, &params)?;
         let token = params.get("token").ok_or_else(missing_token)?;
         oauth.introspect(&whereabouts, &introspector, token).await
     };

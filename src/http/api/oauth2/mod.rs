@@ -10,8 +10,9 @@ mod token;
 mod userinfo;
 
 pub(crate) use authorize::{client_response, outcome_response, told};
+pub(crate) use introspect::read_caller;
 pub(crate) use parameters::parse_query;
-pub(crate) use token::tenant_hint;
+pub(crate) use token::{error_of_client, tenant_hint};
 
 use crate::server::router::tenant_paths;
 use crate::server::state::AppState;

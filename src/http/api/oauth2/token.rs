@@ -53,7 +53,7 @@ pub(super) async fn token(
 }
 
 /// The error, as that of the client that calls itself the sender.
-pub(super) fn error_of_client(
+pub(crate) fn error_of_client(
     oauth: &OAuthService,
     headers: &HeaderMap,
     params: &Params,

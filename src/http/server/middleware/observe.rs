@@ -49,10 +49,10 @@ pub(crate) struct Observed<'a> {
     method: &'static str,
     started: Instant,
     ip: IpAddr,
-    request_id: RequestId,
     correlation_id: Option<RequestId>,
+    pub(crate) request_id: RequestId,
     trace: Option<TraceContext>,
-    span: Span,
+    pub(crate) span: Span,
 }
 
 impl<'a> Observed<'a> {

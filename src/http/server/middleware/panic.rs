@@ -10,7 +10,7 @@ use hellojohn_service::Error;
 use crate::server::error::ApiError;
 
 // Not an `async fn`, which would reserve space for the future twice.
-pub(super) fn catch(answer: impl Future<Output = Response>) -> impl Future<Output = Response> {
+pub(crate) fn catch(answer: impl Future<Output = Response>) -> impl Future<Output = Response> {
     AssertUnwindSafe(answer).catch_unwind().map(|caught| {
         caught.unwrap_or_else(|payload| {
             let context = format!("a handler panicked: {}", text_of(payload.as_ref()));

@@ -25,7 +25,7 @@ pub(crate) struct Refusals(Mutex<BTreeSet<(Slug, ClientId)>>);
 
 impl Refusals {
     /// Logs and counts a refused request. Faults of this server have the same line as everywhere.
-    pub(super) fn report(&self, refused: &ApiError) {
+    pub(crate) fn report(&self, refused: &ApiError) {
         let (error, client) = (refused.service(), refused.client());
         let name = oauth::error_of(error.code()).1;
         let (tenant, label) = self.labels(client);

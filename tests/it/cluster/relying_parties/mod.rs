@@ -6,6 +6,7 @@
 
 mod fixture;
 mod generated_clients;
+mod grpc;
 mod guide;
 mod node;
 mod paseto;

@@ -1,0 +1,157 @@
+//! Tells a service the roles and permissions of a token or of a user.
+
+use std::collections::BTreeSet;
+
+use hellojohn_control::documents::ClaimSource;
+use hellojohn_control::{ScopeName, Slug};
+use hellojohn_domain::held_roles::visible_roles;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
+use serde_json::Value;
+
+use super::{ClientProof, Introspection, IntrospectionCaller, OAuthService, PresentedClient, TenantHint};
+use crate::access::{check_status, check_tenant};
+use crate::tokens::rights_claims::RightsClaims;
+use crate::{AdminRights, AdminTask, Code, Error, Result};
+
+/// What an access token may do.
+#[derive(Debug, Default)]
+pub struct TokenRights {
+    /// The roles that the token's client receives.
+    pub roles: Vec<String>,
+    /// Whether the token has the permission that was asked for.
+    pub allowed: bool,
+}
+
+/// What a user may do, ordered by name.
+#[derive(Debug, Default)]
+pub struct UserRights {
+    /// The roles and groups, with the roles that the groups include.
+    pub roles: Vec<String>,
+    /// The permissions of these roles.
+    pub permissions: Vec<String>,
+}
+
+impl OAuthService {
+    /// Introspects an access token, and finds its rights. `None` if it is not active.
+    ///
+    /// # Errors
+    /// As [`Self::introspect`].
+    pub async fn verify_token(
+        &self,
+        hint: &TenantHint,
+        caller: &IntrospectionCaller,
+        token: &str,
+        permission: Option<&str>,
+    ) -> Result<Option<(Introspection, TokenRights)>> {
+        let token = self.introspect(hint, caller, token).await?;
+        // A refresh token has no type. The caller would take it for an access token.
+        if !token.active || token.token_type.is_none() {
+            return Ok(None);
+        }
+        let rights = self.read_token_rights(&token, permission).await?;
+        Ok(Some((token, rights)))
+    }
+
+    /// Finds claims by their source, because a claim with the name `roles` can be made of a user's attribute.
+    async fn read_token_rights(
+        &self,
+        token: &Introspection,
+        permission: Option<&str>,
+    ) -> Result<TokenRights> {
+        let view = self.0.plane.view();
+        let entry = token.tid.as_deref().and_then(|tid| view.tenant(&Slug::parse(tid).ok()?));
+        let client = entry.zip(token.client_id.as_deref()).and_then(|(entry, id)| entry.clients.get(id));
+        // Without a session the subject is a client, whose name can look like the id of a user.
+        let user = token.sid.as_ref().and(token.sub.as_deref()).and_then(|sub| sub.parse::<UserId>().ok());
+        let (Some(entry), Some(client), Some(user)) = (entry, client, user) else {
+            return Ok(TokenRights::default());
+        };
+        let scope = token.scope.as_deref().unwrap_or_default();
+        let scope: Vec<ScopeName> = scope.split(' ').filter_map(|name| ScopeName::parse(name).ok()).collect();
+        let claims = RightsClaims::of(entry, client, &scope);
+        let roles: Option<Vec<String>> = claims
+            .list_in(&token.rights, &ClaimSource::Roles)
+            .map(|roles| roles.iter().filter_map(Value::as_str).map(str::to_owned).collect());
+        let allowed = match permission {
+            Some(_) => claims
+                .list_in(&token.rights, &ClaimSource::Permissions)
+                .map(|held| held.iter().any(|held| held.as_str() == permission)),
+            None => Some(false),
+        };
+        let (lacks_roles, lacks_permissions) = (roles.is_none(), allowed.is_none());
+        let mut rights =
+            TokenRights { roles: roles.unwrap_or_default(), allowed: allowed.unwrap_or_default() };
+        if !lacks_roles && !lacks_permissions {
+            return Ok(rights);
+        }
+        // Boxed, because few tokens need it and every call would reserve its space.
+        Box::pin(async {
+            let mut work = self.0.stores.read(&entry.tenant).await?;
+            let held = work.roles().held(user).await?;
+            let roles = held.of_session(&entry.tenant, &token.amr);
+            if lacks_roles {
+                rights.roles = without_reserved(visible_roles(&roles, &entry.tenant, client));
+            }
+            if lacks_permissions {
+                let permissions = read_permissions(&mut work, &roles).await?;
+                rights.allowed = permissions.iter().any(|held| Some(held.as_str()) == permission);
+            }
+            Ok::<_, Error>(rights)
+        })
+        .await
+    }
+
+    /// The rights that a user has now. A disabled or locked user has none.
+    ///
+    /// # Errors
+    /// `invalid_client`; `forbidden` for a client that is no service account; `tenant_not_found`, `tenant_suspended`,
+    /// `user_not_found`, `storage_unavailable`.
+    pub async fn read_user_rights(
+        &self,
+        caller: &IntrospectionCaller,
+        tenant: &Slug,
+        id: UserId,
+    ) -> Result<UserRights> {
+        if let IntrospectionCaller::Client(presented) = caller {
+            self.check_service_account(presented, tenant).await?;
+        }
+        let view = self.0.plane.view();
+        let tenant = &view.tenant(tenant).ok_or(Code::TenantNotFound)?.tenant;
+        check_tenant(tenant).map_err(|_| Code::TenantSuspended)?;
+        let mut work = self.0.stores.read(tenant).await?;
+        let user = work.users().find_by_id(id).await?.ok_or(Code::UserNotFound)?;
+        if check_status(&user).is_err() {
+            return Ok(UserRights::default());
+        }
+        let held = work.roles().held(id).await?;
+        let roles = held.of_account(tenant);
+        let permissions = read_permissions(&mut work, &roles).await?;
+        let roles = without_reserved(roles.iter().filter_map(|name| Role::parse(name).ok()));
+        Ok(UserRights { roles, permissions })
+    }
+
+    /// Looks for the client in this tenant alone, so it learns nothing about other tenants.
+    async fn check_service_account(&self, presented: &PresentedClient, tenant: &Slug) -> Result<()> {
+        let hint = TenantHint { path: Some(tenant.clone()), ..TenantHint::default() };
+        let role = self.authenticate_client(&hint, presented).await?.client.admin_role;
+        let counts = !matches!(presented.proof, ClientProof::None) && !self.0.access.is_admin_tenant(tenant);
+        let role = role.filter(|_| counts).ok_or_else(|| {
+            Error::new(Code::Forbidden).detail("the client is no service account: give it an admin_role")
+        })?;
+        AdminRights::Tenant(tenant.clone(), vec![role]).check_task(AdminTask::FindPeople)
+    }
+}
+
+/// All of them, because a service would take a shortened list for the whole one.
+async fn read_permissions(work: &mut UnitOfWork, roles: &BTreeSet<&str>) -> Result<Vec<String>> {
+    let roles: Vec<&str> = roles.iter().copied().collect();
+    let permissions = work.roles().permissions_of(&roles, usize::MAX).await?;
+    Ok(permissions.into_iter().map(String::from).collect())
+}
+
+/// Applications receive no `sys:` role.
+fn without_reserved(roles: impl IntoIterator<Item = Role>) -> Vec<String> {
+    roles.into_iter().filter(|role| !role.is_system()).map(String::from).collect()
+}
