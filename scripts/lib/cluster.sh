@@ -126,6 +126,15 @@ hj() {
 
 admin_password() { sed -n "s/^HELLOJOHN_PASSWORD='\(.*\)'$/\1/p" "$HJ_HOME/env"; }
 
+# Hundredths of a second of processor time that these processes and their children have taken.
+ticks() {
+  local pid child
+  for pid in "$@"; do
+    cat "/proc/$pid/stat"
+    for child in $(pgrep -P "$pid"); do cat "/proc/$child/stat" 2>/dev/null || true; done
+  done | awk -v hz="$(getconf CLK_TCK)" '{sub(/^.*\) /, ""); sum += $12 + $13 + $14 + $15} END {printf "%.0f", sum * 100 / hz}'
+}
+
 node_pid() { cat "$HJ_HOME/run/node$1.pid" 2>/dev/null; }
 
 # True when the process of the pid file is there and is a hellojohn: a process id can be another's by now.
