@@ -15,6 +15,14 @@ http:
       tls: {}
       middlewares: [hellojohn-retry]
       service: hellojohn-keys
+    # Remove this router unless the nodes have GRPC_ADDR=:50051, because each failed check is logged.
+    hellojohn-grpc:
+      rule: Host(`login.example.net`) && (PathPrefix(`/auth.IdentityService/`) || PathPrefix(`/grpc.`))
+      priority: 2
+      entryPoints: [websecure]
+      tls: {}
+      middlewares: [hellojohn-retry]
+      service: hellojohn-grpc
     # /metrics and /readyz are for the monitoring, which asks the nodes.
     hellojohn:
       rule: Host(`login.example.net`) && !Path(`/metrics`) && !Path(`/readyz`)
@@ -39,6 +47,14 @@ http:
           - url: http://192.0.2.3:8080
         serversTransport: hellojohn
         healthCheck: {path: /.well-known/jwks.json, interval: 1s, timeout: 2s}
+    hellojohn-grpc:
+      loadBalancer:
+        servers:
+          - url: h2c://192.0.2.1:50051
+          - url: h2c://192.0.2.2:50051
+          - url: h2c://192.0.2.3:50051
+        serversTransport: hellojohn
+        healthCheck: {mode: grpc, interval: 1s, timeout: 2s}
     # People and administrators: any node that is ready.
     hellojohn:
       loadBalancer:

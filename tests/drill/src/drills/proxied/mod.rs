@@ -2,6 +2,7 @@
 
 mod curl;
 mod outside;
+mod protocols;
 pub(super) mod proxies;
 mod stand_ins;
 mod traffic;
@@ -49,6 +50,9 @@ pub(super) fn prepare(setup: &mut Setup, proxy: &Proxy) -> Result<(), String> {
     setup.settings.set("TRUSTED_PROXIES", address);
     setup.settings.set("SERVER_PUBLIC_URL", &format!("https://{}:{PORT}", proxies::HOST));
     setup.settings.set("HTTP_SHUTDOWN_DELAY", DELAY);
+    for node in 0..NODES {
+        setup.settings.set_own(node, "GRPC_ADDR", &protocols::grpc_address(setup.place, node));
+    }
     if proxy.nodes_forward {
         setup.settings.set("CLUSTER_WRITE_MODE", "forward");
     }
@@ -66,6 +70,7 @@ pub(super) fn behind<'a>(run: &'a mut DrillRun, proxy: &'a Proxy) -> LocalBoxFut
         curl.until("/openapi.json", 200).await?;
         outside::monitoring_is_hidden(run, &curl).await?;
         outside::address_is_true(run, &curl).await?;
+        protocols::grpc_arrives(run, &curl).await?;
         // HAProxy takes every node for the leader until it has asked.
         sleep(PAUSE).await;
         run.mark();

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use super::protocols::grpc_address;
+use crate::net::{NODES, NodePlacement};
 use crate::run::DrillRun;
 use hellojohn_harness::cluster::output;
 use hellojohn_harness::process::NodeProcess;
@@ -127,7 +129,7 @@ impl Proxy {
         write(&directory.join("hellojohn-key.pem"), &key)?;
         let here = directory.display().to_string();
         let fill = |text: &str| text.replace("{directory}", &here).replace("{port}", &port.to_string());
-        for (name, text) in self.files_before(nodes)? {
+        for (name, text) in self.files_before(nodes, run.cluster.net.place())? {
             write(&directory.join(name), &fill(&text))?;
         }
         let mut command = Command::new(self.find()?);
@@ -139,11 +141,17 @@ impl Proxy {
     }
 
     /// The files as they ship, but for addresses and paths.
-    fn files_before(&self, nodes: &[String]) -> Result<Vec<(&'static str, String)>, String> {
+    fn files_before(
+        &self,
+        nodes: &[String],
+        place: NodePlacement,
+    ) -> Result<Vec<(&'static str, String)>, String> {
         let mut files: Vec<_> = self.files.iter().map(|(name, text)| (*name, (*text).to_owned())).collect();
         let places = self.places.iter().map(|(shipped, ours)| ((*shipped).to_owned(), *ours));
         let nodes = nodes.iter().zip(1..).map(|(ours, node)| (format!("192.0.2.{node}:8080"), ours.as_str()));
-        for (shipped, ours) in places.chain(nodes) {
+        let grpc: Vec<String> = (0..NODES).map(|node| grpc_address(place, node)).collect();
+        let grpc = grpc.iter().zip(1..).map(|(ours, node)| (format!("192.0.2.{node}:50051"), ours.as_str()));
+        for (shipped, ours) in places.chain(nodes).chain(grpc) {
             if !files.iter().any(|(_, text)| text.contains(&shipped)) {
                 return Err(format!("deployments/{} has no {shipped} any more", self.program));
             }
@@ -171,7 +179,7 @@ pub(super) fn read(path: &Path) -> Result<String, String> {
     std::fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-fn write(path: &Path, text: &str) -> Result<(), String> {
+pub(super) fn write(path: &Path, text: &str) -> Result<(), String> {
     std::fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
 }
 
@@ -183,7 +191,7 @@ mod tests {
     fn every_address_and_path_of_the_shipped_files_is_replaced() {
         let nodes = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"].map(str::to_owned);
         for proxy in [HAPROXY, TRAEFIK, CADDY, NGINX] {
-            for (name, text) in proxy.files_before(&nodes).unwrap() {
+            for (name, text) in proxy.files_before(&nodes, NodePlacement::Loopback).unwrap() {
                 for shipped in ["192.0.2.", "example.net", "443", "/etc/", "/run/", "/var/"] {
                     assert!(!text.contains(shipped), "{name} still has {shipped}");
                 }

@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
 use super::curl::{Curl, NOTICED, Request};
+use super::protocols;
 use super::proxies::Proxy;
 use crate::net::NODES;
 use crate::run::DrillRun;
@@ -19,6 +21,15 @@ const PEOPLE: &str = "/v1/x";
 const ADMINISTRATORS: &str = "/v1/admin/x";
 /// A stand-in dies under a request with this query.
 const DIE: &str = "?die";
+pub(super) const LONG_POLL: &str = "/v1/admin/events";
+pub(super) const WEBSOCKET: &str = "/v1/me/events";
+/// A second more than a node is silent at these paths.
+const SILENCE: Duration = Duration::from_secs(26);
+/// A frame of RFC 6455.
+pub(super) const PING: [u8; 2] = [0x89, 0];
+/// For the key of RFC 6455 section 1.3.
+const UPGRADED: &str = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\
+    Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n";
 const WRITES: [&[&str]; 3] = [&["-X", "POST", "-d", "x"], &["-X", "PUT", "-d", "x"], &["-X", "DELETE"]];
 /// So many requests in a row reach every node that the proxy uses.
 const ROUND: usize = 3 * NODES;
@@ -48,6 +59,7 @@ pub(super) async fn check(run: &mut DrillRun, proxy: &Proxy) -> Result<(), Strin
     let mut process = proxy.start(run, "proxy-of-stand-ins", PORT, &addresses)?;
     let curl = Curl::new(run, PORT);
     curl.until(PEOPLE, 200).await?;
+    protocols::long_and_large_requests_arrive(run, &curl).await?;
     begun_once(run, &curl, &nodes).await?;
     not_ready(run, &curl, &nodes).await?;
     refused(run, &curl, &mut nodes).await?;
@@ -164,6 +176,15 @@ async fn answer(stream: TcpStream, state: Arc<State>) -> Option<()> {
         }
         if target.ends_with(DIE) {
             return None;
+        }
+        if target == WEBSOCKET && head.contains("upgrade: websocket") && head.contains("connection: upgrade")
+        {
+            stream.write_all(UPGRADED.as_bytes()).await.ok()?;
+            tokio::time::sleep(SILENCE).await;
+            return stream.write_all(&PING).await.ok();
+        }
+        if target == LONG_POLL {
+            tokio::time::sleep(SILENCE).await;
         }
         let fails = target.starts_with("/readyz") && state.not_ready.load(Ordering::Relaxed);
         let status = if fails { "503 Service Unavailable" } else { "200 OK" };
