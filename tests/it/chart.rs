@@ -113,10 +113,27 @@ async fn an_installation_has_secrets_by_reference_and_does_not_publish_readyz() 
 }
 
 #[tokio::test]
+async fn grpc_gets_a_service_and_its_certificates() {
+    let Some(helm) = Helm::find().await else { return };
+    assert!(!helm.render(&json!({})).unwrap().contains_key("Service/hellojohn-grpc"));
+    let objects =
+        helm.render(&json!({"grpc": {"enabled": true, "tlsSecret": "mine", "mutualTls": true}})).unwrap();
+    assert_eq!(objects["Service/hellojohn-grpc"]["spec"]["ports"][0]["port"], 50051);
+    let pod = &objects["StatefulSet/hellojohn"]["spec"]["template"]["spec"];
+    assert_eq!(pod["volumes"][2]["secret"]["secretName"], "mine");
+    assert_eq!(pod["containers"][0]["volumeMounts"][3]["mountPath"], "/run/grpc");
+    let env = pod["containers"][0]["env"].as_array().unwrap();
+    for (name, value) in [("GRPC_ADDR", ":50051"), ("GRPC_TLS_CLIENT_CA_FILE", "/run/grpc/ca.crt")] {
+        assert!(env.contains(&json!({"name": name, "value": value})), "{name}");
+    }
+}
+
+#[tokio::test]
 async fn wrong_values_are_named() {
     let Some(helm) = Helm::find().await else { return };
     for (values, named) in [
         (json!({"nodes": 4}), "/nodes"),
+        (json!({"grpc": {"mutualTls": true}}), "grpc.mutualTls needs grpc.tlsSecret"),
         (json!({"replicas": 5}), "replicas"),
         (json!({"publicUrl": ""}), "publicUrl is not set"),
         (json!({"publicUrl": "https://id.example.com/"}), "/publicUrl"),

@@ -45,13 +45,24 @@ ingress:
   # Host and TLS follow from publicUrl.
   enabled: false
   className: ""
-  annotations: {}
+  annotations:
+    # Pictures have up to 10 MB. The two controllers that are built on nginx allow 1 MB by default.
+    nginx.ingress.kubernetes.io/proxy-body-size: 11m
+    nginx.org/client-max-body-size: 11m
   tlsSecret: ""
 
 service:
   type: ClusterIP
   port: 80
   annotations: {}
+
+grpc:
+  # Opens port 50051 inside the cluster, at a Service whose name ends in -grpc.
+  enabled: false
+  # A Secret with tls.crt and tls.key. Without it the port speaks plain HTTP/2.
+  tlsSecret: ""
+  # Callers need a certificate from the CA in that Secret's ca.crt. Do not use the CA of nodeCertificate.
+  mutualTls: false
 
 # /readyz takes a node without PostgreSQL out of the Service, so in an outage of PostgreSQL nobody gets keys either.
 # /.well-known/jwks.json keeps it in: keys and discovery go on, and logins at that node are 503.

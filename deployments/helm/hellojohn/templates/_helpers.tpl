@@ -38,6 +38,16 @@ SERVER_ADDR: ":8080"
 SERVER_PUBLIC_URL: {{ .Values.publicUrl | quote }}
 TRUSTED_PROXIES: {{ join "," .Values.trustedProxies | quote }}
 METRICS_ADDR: ":9100"
+{{- if (.Values.grpc).enabled }}
+GRPC_ADDR: ":50051"
+{{- if .Values.grpc.tlsSecret }}
+GRPC_TLS_CERT_FILE: /run/grpc/tls.crt
+GRPC_TLS_KEY_FILE: /run/grpc/tls.key
+{{- end }}
+{{- if .Values.grpc.mutualTls }}
+GRPC_TLS_CLIENT_CA_FILE: /run/grpc/ca.crt
+{{- end }}
+{{- end }}
 RAFT_ADDR: ":8200"
 RAFT_TLS_ENABLE: "1"
 RAFT_TLS_CERT_FILE: /run/certificate/tls.crt

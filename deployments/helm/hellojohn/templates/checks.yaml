@@ -25,10 +25,13 @@
     {{- fail "publicUrl has a path, which the chart's ingress cannot take away; use a host of its own, or write an Ingress for your controller" -}}
   {{- end -}}
 {{- end -}}
+{{- if and (.Values.grpc).mutualTls (not (.Values.grpc).tlsSecret) -}}
+  {{- fail "grpc.mutualTls needs grpc.tlsSecret; name a Secret with tls.crt, tls.key and ca.crt" -}}
+{{- end -}}
 {{- $own := concat (include "hellojohn.ownSettings" . | fromYaml | keys) (list "NODE_ID" "CLUSTER_NODES" "LEADER_REDIRECTS" "SERVER_TLS_CERT_FILE") -}}
 {{- range $name, $_ := .Values.settings -}}
   {{- if has $name $own -}}
-    {{- fail (printf "settings.%s is decided by the chart; remove it, and see publicUrl, trustedProxies, nodes and nodeCertificate" $name) -}}
+    {{- fail (printf "settings.%s is decided by the chart; remove it, and see publicUrl, trustedProxies, nodes, grpc and nodeCertificate" $name) -}}
   {{- end -}}
   {{- if regexMatch "(_MASTER_KEY|_SECRET|_PASS|_PASSWORD|_DSN|^DATABASE_URL)$" $name -}}
     {{- fail (printf "settings.%s is a secret; put it into the Secret that existingSecret names" $name) -}}

@@ -6,9 +6,8 @@ kind: Ingress
 metadata:
   name: {{ $name }}
   labels: {{- include "hellojohn.labels" . | nindent 4 }}
-  {{- with .Values.ingress.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- /* The controller of F5 passes WebSockets only to the Services that are named. */}}
+  annotations: {{- merge (dict) (.Values.ingress.annotations | default dict) (dict "nginx.org/websocket-services" $name) | toYaml | nindent 4 }}
 spec:
   {{- with .Values.ingress.className }}
   ingressClassName: {{ quote . }}

@@ -27,3 +27,16 @@ spec:
     - {name: http, port: 8080}
     - {name: raft, port: 8200}
     - {name: metrics, port: 9100}
+{{- if (.Values.grpc).enabled }}
+---
+# A Service of its own, so that service.type does not publish it.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-grpc
+  labels: {{- include "hellojohn.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "hellojohn.selector" (list . "node") | nindent 4 }}
+  ports:
+    - {name: grpc, port: 50051, appProtocol: {{ if .Values.grpc.tlsSecret }}https{{ else }}kubernetes.io/h2c{{ end }}}
+{{- end }}

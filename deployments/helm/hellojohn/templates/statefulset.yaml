@@ -62,6 +62,9 @@ spec:
             - {name: http, containerPort: 8080}
             - {name: raft, containerPort: 8200}
             - {name: metrics, containerPort: 9100}
+            {{- if (.Values.grpc).enabled }}
+            - {name: grpc, containerPort: 50051}
+            {{- end }}
           envFrom:
             {{- if .Values.trial.enabled }}
             - secretRef: {name: {{ $name }}-trial}
@@ -104,6 +107,9 @@ spec:
             - {name: data, mountPath: /data}
             - {name: nodes, mountPath: /etc/hellojohn, readOnly: true}
             - {name: certificate, mountPath: /run/certificate, readOnly: true}
+            {{- if (.Values.grpc).tlsSecret }}
+            - {name: grpc, mountPath: /run/grpc, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -119,6 +125,10 @@ spec:
               - {key: tls.crt, path: tls.crt}
               - {key: tls.key, path: tls.key}
               - {key: ca.crt, path: ca.crt}
+        {{- with (.Values.grpc).tlsSecret }}
+        - name: grpc
+          secret: {secretName: {{ quote . }}, defaultMode: 288}
+        {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
