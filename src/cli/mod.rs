@@ -22,6 +22,7 @@ pub mod healthcheck;
 pub mod keys;
 pub mod man;
 pub mod migrate;
+pub mod new;
 pub mod seed;
 pub mod serve;
 pub mod terminal;
@@ -116,6 +117,7 @@ fn dispatch(command: TopCommand, context: &mut CommandContext<'_>) -> Result<Exi
         TopCommand::Config(settings) => block_on(settings.run(context)),
         TopCommand::Completions(completions) => completions.run(context),
         TopCommand::Man(man) => man.run(context),
+        TopCommand::New(service) => service.run(context),
         TopCommand::Healthcheck(check) => block_on(check.run(context)),
         TopCommand::Migrate(migrate) => block_on(migrate.run(context)),
         TopCommand::Seed(seed) => block_on(seed.run(context)),

@@ -20,6 +20,7 @@ use super::healthcheck::Healthcheck;
 use super::keys::KeysCommand;
 use super::man::Man;
 use super::migrate::Migrate;
+use super::new::NewService;
 use super::seed::Seed;
 use super::serve::Serve;
 use super::terminal::Output;
@@ -83,6 +84,7 @@ pub enum TopCommand {
     #[command(alias = "service")]
     Serve(Serve),
     Dev(Dev),
+    New(NewService),
     Migrate(Migrate),
     Seed(Seed),
     /// List, rotate and retire signing keys

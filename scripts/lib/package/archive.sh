@@ -25,7 +25,7 @@ fill_prefix() {
   grep -qF "localhost/hellojohn:$version}" "$HJ_ROOT/deployments/compose/compose.yaml" ||
     die "deployments/compose/compose.yaml names another image than localhost/hellojohn:$version; correct it"
   # Small systems drop share/doc, so the examples are not in it. The links keep the manual's references right.
-  copy_tracked "$prefix/share/hellojohn" configs deployments ':!deployments/debian' ':!deployments/image' ':!*.gitignore'
+  copy_tracked "$prefix/share/hellojohn" configs deployments ':!configs/services' ':!deployments/debian' ':!deployments/image' ':!*.gitignore'
   copy_tracked "$prefix/share/doc/hellojohn" README.md docs
   ln -s ../../hellojohn/configs ../../hellojohn/deployments "$prefix/share/doc/hellojohn/"
   fill_notices "$prefix/share/doc/hellojohn"
