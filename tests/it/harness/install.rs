@@ -60,8 +60,8 @@ pub(crate) async fn run(command: &mut Command) -> Result<(), String> {
     let name = command.as_std().get_program().display().to_string();
     match tokio::time::timeout(PATIENCE, command.kill_on_drop(true).output()).await {
         Ok(Ok(Output { status, .. })) if status.success() => Ok(()),
-        Ok(Ok(Output { stderr, .. })) => {
-            let text = String::from_utf8_lossy(&stderr).trim().replace('\n', "; ");
+        Ok(Ok(Output { stdout, stderr, .. })) => {
+            let text = String::from_utf8_lossy(&[stdout, stderr].concat()).trim().replace('\n', "; ");
             let tail = text.char_indices().rev().nth(2000).map_or(0, |(at, _)| at);
             Err(format!("{name}: {}", &text[tail..]))
         }

@@ -16,6 +16,7 @@ pub(crate) struct Packaged {
 pub(crate) const ETCD: Packaged = Packaged { program: "etcd", package: "etcd=3.4.16" };
 pub(crate) const GITEA: Packaged = Packaged { program: "gitea", package: "gitea=1.25.5" };
 pub(crate) const GRPCURL: Packaged = Packaged { program: "grpcurl", package: "grpcurl=1.9.3" };
+pub(crate) const GO: Packaged = Packaged { program: "go", package: "go=1.26.3" };
 pub(crate) const HELM: Packaged = Packaged { program: "helm", package: "kubernetes-helm=4.2.0" };
 pub(crate) const KUBE_APISERVER: Packaged =
     Packaged { program: "kube-apiserver", package: "kubernetes-server=1.34.3" };

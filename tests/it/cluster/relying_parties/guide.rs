@@ -4,22 +4,18 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use reqwest::header::{AUTHORIZATION, WWW_AUTHENTICATE};
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 use url::Url;
 
-use super::fixture::{CALLBACK, NOWHERE, RESOURCE, RegisteredClient, RelyingPartyFixture, site};
+use super::fixture::{CALLBACK, NOWHERE, RelyingPartyFixture, site};
 use super::runtimes::ProgramRuntime;
-use crate::harness::cluster::{NAMES, PATIENCE};
+use crate::harness::cluster::PATIENCE;
 
 const GUIDE: &str = include_str!("../../../../docs/clients.md");
-/// Every program of the guide must be listed here.
-const PROGRAMS: [&str; 7] = ["Api.java", "api.mjs", "api.py", "api.rs", "spa.mjs", "web.mjs", "web.py"];
-/// RFC 7636 appendix B.
-const VERIFIER: &str = "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk";
-const CHALLENGE: &str = "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM";
+/// Every program of the guide must be listed here, unless it is a file of `configs/services/`.
+const PROGRAMS: [&str; 4] = ["Api.java", "spa.mjs", "web.mjs", "web.py"];
 
 /// The names and texts of the programs.
 fn programs() -> Vec<(&'static str, &'static str)> {
@@ -28,7 +24,7 @@ fn programs() -> Vec<(&'static str, &'static str)> {
         let (info, code) = block.split_once('\n')?;
         Some((info.split_once(' ')?.1, code))
     });
-    named.collect()
+    named.filter(|(name, _)| !name.starts_with("configs/services/")).collect()
 }
 
 /// Writes the programs of a language into a directory.
@@ -91,70 +87,8 @@ async fn web_backend(stage: &RelyingPartyFixture, id: &str, program: impl Fn(&st
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_services_that_check_tokens() {
-    let mut stage = RelyingPartyFixture::start().await;
-    stage.put("/scopes?mode=merge", json!({"scopes": [{"name": "orders:read"}]})).await;
-    let settings = json!({
-        "client_type": "public", "scopes": ["openid", "orders:read"], "resources": [RESOURCE],
-    });
-    let client = stage.client("shop", settings).await;
-    let good = tokens(&stage, &client, &[("scope", "openid orders:read"), ("resource", RESOURCE)]).await;
-    let poor = tokens(&stage, &client, &[("scope", "openid"), ("resource", RESOURCE)]).await;
-    let elsewhere = tokens(&stage, &client, &[("scope", "openid orders:read")]).await;
-    let access = |tokens: &Value| tokens["access_token"].as_str().unwrap().to_owned();
-    let good_access = access(&good);
-    let (signed, signature) = good_access.rsplit_once('.').unwrap();
-    let first = if signature.starts_with('A') { "B" } else { "A" };
-    let questions = [
-        (good_access.clone(), 200),
-        (access(&poor), 403),
-        (access(&elsewhere), 401),
-        (good["id_token"].as_str().unwrap().to_owned(), 401),
-        (format!("{signed}.{first}{}", &signature[1..]), 401),
-        (format!("{signed}."), 401),
-        ("x".to_owned(), 401),
-    ];
-    let toolboxes = [
-        ("api.mjs", ProgramRuntime::node().await),
-        ("api.py", ProgramRuntime::python().await),
-        ("api", ProgramRuntime::rust().await),
-        ("Api.java", ProgramRuntime::java().await),
-    ];
-    let mut without_keys = Vec::new();
-    for (name, toolbox) in toolboxes {
-        let Some(toolbox) = toolbox else { continue };
-        let start = async || {
-            let (site, mut program) = (site(), toolbox.program(name));
-            program.env("PORT", site.rsplit(':').next().unwrap()).env("AUDIENCE", RESOURCE);
-            let server = serving(program.env("ISSUER", &stage.front.url), &site).await;
-            (site, server)
-        };
-        let (site, _server) = start().await;
-        for (token, status) in &questions {
-            assert_eq!(asked(&site, token).await, *status, "{name} with {token}");
-        }
-        without_keys.push((name, start().await));
-    }
-    for node in NAMES {
-        stage.cluster.kill9(node);
-    }
-    for (name, (site, _server)) in &without_keys {
-        assert_eq!(asked(site, &good_access).await, 503, "{name} cannot know");
-    }
-}
-
-/// The status with which a service answers a token. A refusal must have the challenge of RFC 6750.
-async fn asked(site: &str, token: &str) -> u16 {
-    let request = reqwest::Client::new().get(format!("{site}/orders"));
-    let answer = request.header(AUTHORIZATION, format!("Bearer {token}")).send().await.unwrap();
-    let status = answer.status().as_u16();
-    assert_eq!(answer.headers().contains_key(WWW_AUTHENTICATE), matches!(status, 401 | 403), "{status}");
-    status
-}
-
 /// Starts a server and waits until it listens.
-async fn serving(program: &mut Command, site: &str) -> Child {
+pub(super) async fn serving(program: &mut Command, site: &str) -> Child {
     let child = program.spawn().unwrap();
     let port: u16 = site.rsplit(':').next().unwrap().parse().unwrap();
     let deadline = Instant::now() + PATIENCE;
@@ -163,28 +97,4 @@ async fn serving(program: &mut Command, site: &str) -> Child {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     child
-}
-
-/// Logs in a new person, and returns the client's tokens.
-async fn tokens(stage: &RelyingPartyFixture, client: &RegisteredClient, asked: &[(&str, &str)]) -> Value {
-    let common = [
-        ("response_type", "code"),
-        ("client_id", &client.id),
-        ("redirect_uri", CALLBACK),
-        ("code_challenge", CHALLENGE),
-        ("code_challenge_method", "S256"),
-    ];
-    let url = format!("{}/oauth2/authorize", stage.front.url);
-    let url = Url::parse_with_params(&url, common.iter().chain(asked)).unwrap();
-    let arrival = stage.person(client).await.1.visit(url.as_str(), NOWHERE).await;
-    let (_, code) = arrival.url.query_pairs().find(|(name, _)| name == "code").unwrap();
-    let form = [
-        ("grant_type", "authorization_code"),
-        ("client_id", &client.id),
-        ("redirect_uri", CALLBACK),
-        ("code", &code),
-        ("code_verifier", VERIFIER),
-    ];
-    let request = reqwest::Client::new().post(format!("{}/oauth2/token", stage.front.url)).form(&form);
-    request.send().await.unwrap().error_for_status().unwrap().json().await.unwrap()
 }

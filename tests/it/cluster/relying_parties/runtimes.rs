@@ -1,6 +1,7 @@
 //! The runtimes and packages of the programs. Packages are installed into the target directory once for each
 //! lock file. If one cannot be installed, its tests are skipped with a message.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use tokio::process::Command;
@@ -64,29 +65,9 @@ impl ProgramRuntime {
         Some(Self::with(directory, "python", vec![installed.join("bin/python")]))
     }
 
-    /// The programs in Rust. They are built in the target directory of the product.
-    pub(super) async fn rust() -> Option<Self> {
-        let package = Path::new(INSTALLED).join("rust");
-        std::fs::create_dir_all(package.join("src/bin")).unwrap();
-        let _lock = locked(&package.join("lock"));
-        let sources = sources(RELYING_PARTIES, "rust");
-        copy(&sources, &package);
-        copy(&sources.join("src/bin"), &package.join("src/bin"));
-        guide::write("rs", &package.join("src/bin"));
-        let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().unwrap();
-        let mut cargo = Command::new(env!("CARGO"));
-        cargo.args(["build", "--locked", "--quiet", "--target-dir"]).arg(target).current_dir(&package);
-        if let Err(reason) = run(&mut cargo).await {
-            assert!(!reason.contains("could not compile"), "{reason}");
-            skip("Rust", &reason);
-            return None;
-        }
-        let toolbox = Self { place: tempfile::tempdir().unwrap(), runner: Vec::new() };
-        for program in std::fs::read_dir(package.join("src/bin")).unwrap() {
-            let name = program.unwrap().path().file_stem().unwrap().to_owned();
-            std::fs::copy(target.join("debug").join(&name), toolbox.place.path().join(&name)).unwrap();
-        }
-        Some(toolbox)
+    /// An empty directory for compiled programs.
+    pub(super) fn native() -> Self {
+        Self { place: tempfile::tempdir().unwrap(), runner: Vec::new() }
     }
 
     /// A JDK. It can run a source file directly.
@@ -110,6 +91,21 @@ impl ProgramRuntime {
         Self { place, runner }
     }
 
+    /// Keeps only the packages.
+    pub(super) fn without_programs(self) -> Self {
+        for entry in std::fs::read_dir(self.directory()).unwrap() {
+            let path = entry.unwrap().path();
+            if path.is_file() {
+                std::fs::remove_file(path).unwrap();
+            }
+        }
+        self
+    }
+
+    pub(super) fn directory(&self) -> &Path {
+        self.place.path()
+    }
+
     /// The command that starts a program of the directory.
     pub(super) fn program(&self, name: &str) -> Command {
         self.command(&[self.place.path().join(name).to_str().unwrap()])
@@ -125,6 +121,56 @@ impl ProgramRuntime {
     }
 }
 
+/// A copy of the package with the programs in Rust. They are built in the target directory of the product.
+pub(super) struct RustPackage {
+    directory: PathBuf,
+    _lock: File,
+}
+
+impl RustPackage {
+    /// Waits until no other test uses the package.
+    pub(super) fn lock() -> Self {
+        let directory = Path::new(INSTALLED).join("rust");
+        std::fs::create_dir_all(directory.join("src/bin")).unwrap();
+        let lock = locked(&directory.join("lock"));
+        let sources = sources(RELYING_PARTIES, "rust");
+        copy(&sources, &directory);
+        copy(&sources.join("src/bin"), &directory.join("src/bin"));
+        // Otherwise Clippy finds the product's rules in a directory above.
+        std::fs::write(directory.join("clippy.toml"), "").unwrap();
+        Self { directory, _lock: lock }
+    }
+
+    pub(super) fn add_program(&self, name: &str, sources: &Path) {
+        let program = self.directory.join("src/bin").join(name);
+        std::fs::create_dir_all(&program).unwrap();
+        copy(sources, &program);
+    }
+
+    pub(super) fn cargo(&self, command: &str, program: &str) -> Command {
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.args([command, "--locked", "--quiet", "--bin", program, "--target-dir"]);
+        cargo.arg(target_directory()).current_dir(&self.directory);
+        cargo
+    }
+
+    pub(super) async fn build(&self, program: &str) -> Option<ProgramRuntime> {
+        if let Err(reason) = run(&mut self.cargo("build", program)).await {
+            assert!(!reason.contains("could not compile"), "{reason}");
+            skip("Rust", &reason);
+            return None;
+        }
+        let runtime = ProgramRuntime::native();
+        std::fs::copy(target_directory().join("debug").join(program), runtime.directory().join(program))
+            .unwrap();
+        Some(runtime)
+    }
+}
+
+fn target_directory() -> &'static Path {
+    Path::new(env!("CARGO_TARGET_TMPDIR")).parent().unwrap()
+}
+
 /// The programs in a language, and their lock file.
 fn sources(directory: &str, language: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(directory).join(language)
@@ -136,7 +182,7 @@ fn read(path: &Path) -> Vec<u8> {
 }
 
 /// Copies the files of a directory, if it exists.
-fn copy(from: &Path, to: &Path) {
+pub(super) fn copy(from: &Path, to: &Path) {
     for entry in std::fs::read_dir(from).into_iter().flatten() {
         let entry = entry.unwrap();
         if entry.file_type().unwrap().is_file() {

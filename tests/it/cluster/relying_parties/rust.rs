@@ -3,11 +3,11 @@
 use serde_json::json;
 
 use super::fixture::RelyingPartyFixture;
-use super::runtimes::ProgramRuntime;
+use super::runtimes::RustPackage;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn openidconnect() {
-    let Some(rust) = ProgramRuntime::rust().await else { return };
+    let Some(rust) = RustPackage::lock().build("openidconnect").await else { return };
     let mut stage = RelyingPartyFixture::start().await;
     let web = json!({"client_type": "confidential", "id_token_signed_response_alg": "RS256"});
     stage.run(rust.program("openidconnect"), &stage.client("web", web).await).await;
