@@ -4,6 +4,7 @@ pub mod assemble;
 mod certificates;
 pub mod check;
 pub mod error;
+mod file_limit;
 mod forwarding;
 mod grpc_tls;
 pub mod lifecycle;

@@ -38,7 +38,7 @@ use hellojohn_service::delivery::{
     LogoutOutbox, LogoutSender, MailOutbox, MailSamples, MailSender, MailSettings, MailWriter, Outbox,
     SmsOutbox, SmsSender,
 };
-use hellojohn_service::events::EventFeed;
+use hellojohn_service::events::{EventFeed, ListenerHub};
 use hellojohn_service::explain::{ExplainService, RecentRefusals};
 use hellojohn_service::health::{HealthService, Schema};
 use hellojohn_service::limits::RateLimiter;
@@ -54,6 +54,7 @@ use hellojohn_service::tokens::{TokenIssuer, TokenLifetimes};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_store::Pools;
 
+use super::file_limit::make_room_for_listeners;
 use super::{BootError, ProcessHandles, forwarding};
 
 /// What the services of a node are built from.
@@ -332,6 +333,9 @@ impl Services {
             stores: stores.clone(),
             refusals: Arc::new(RecentRefusals::new(Arc::clone(&clock))),
         };
+        let places = make_room_for_listeners(config.http.max_event_listeners);
+        let listeners =
+            ListenerHub::new(events.clone(), authenticator.clone(), places, process.leaving.clone());
         let console = ConsoleService::new(tickets, login_service.clone(), access, stores.clone());
         let authorizer = Arc::new(ApiAuthorizer { authenticator, console: console.clone() });
         let edge_with = |origins, forwards| {
@@ -364,6 +368,7 @@ impl Services {
                 stores: stores.clone(),
                 limits: limits.clone(),
             },
+            listeners: Arc::new(listeners),
             history: Arc::default(),
             stores,
             cookies: CookieRules::from_config(&config),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::section_reader::SectionReader;
 use super::setting::section;
-use super::value::{bytes, duration};
+use super::value::{bytes, duration, whole};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
@@ -33,6 +33,8 @@ section! {
         max_body_bytes: usize = Literal("1MiB"), env ["HTTP_MAX_BODY_BYTES"], Public, bytes(1_024, 64 * MIB);
         /// The maximum size of the request line and headers. Give bytes, or a number with KiB.
         max_header_bytes: usize = Literal("32KiB"), env ["HTTP_MAX_HEADER_BYTES"], Public, bytes(8_192, MIB);
+        /// How many WebSockets for instant logout the node keeps open. They do not count as HTTP connections.
+        max_event_listeners: usize = Literal("10000"), env ["EVENTS_MAX_LISTENERS"], Public, whole(0, 1_000_000);
     }
 }
 

@@ -4,6 +4,8 @@
 //! must still be live, according to the view and the user database, so a token ends with its session and not at its
 //! `exp`. A look-up that fails refuses the request. The key is chosen by issuer, tenant and kid alone.
 
+pub(crate) mod session_state;
+
 use std::mem;
 use std::sync::Arc;
 

@@ -348,7 +348,7 @@ impl RateLimiterParts {
 }
 
 /// The unit that counts as one address: for IPv6 the /64 network, because its owner can use all of its addresses.
-fn network(ip: IpAddr) -> [u8; 9] {
+pub(crate) fn network(ip: IpAddr) -> [u8; 9] {
     let mut name = [0; 9];
     match ip.to_canonical() {
         IpAddr::V4(v4) => {

@@ -56,7 +56,7 @@ impl Serving {
         }
     }
 
-    async fn requests<I: AsyncRead + AsyncWrite + Unpin + 'static>(&self, stream: I) {
+    async fn requests<I: AsyncRead + AsyncWrite + Unpin + Send + 'static>(&self, stream: I) {
         // A child token: all connections would contend for the lock of a shared one.
         let activity = Arc::new(Activity::new(self.shutdown.leaving.child_token()));
         let io = TokioIo::new(Watched { stream, activity: Arc::clone(&activity) });
@@ -73,7 +73,8 @@ impl Serving {
                 Ok::<_, Infallible>(answer)
             }
         });
-        let connection = self.server.serve_connection(io, service);
+        // An upgrade ends this future. So a WebSocket gives up the place and the timeouts of its connection.
+        let connection = self.server.serve_connection_with_upgrades(io, service);
         tokio::pin!(connection);
         let stalled = activity.stalled(&self.limits);
         tokio::pin!(stalled);

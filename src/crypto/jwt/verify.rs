@@ -100,6 +100,11 @@ impl<'a> UnverifiedToken<'a> {
         &self.claims.iss
     }
 
+    /// The expiry that it names, in seconds since the epoch.
+    pub fn exp(&self) -> i64 {
+        self.claims.exp
+    }
+
     /// The tenant that it names.
     pub fn tid(&self) -> &str {
         &self.claims.tid

@@ -10,7 +10,7 @@ use hellojohn_domain::rng::Rng;
 use hellojohn_service::catalogue::CatalogueService;
 use hellojohn_service::console::{ConsoleService, NodeHistory};
 use hellojohn_service::delivery::MailSamples;
-use hellojohn_service::events::EventFeed;
+use hellojohn_service::events::{EventFeed, ListenerHub};
 use hellojohn_service::explain::ExplainService;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::OAuthService;
@@ -54,6 +54,8 @@ pub struct AppParts {
     pub events: EventFeed,
     /// Previews and test mails.
     pub mail_samples: MailSamples,
+    /// The pages that follow their session at this node.
+    pub listeners: Arc<ListenerHub>,
     /// The last hour of this node.
     pub history: Arc<NodeHistory>,
     /// The user databases and which tenant is in which.

@@ -3,6 +3,9 @@
 //! A transaction writes its events as pending rows, and takes no lock for that. The job in `numbering` gives the committed
 //! ones their order. `reading` follows that order with a cursor.
 
+mod fan_out;
+mod hub;
+mod listener;
 mod numbering;
 mod reading;
 mod writing;
@@ -14,6 +17,9 @@ use hellojohn_control::Slug;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
+pub use self::fan_out::ListenerSignal;
+pub use self::hub::{ListenerHub, WaitingSocket};
+pub use self::listener::{ListenerEnd, SessionListener};
 use self::numbering::NumberingState;
 pub use self::reading::{EventPage, EventStart};
 pub(crate) use self::writing::report_login;

@@ -25,14 +25,15 @@ const PAGES: [&str; 11] = [
     "error",
 ];
 
-/// Whether the document leaves the path out: pages; OAuth, SAML and SCIM, which their standards describe; and the
-/// route that stops a test server.
+/// Whether the document leaves the path out: pages; OAuth, SAML and SCIM, which their standards describe; the
+/// WebSocket and its script; and the route that stops a test server.
 fn is_left_out(path: &str) -> bool {
     let segments: Vec<&str> = path.split('/').skip(1).collect();
     let is_page = match segments.as_slice() {
         [""] | ["t", _] | ["t", _, "pictures" | "saml" | "scim" | "setup", ..] | ["__dev", "shutdown"] => {
             true
         }
+        ["v1", "me", "events"] | ["client", "events.js"] => true,
         [page] | ["t", _, page] => PAGES.contains(page),
         ["account", _] | ["t", _, "account", _] | ["t", _, "login", "console"] => true,
         _ => false,

@@ -6,6 +6,7 @@ mod consents;
 mod delete;
 mod edit;
 mod email;
+mod events;
 mod export;
 mod password;
 mod picture;
@@ -41,6 +42,8 @@ pub fn surface() -> Surface<AppState> {
         .route(Verb::Get, "/v1/me/export", Plane::User, Auth::Owner, export::get)
         .route(Verb::Get, "/v1/me/sessions", Plane::User, Auth::Owner, sessions::list)
         .route(Verb::Delete, SESSION, Plane::User, Auth::Owner, sessions::end)
+        .route(Verb::Get, "/v1/me/events", Plane::User, Auth::Public, events::connect)
+        .route(Verb::Get, "/client/events.js", Plane::User, Auth::Public, events::script)
         .route(Verb::Get, "/v1/me/consents", Plane::User, Auth::Owner, consents::list)
         .route(Verb::Delete, CONSENT, Plane::User, Auth::Owner, consents::revoke)
         .route(Verb::Get, "/v1/profile", Plane::User, Auth::User, profile::profile)

@@ -23,7 +23,7 @@ info:
     An `X-Correlation-ID` of up to 128 visible ASCII characters is returned, logged, and given to the request's events.
 
     The endpoints of OAuth 2.1 and OpenID Connect (`/oauth2/*`, `/userinfo`) are not in this document. Discovery describes
-    them: `/.well-known/openid-configuration`.
+    them: `/.well-known/openid-configuration`. The manual describes the WebSocket `/v1/me/events`, under "Instant logout".
 
     Errors are problem details (RFC 9457). Programs should use `code` or `appcode`; later releases can add codes. Every
     operation can answer `route_not_found`, `method_not_allowed`, `too_many_requests`, `invalid_parameter`, `invalid_header`,

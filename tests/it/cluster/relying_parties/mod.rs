@@ -4,6 +4,7 @@
 //! `docs/clients.md`. They get their settings from the environment, and the test acts as the person at the
 //! browser. `generated_clients` uses the same runtimes.
 
+mod client_script;
 mod fixture;
 mod generated_clients;
 mod grpc;

@@ -1,0 +1,61 @@
+// Checks the types, lints and behaviour of /client/events.js, whose file is the argument.
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { copyFileSync } from 'node:fs'
+
+copyFileSync(process.argv[2], 'events.js')
+for (const line of [
+  'tsc --allowJs --checkJs --strict --noEmit --skipLibCheck --target es2022 --module es2022 events.js',
+  'biome lint --error-on-warnings events.js run.mjs',
+]) {
+  const [tool, ...options] = line.split(' ')
+  execFileSync(`node_modules/.bin/${tool}`, options, { stdio: ['ignore', process.stderr, process.stderr] })
+}
+const { watchSession } = await import('./events.js')
+
+let socket
+let timer
+globalThis.WebSocket = class {
+  constructor(url) {
+    this.url = url
+    socket = this
+  }
+  send(token) {
+    this.token = token
+  }
+  close() {}
+}
+globalThis.setTimeout = (action) => {
+  timer = action
+}
+globalThis.clearTimeout = () => {
+  timer = undefined
+}
+
+const logouts = []
+let fresh = () => 'second'
+watchSession({
+  getToken: (renew) => (renew ? fresh() : 'first'),
+  onLogout: (reason) => logouts.push(reason),
+  nodes: ['https://a.example/auth/', 'http://b.example'],
+})
+await new Promise(setImmediate)
+assert.equal(socket.url, 'wss://a.example/auth/v1/me/events')
+timer()
+await timer()
+assert.equal(socket.url, 'ws://b.example/v1/me/events', 'a silent node is left')
+
+async function tokenAfter(code) {
+  socket.onclose({ code })
+  await timer()
+  socket.onopen()
+  return socket.token
+}
+assert.equal(await tokenAfter(1013), 'first')
+assert.equal(await tokenAfter(4401), 'second')
+fresh = () => Promise.reject(new Error('outage'))
+assert.equal(await tokenAfter(4401), 'second')
+assert.deepEqual(logouts, [])
+fresh = () => null
+await tokenAfter(4401)
+assert.deepEqual([logouts, timer], [['session_ended'], undefined])

@@ -1,0 +1,11 @@
+//! `/client/events.js` under the checks of `tests/client-script`.
+
+use super::runtimes::ProgramRuntime;
+use crate::harness::install::run;
+
+#[tokio::test]
+async fn the_events_script_is_typed_and_renews_its_token() {
+    let Some(node) = ProgramRuntime::node_for("client-script").await else { return };
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/src/http/api/me/events.js");
+    run(node.program("run.mjs").arg(script)).await.unwrap();
+}
