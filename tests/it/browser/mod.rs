@@ -10,6 +10,7 @@ mod forgotten;
 mod framing;
 mod groups;
 mod history;
+mod instant_logout;
 mod keyboard;
 mod look;
 mod ways;
