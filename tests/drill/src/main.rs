@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, Subcommand};
-use hellojohn_drill::drills::{self, Drill, upgrade};
+use hellojohn_drill::drills::{self, Drill, events, upgrade};
 use hellojohn_drill::failover::{self, FailoverMode};
 use hellojohn_drill::load::Plan;
 use hellojohn_drill::net::NodePlacement;
@@ -64,6 +64,12 @@ enum DrillCommand {
         /// The program of the older release
         #[arg(long)]
         from: PathBuf,
+        /// A PostgreSQL database that nobody has used
+        #[arg(long)]
+        dsn: String,
+    },
+    /// Kill nodes while a cursor and a webhook follow events
+    Events {
         /// A PostgreSQL database that nobody has used
         #[arg(long)]
         dsn: String,
@@ -158,6 +164,13 @@ async fn run(cli: &DrillCli) -> Result<bool, String> {
             print_figures(cli, &context, Some(&figures), upgrade::NAME);
             finish(cli, &[figures])
         }
+        DrillCommand::Events { dsn } => {
+            let context = context(cli)?;
+            eprintln!("==> {}", events::NAME);
+            let figures = Box::pin(events::run(&context, dsn)).await;
+            print_figures(cli, &context, Some(&figures), events::NAME);
+            finish(cli, &[figures])
+        }
         DrillCommand::Failover { mode, rounds, accept } => {
             failover::run(&context(cli)?, *mode, *rounds, *accept).await.map(|()| true)
         }
@@ -190,8 +203,8 @@ fn context(cli: &DrillCli) -> Result<DrillContext, String> {
     let absolute =
         |path: &PathBuf| std::path::absolute(path).map_err(|error| format!("{}: {error}", path.display()));
     let place = if cli.loopback || !Uid::effective().is_root() {
-        // A failover drill cuts no links.
-        if !matches!(cli.command, DrillCommand::Failover { .. }) {
+        // These drills cut no links.
+        if !matches!(cli.command, DrillCommand::Failover { .. } | DrillCommand::Events { .. }) {
             eprintln!(
                 "==> NO NETWORK NAMESPACES: all nodes are on the loopback, and links are cut by proxies that hold bytes"
             );

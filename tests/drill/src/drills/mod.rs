@@ -5,6 +5,7 @@ mod clocks;
 mod crashes;
 mod disks;
 mod edge;
+pub mod events;
 mod lossy;
 mod members;
 mod partitions;
@@ -181,6 +182,10 @@ const ELSEWHERE: &[(&str, &str)] = &[
         "F27",
         "test: cluster::postgres_crash (the PostgreSQL primary is killed, its synchronous standby promoted)",
     ),
+    (
+        "F28",
+        "drill: events, which is run by itself (`scripts/drill events`: nodes are killed, and no event is lost)",
+    ),
 ];
 
 /// What `list` prints: every fault and what proves it.
@@ -253,7 +258,7 @@ mod tests {
     #[test]
     fn every_fault_of_the_list_has_a_line() {
         let lines = list();
-        for fault in 1..=27 {
+        for fault in 1..=28 {
             assert!(lines.iter().any(|line| number(line) == fault), "F{fault} is not in the list");
         }
     }

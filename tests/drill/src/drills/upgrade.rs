@@ -106,29 +106,31 @@ async fn replace_all(
     Ok(())
 }
 
-/// An older node would ignore these fields and let every user in. A leader of this build refuses them while the way back is open.
+/// An older node would ignore these fields: it would let every user in, or write no events. A leader of this build refuses
+/// them while the way back is open.
 async fn check_new_fields_wait(run: &mut DrillRun, upgraded: [bool; NODES]) -> Result<(), String> {
     let leader = run.leader().await?;
     if upgraded.get(leader) != Some(&true) {
         return Ok(());
     }
     for (below, patch) in [
-        ("groups/staff", json!({})),
-        ("clients/web", json!({"access": {"allow": []}})),
-        ("clients/web", json!({"visible_groups": []})),
+        ("", json!({"settings": {"events": {}}})),
+        ("/groups/staff", json!({})),
+        ("/clients/web", json!({"access": {"allow": []}})),
+        ("/clients/web", json!({"visible_groups": []})),
     ] {
-        let path = format!("/v1/admin/tenants/people/{below}");
+        let path = format!("/v1/admin/tenants/people{below}");
         let answer = run.cluster.clients.send(leader, Method::PUT, &path, &[], Some(&patch)).await;
         let code = answer.map(|answer| answer.code());
         let is_pending = code.as_ref().is_ok_and(|code| code == "upgrade_pending");
         run.expect(is_pending, &format!("upgrade_pending for {patch} at {path}, not {code:?}"));
     }
     let older = upgraded.iter().filter(|is_upgraded| !**is_upgraded).count();
-    run.note(format!("groups and access were tried beside {older} older nodes"));
+    run.note(format!("events, groups and access were tried beside {older} older nodes"));
     Ok(())
 }
 
-async fn migrate(binary: &Path, dsn: &str) -> Result<(), String> {
+pub(super) async fn migrate(binary: &Path, dsn: &str) -> Result<(), String> {
     let env = [
         ("STORAGE_DSN", dsn),
         ("SIGNING_MASTER_KEY", SIGNING_MASTER_KEY),
