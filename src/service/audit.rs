@@ -9,6 +9,7 @@
 //! The log lines have the `tracing` target `audit` and the level info.
 
 mod event;
+mod item;
 mod search;
 
 use std::time::Duration;
@@ -19,6 +20,7 @@ use hellojohn_control::documents::Client;
 pub use hellojohn_domain::audit::{AccountAction, AdminAction, AuditOutcome};
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::{Database, UnitOfWork};
+pub use item::AuditItem;
 pub use search::{AuditSearch, TenantName};
 use uuid::Uuid;
 

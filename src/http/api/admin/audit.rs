@@ -5,12 +5,12 @@ use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::audit::SYSTEM;
-use hellojohn_service::audit::{AuditSearch, TenantName};
+use hellojohn_service::audit::{AuditItem, AuditSearch, TenantName};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, Error};
-use hellojohn_store::pg::audit::{AuditQuery, AuditRow};
+use hellojohn_store::pg::audit::AuditQuery;
+use serde::Deserialize as _;
 use serde::de::IntoDeserializer as _;
-use serde::{Deserialize as _, Serialize};
 
 use super::READ;
 use crate::server::extract::{Caller, Page, PathParam as _, Query};
@@ -25,50 +25,6 @@ const MAX_NAME: usize = 64;
 /// The route.
 pub fn surface() -> Surface<AppState> {
     Surface::new().route(Verb::Get, "/v1/admin/audit", Plane::User, READ, list)
-}
-
-#[derive(Serialize)]
-struct AuditItem {
-    id: uuid::Uuid,
-    at: Timestamp,
-    tenant_id: String,
-    action: String,
-    outcome: String,
-    reason: Option<String>,
-    actor: Option<String>,
-    target: Option<String>,
-    client_id: Option<String>,
-    request_id: String,
-    ip: Option<String>,
-    user_agent: Option<String>,
-    /// Number of a write of the control plane.
-    seq: Option<i64>,
-    /// Hash over this write and the hash of the one before, in hex.
-    hash: Option<String>,
-    #[serde(skip)]
-    place: String,
-}
-
-impl From<AuditRow> for AuditItem {
-    fn from(event: AuditRow) -> Self {
-        Self {
-            place: event.cursor().to_string(),
-            id: event.id,
-            at: event.timestamp(),
-            tenant_id: event.tenant,
-            action: event.action,
-            outcome: event.outcome,
-            reason: event.reason,
-            actor: event.actor,
-            target: event.target,
-            client_id: event.client_id,
-            request_id: event.request_id,
-            ip: event.ip,
-            user_agent: event.user_agent,
-            seq: event.chain_seq,
-            hash: event.chain_hash.map(|hash| data_encoding::HEXLOWER.encode(&hash)),
-        }
-    }
 }
 
 async fn list(
