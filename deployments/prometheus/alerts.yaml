@@ -174,6 +174,15 @@ groups:
         expr: sum by (outcome) (increase(hellojohn_mail_total{outcome=~"expired|rejected|unreadable"}[1h])) > 5
         labels: { severity: warning }
         annotations: { summary: "Mails are given up: {{ $labels.outcome }}" }
+      - alert: HellojohnWebhookDisabled
+        # Only the leader counts them, so the window bridges an election.
+        expr: max(max_over_time(hellojohn_webhooks_disabled[5m])) > 0
+        labels: { severity: warning }
+        annotations: { summary: "{{ $value }} webhooks are switched off" }
+      - alert: HellojohnWebhookDropped
+        expr: sum(increase(hellojohn_webhook_messages_total{outcome="dropped"}[1h])) > 0
+        labels: { severity: warning }
+        annotations: { summary: "A webhook's backlog is full, and messages are lost" }
       - alert: HellojohnTokenReused
         expr: sum(increase(hellojohn_auth_events_total{action="token.reuse"}[1h])) > 0
         labels: { severity: warning }

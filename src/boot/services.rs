@@ -52,6 +52,7 @@ use hellojohn_service::second_factors::{FactorParts, SecondFactors};
 use hellojohn_service::sessions::{SessionParts, Sessions};
 use hellojohn_service::tokens::{TokenIssuer, TokenLifetimes};
 use hellojohn_service::user_store::UserStores;
+use hellojohn_service::webhooks::WebhookService;
 use hellojohn_store::Pools;
 
 use super::file_limit::make_room_for_listeners;
@@ -133,7 +134,8 @@ impl Services {
         } = inputs;
         let admin_tenants: Arc<[_]> = config.admin.tenants.clone().into();
         let sealing = Sealing::new(Arc::clone(&signing), Arc::clone(&secretbox), Arc::clone(&rng));
-        let stores = UserStores::new(plane.clone(), Arc::clone(&pools), sealing.clone());
+        let stores = UserStores::new(plane.clone(), Arc::clone(&pools), sealing.clone())
+            .with_admin_tenants(&admin_tenants);
         let events = EventFeed::new(stores.clone(), process.stop.clone());
         let limits = RateLimiter::new(&config, Arc::clone(&clock))?;
         let mails = MailWriter::new(MailSettings::new(&config), sealing.clone(), Arc::clone(&rng));
@@ -146,6 +148,7 @@ impl Services {
             rng: Arc::clone(&rng),
             signal: Arc::default(),
         };
+        let webhooks = WebhookService::new(stores.clone(), sealing.clone(), outbound.clone());
         let keys = Arc::new(KeyOpener::new(signing));
 
         let lifetimes = TokenLifetimes {
@@ -363,6 +366,7 @@ impl Services {
             console,
             inner_edge: console_edge.clone(),
             explain,
+            webhooks,
             mail_samples: MailSamples {
                 outbox: mails.clone(),
                 stores: stores.clone(),

@@ -198,6 +198,8 @@ fn purpose_and_field(which: SecretField<'_>) -> (Purpose, &str) {
         SecretField::SmsSecret => (Purpose::SmsSecret, "secret"),
         SecretField::DirectoryPassword(name) => (Purpose::DirectoryPassword, name),
         SecretField::ScimToken(name) => (Purpose::ScimToken, name),
+        SecretField::WebhookSecret(name) => (Purpose::WebhookSecret, name),
+        SecretField::WebhookAuthorization(name) => (Purpose::WebhookAuthorization, name),
         SecretField::SamlKey(name) => (Purpose::SamlKey, name),
         SecretField::SetupToken(name) => (Purpose::SetupToken, name),
     }

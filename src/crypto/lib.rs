@@ -24,6 +24,7 @@ pub mod signer;
 pub mod subject_key;
 pub mod totp;
 pub mod webauthn;
+pub mod webhook_signature;
 pub mod x509;
 
 pub use aead::CipherFailure;

@@ -58,6 +58,10 @@ pub enum Purpose {
     DirectoryPassword,
     /// Token of a SCIM source; the field is its name.
     ScimToken,
+    /// Signing secret of a webhook; the field is its name.
+    WebhookSecret,
+    /// `Authorization` header of a webhook; the field is its name.
+    WebhookAuthorization,
     /// Private half of a SAML key; the field is its name.
     SamlKey,
     /// Token of a setup link; the field is its name.
@@ -79,6 +83,8 @@ impl Purpose {
             Purpose::SmsSecret => "sms-secret",
             Purpose::DirectoryPassword => "directory-password",
             Purpose::ScimToken => "scim-token",
+            Purpose::WebhookSecret => "webhook-secret",
+            Purpose::WebhookAuthorization => "webhook-authorization",
             Purpose::SamlKey => "saml-key",
             Purpose::SetupToken => "setup-token",
             Purpose::Mail => "mail",

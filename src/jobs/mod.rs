@@ -22,6 +22,7 @@ use hellojohn_service::login::LoginService;
 use hellojohn_service::people::PeopleService;
 use hellojohn_service::pictures::PictureService;
 use hellojohn_service::user_store::UserStores;
+use hellojohn_service::webhooks::WebhookService;
 use metrics_exporter_prometheus::PrometheusHandle;
 pub use timer::Timer;
 use tokio_util::sync::CancellationToken;
@@ -45,6 +46,7 @@ pub struct JobParts {
     pub limits: RateLimiter,
     pub mails: MailOutbox,
     pub sms: SmsOutbox,
+    pub webhooks: WebhookService,
     /// The outboxes of logout notices.
     pub logouts: LogoutOutbox,
     /// Updates what the process keeps of a view: opened keys, origins of clients.
@@ -63,6 +65,8 @@ enum Signal {
     Mail,
     /// A new text message in an outbox.
     Sms,
+    /// A new message for a webhook.
+    Webhook,
     /// A new logout notice in an outbox.
     Logout,
 }
@@ -113,7 +117,12 @@ pub const JOBS: &[Job] = jobs! {
     "mail", secs(5), secs(60), Mail, |node| node.mails.tend();
     "sms", secs(5), secs(60), Sms, |node| node.sms.tend();
     "logout", secs(5), secs(60), Logout, |node| node.logouts.tend();
+    "webhooks", secs(1), secs(60), Webhook, |node| node.webhooks.send_due();
     "mail everywhere", minutes(5), secs(60), None, |node| done(async move { look_everywhere(node) });
+    // Queues audit rows for log collectors.
+    "collectors", Duration::from_millis(250), secs(30), None, |node| node.webhooks.collect_audit();
+    // Deletes the messages of removed webhooks, and counts those that are switched off. The leader's duty.
+    "webhook states", secs(30), minutes(10), None, |node| node.webhooks.inspect();
     // Ends the sessions of people whom their directory has disabled. Each directory is due less often.
     "directories", secs(20), minutes(10), None, |node| node.login_service.watch_directories();
     // Fetches the metadata of SAML providers and applications, each once an hour.
@@ -152,6 +161,7 @@ async fn tend_keys(node: &JobParts) -> Result<()> {
 fn look_everywhere(node: &JobParts) {
     node.mails.look_everywhere();
     node.sms.look_everywhere();
+    node.webhooks.look_everywhere();
     node.logouts.look_everywhere();
 }
 
@@ -173,6 +183,7 @@ impl Job {
             wake: match self.signal {
                 Signal::Mail => Some(node.mails.wake()),
                 Signal::Sms => Some(node.sms.wake()),
+                Signal::Webhook => Some(node.webhooks.wake()),
                 Signal::Logout => Some(node.logouts.wake()),
                 Signal::None | Signal::View => None,
             },
@@ -188,6 +199,7 @@ impl Job {
         match self.signal {
             Signal::Mail => node.mails.shutdown().await,
             Signal::Sms => node.sms.shutdown().await,
+            Signal::Webhook => node.webhooks.shutdown().await,
             Signal::Logout => node.logouts.shutdown().await,
             Signal::None | Signal::View => {}
         }

@@ -67,10 +67,15 @@ impl UserStores {
     async fn insert<E: AuditEvent>(&self, work: &mut UnitOfWork, events: &[E]) -> Result<()> {
         if !events.is_empty() {
             let at = self.now();
-            let rows =
-                events.iter().enumerate().map(|(index, event)| event.row(self.event_id(at, index), at));
-            work.audit().insert(&rows.collect::<Vec<_>>()).await?;
-            work.report_all(events.iter().flat_map(|event| self.events_of_audit(event)).collect());
+            let rows: Vec<_> = events
+                .iter()
+                .enumerate()
+                .map(|(index, event)| event.row(self.event_id(at, index), at))
+                .collect();
+            work.audit().insert(&rows).await?;
+            work.report_all(
+                events.iter().zip(&rows).flat_map(|(event, row)| self.events_of_audit(event, row)).collect(),
+            );
         }
         Ok(())
     }
@@ -123,7 +128,7 @@ impl UserStores {
         event.log();
         let Some(database) = self.database_for_event(event) else { return };
         let row = self.event_row(event);
-        let events = self.events_of_audit(event);
+        let events = self.events_of_audit(event, &row);
         match tokio::time::timeout(PATIENCE, database.insert_event(&row, &events)).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => {

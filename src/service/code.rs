@@ -109,6 +109,8 @@ codes! {
     NoRevert = "no_revert", 2015, 409, 400 "invalid_request", "The change cannot be reverted";
     /// The tenant has no group of this name.
     GroupNotFound = "group_not_found", 2016, 404, 400 "invalid_request", "The group does not exist";
+    /// The tenant's `settings.webhooks` has no entry with this name.
+    WebhookNotFound = "webhook_not_found", 2079, 404, 400 "invalid_request", "The webhook does not exist";
     /// The account has no second factor.
     MfaNotEnabled = "mfa_not_enabled", 2061, 409, 400 "invalid_request", "The account has no second factor";
     /// No secret waits for its first code: none was made, it expired, or too many wrong codes were sent.

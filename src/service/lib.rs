@@ -36,6 +36,7 @@ pub mod sessions;
 pub mod tokens;
 pub mod user_store;
 pub mod usernames;
+pub mod webhooks;
 pub mod write_context;
 
 pub use admin_rights::{AdminRights, AdminTask};

@@ -18,6 +18,7 @@ use super::audit::{AdminAction, AdminEvent, Administrator};
 use super::delivery::outbox::OutboxSignal;
 use super::{Code, Error, Result};
 use crate::correlation;
+use crate::webhooks::WebhookSignals;
 
 /// The user databases of all tenants. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -26,12 +27,24 @@ pub struct UserStores {
     pools: Arc<Pools>,
     sealing: Sealing,
     logout_signal: Arc<OutboxSignal>,
+    webhook_signals: Arc<WebhookSignals>,
 }
 
 impl UserStores {
     /// `sealing` opens the DSNs of tenants.
     pub fn new(plane: ControlPlane, pools: Arc<Pools>, sealing: Sealing) -> Self {
-        Self { plane, pools, sealing, logout_signal: Arc::default() }
+        Self { plane, pools, sealing, logout_signal: Arc::default(), webhook_signals: Arc::default() }
+    }
+
+    /// Names the tenants whose log collectors can cover all tenants.
+    #[must_use]
+    pub fn with_admin_tenants(self, admin_tenants: &[Slug]) -> Self {
+        let signals = WebhookSignals { admin_tenants: admin_tenants.to_vec(), ..WebhookSignals::default() };
+        Self { webhook_signals: Arc::new(signals), ..self }
+    }
+
+    pub(super) fn webhook_signals(&self) -> &WebhookSignals {
+        &self.webhook_signals
     }
 
     /// Set by commits that end sessions of which clients must be told.

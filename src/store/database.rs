@@ -96,6 +96,11 @@ impl Database {
         UnitOfWork::begin(lease, tenant.clone(), None).await
     }
 
+    /// Whether both are handles of one pool. Every tenant with its own database has its own pool.
+    pub fn is_same_pool(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
     /// Asks the database for an answer, within `deadline`.
     pub async fn ping(&self, deadline: Duration) -> Result<(), StoreError> {
         let ask = self.run_without_ping("ping", async |connection| connection.ping().await);
@@ -112,12 +117,6 @@ impl Database {
     /// The generations of tenants that this process knows.
     pub(super) fn generations(&self) -> &KnownGenerations {
         &self.0.generations
-    }
-
-    /// Whether two handles are on the same pool.
-    #[cfg(test)]
-    pub(super) fn is(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.0, &other.0)
     }
 
     /// Connections that are handed out now.

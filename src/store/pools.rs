@@ -221,7 +221,7 @@ mod tests {
     }
 
     fn same(a: &Database, b: &Database) -> bool {
-        a.is(b)
+        a.is_same_pool(b)
     }
 
     /// Jobs use every database, so only a request may count as a use.

@@ -46,6 +46,7 @@ use super::pg::trusted_devices::TrustedDevices;
 use super::pg::user_search::UserSearch;
 use super::pg::usernames::Usernames;
 use super::pg::users::Users;
+use super::pg::webhooks::WebhookRows;
 use super::tenant_generation::TenantGeneration;
 use crate::pg::client_revocations::ClientRevocations;
 use crate::pg::live_logins::LiveLogins;
@@ -130,6 +131,7 @@ repositories! {
     directory_entries: DirectoryEntries,
     saml: SamlRows,
     scim: ScimRows,
+    webhooks: WebhookRows,
     audit: AuditEvents,
     events: EventRows,
 }

@@ -31,6 +31,7 @@ fn is_user_plane_exception(path: &str) -> bool {
     path.ends_with("/revoke")
         || path.ends_with("/groups/{name}/members")
         || path.contains("/user-store/")
+        || path.contains("/webhooks/")
         || path == "/v1/admin/cluster/snapshot"
 }
 

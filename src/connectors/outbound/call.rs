@@ -173,6 +173,26 @@ impl OutboundCall {
         Self(self.0.basic_auth(name, Some(password.expose())))
     }
 
+    /// Adds a header. An invalid value fails the call.
+    #[must_use]
+    pub fn with_header(self, name: &'static str, value: &str) -> Self {
+        Self(self.0.header(name, value))
+    }
+
+    /// Makes the call once, and reads only the status of the answer.
+    ///
+    /// # Errors
+    /// As [`Self::send`].
+    pub async fn send_for_status(self, limit: Duration) -> Result<u16, OutboundError> {
+        match self.0.timeout(limit).send().await {
+            Ok(response) => Ok(response.status().as_u16()),
+            Err(error) if error.is_timeout() => {
+                Err(OutboundError::Unreachable("no answer in time".to_owned()))
+            }
+            Err(error) => Err(judged(&error)),
+        }
+    }
+
     /// Makes the call once, within 10 s.
     ///
     /// # Errors

@@ -123,6 +123,12 @@ stable_names! {
         DeleteConsent = "consent.delete",
         /// The refresh tokens of a client were revoked.
         RevokeClient = "client.revoke",
+        /// A test event was queued for a webhook.
+        TestWebhook = "webhook.test",
+        /// Messages of a webhook were queued again.
+        ResendWebhook = "webhook.resend",
+        /// A webhook was switched on again.
+        EnableWebhook = "webhook.enable",
         /// The connection to a tenant's own database was tested.
         TestUserStore = "user_store.test",
         /// The schema of a tenant's own database was migrated.

@@ -13,12 +13,13 @@ use serde_json::{Value, json};
 use super::api::{items, text_at};
 
 /// Members that have pages of their own.
-const ELSEWHERE: [&str; 7] = [
+const ELSEWHERE: [&str; 8] = [
     "settings.socialProviders",
     "settings.directories",
     "settings.scimSources",
     "settings.setupLinks",
     "settings.groups",
+    "settings.webhooks",
     "access",
     "visible_groups",
 ];

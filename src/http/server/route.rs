@@ -139,7 +139,8 @@ impl RouteSpec {
     /// What is wrong with the declaration, if anything. The router refuses such a route.
     ///
     /// Every write under `/v1/admin/{tenants,keys,cluster,changes}` belongs to the control plane and must be gated. The
-    /// exceptions work on a user database or on this node alone: `user-store`, `revoke`, a group's `members` and `cluster/snapshot`.
+    /// exceptions work on a user database or on this node alone: `user-store`, `revoke`, a group's `members`, the messages of
+    /// `webhooks`, and `cluster/snapshot`.
     pub fn fault(&self) -> Option<&'static str> {
         let segments: Vec<&str> = self.path.split('/').skip(1).collect();
         let (admin_area, rest) = match segments.as_slice() {
@@ -159,7 +160,10 @@ impl RouteSpec {
         }
         // The exceptions first; every other write of these areas belongs to the control plane.
         let expected = match admin_area {
-            Some("tenants") if rest.contains(&"user-store") || matches!(rest, [.., "revoke" | "members"]) => {
+            Some("tenants")
+                if rest.contains(&"user-store")
+                    || matches!(rest, [.., "revoke" | "members"] | [_, "webhooks", ..]) =>
+            {
                 Plane::User
             }
             Some("cluster") if rest == ["snapshot"] => Plane::User,

@@ -18,6 +18,7 @@ use hellojohn_service::own_account::OwnAccountService;
 use hellojohn_service::people::PeopleService;
 use hellojohn_service::pictures::PictureService;
 use hellojohn_service::user_store::UserStores;
+use hellojohn_service::webhooks::WebhookService;
 
 use crate::Edge;
 use crate::api::health::HealthState;
@@ -56,6 +57,8 @@ pub struct AppParts {
     pub mail_samples: MailSamples,
     /// The pages that follow their session at this node.
     pub listeners: Arc<ListenerHub>,
+    /// The state and the messages of webhooks.
+    pub webhooks: WebhookService,
     /// The last hour of this node.
     pub history: Arc<NodeHistory>,
     /// The user databases and which tenant is in which.
@@ -106,6 +109,7 @@ part!(
     oauth: OAuthService,
     events: EventFeed,
     stores: UserStores,
+    webhooks: WebhookService,
     health: HealthState,
     openapi: LazyOpenApi,
     cookies: CookieRules

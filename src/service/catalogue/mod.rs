@@ -30,6 +30,7 @@ mod tenant_admin_rules;
 mod tenant_rules;
 mod tenants;
 mod token_revocation;
+mod webhook_settings;
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;

@@ -11,6 +11,7 @@ use hellojohn_control::{ClientId, TenantEntry, View};
 use hellojohn_domain::consent::ADMIN_SCOPE;
 
 use super::TenantInput;
+use super::webhook_settings::{installation_collectors, moved_webhook_secret};
 use crate::implied_tenant::needs_global_endpoints;
 use crate::{Code, Error, Result};
 
@@ -40,6 +41,10 @@ pub(super) fn check_tenant(
             servers.is_some_and(|(old, new)| old.check_address && !new.check_address),
         ),
         ("settings.budgets", old.budgets != new.budgets),
+        (
+            "a webhook of the kind installation_audit",
+            installation_collectors(old) != installation_collectors(new),
+        ),
         // Its mails would leave by the installation's server, under any name.
         (
             "settings.smtp, by removing it",
@@ -124,6 +129,9 @@ pub(super) fn check_secrets_stay(before: &Tenant, after: &Tenant) -> Result<()> 
         && (old.kind, &old.url) != (new.kind, &new.url)
     {
         return Err(secret_again("settings.sms.secret".to_owned()));
+    }
+    if let Some(field) = moved_webhook_secret(old, new) {
+        return Err(secret_again(field));
     }
     for (name, provider) in &new.social_providers {
         if old.social_providers.get(name).is_some_and(|old| moves_secret(old, provider)) {

@@ -15,6 +15,7 @@ use percent_encoding::percent_decode_str;
 
 use super::login_settings::{changed, check_directories, check_group_roles, check_tokens};
 use super::tenants::TenantInput;
+use super::webhook_settings::check_webhooks;
 use crate::pictures::picture_id;
 use crate::{Code, Error, Result};
 
@@ -39,6 +40,7 @@ impl TenantRules<'_> {
             check_providers(settings)?;
             check_group_roles(settings)?;
             check_tokens(settings)?;
+            check_webhooks(settings, self.admin_tenants.contains(slug))?;
             check_directories(settings, current)?;
             self.check_issuer(settings)?;
         }

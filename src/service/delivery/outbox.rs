@@ -23,8 +23,6 @@ use tokio_util::task::TaskTracker;
 use crate::Result;
 use crate::user_store::UserStores;
 
-/// Lanes that send at the same time.
-const LANES: usize = 32;
 /// How long a stop waits for messages that are being sent.
 const STOP: Duration = Duration::from_secs(5);
 /// How often the metrics of waiting messages are updated.
@@ -37,6 +35,8 @@ pub trait MessageSender: Debug + Send + Sync + Sized + 'static {
     /// What is needed to reach a receiver.
     type Receiver: Debug + Send + Sync + 'static;
 
+    /// Lanes that send at the same time.
+    const LANES: usize = 32;
     /// Limits and pauses.
     const PACE: Pace;
     /// Metrics of the number of waiting messages, and of the age of the oldest in seconds.
@@ -64,6 +64,11 @@ pub trait MessageSender: Debug + Send + Sync + Sized + 'static {
         to: &Self::Receiver,
         message: &Taken<Self::Message>,
     ) -> impl Future<Output = std::result::Result<(), Failure>> + Send;
+
+    /// The pause after this attempt, if it is not the doubling one of [`Pace`].
+    fn scheduled_pause(_message: &Taken<Self::Message>) -> Option<Duration> {
+        None
+    }
 
     /// When a message is too old to be sent again.
     fn expires_at(message: &Taken<Self::Message>) -> Timestamp;
@@ -332,7 +337,7 @@ impl<S: MessageSender> Outbox<S> {
     /// Marks a lane as busy, unless it is already, or too many others are.
     fn enter(&self, id: LaneId) -> Option<BusyLane<S>> {
         let mut busy = lock(&self.0.busy);
-        let free = busy.len() < LANES && busy.insert(id.clone());
+        let free = busy.len() < S::LANES && busy.insert(id.clone());
         free.then(|| BusyLane { outbox: self.clone(), id })
     }
 
@@ -408,7 +413,9 @@ impl<S: MessageSender> Outbox<S> {
                 if let Some(reason) = given_up {
                     (S::give_up(database, message, reason, now).await?, reason)
                 } else {
-                    let next = now.plus(pause(message.attempts, &S::PACE)).min(expires_at);
+                    let wait =
+                        S::scheduled_pause(message).map_or_else(|| pause(message.attempts, &S::PACE), spread);
+                    let next = now.plus(wait).min(expires_at);
                     let refused = matches!(failure, Failure::Refused(_));
                     (database.postpone_message(message, next, refused).await?, "retried")
                 }
@@ -452,13 +459,18 @@ impl<S: MessageSender> Outbox<S> {
     }
 }
 
-/// The pause after the nth attempt, up to a fifth longer or shorter, so that messages spread.
+/// The pause after the nth attempt.
 fn pause(attempts: u32, pace: &Pace) -> Duration {
     let doubled = pace.first_pause.saturating_mul(1 << attempts.saturating_sub(1).min(16));
-    let [byte] = bytes::<1>(&OsRng);
-    doubled.min(pace.longest_pause).mul_f64(0.8 + 0.4 * f64::from(byte) / 255.0)
+    spread(doubled.min(pace.longest_pause))
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+/// Makes a pause up to a fifth longer or shorter, so that messages spread.
+fn spread(pause: Duration) -> Duration {
+    let [byte] = bytes::<1>(&OsRng);
+    pause.mul_f64(0.8 + 0.4 * f64::from(byte) / 255.0)
+}
+
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -11,7 +11,7 @@ mod reading;
 mod writing;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use hellojohn_control::Slug;
 use tokio::sync::{Semaphore, watch};
@@ -23,6 +23,7 @@ pub use self::listener::{ListenerEnd, SessionListener};
 use self::numbering::NumberingState;
 pub use self::reading::{EventPage, EventStart};
 pub(crate) use self::writing::report_login;
+use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;
 
 /// The events of all tenants. Cheap to clone.
@@ -69,8 +70,4 @@ impl EventFeed {
             end.send_if_modified(|known| std::mem::replace(known, seq) != seq);
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

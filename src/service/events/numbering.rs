@@ -143,7 +143,11 @@ impl EventFeed {
             let attacks = work.events().attacks(start, &settings).await?;
             events.extend(work.events().append(&mut end, attacks, expires_at).await?);
         }
+        let is_queued = self.0.stores.queue_webhook_events(&mut work, tenant, &events).await?;
         work.commit().await?;
+        if is_queued {
+            self.0.stores.webhook_signals().outbox.ring(tenant);
+        }
         self.announce(&tenant.slug, end.seq);
         for event_type in events.iter().filter_map(|event| EventType::parse(&event.type_name)) {
             metrics::counter!("hellojohn_events_total", "type" => event_type.as_str()).increment(1);

@@ -5,6 +5,7 @@ use hellojohn_domain::audit::{MAX_NAME, truncate_visible};
 use hellojohn_domain::change_id::ChangeId;
 use hellojohn_domain::event::{EventType, NewEvent};
 use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::audit::AuditRow;
 use serde_json::json;
 
 use crate::audit::{AccountAction, AccountEvent, AuditEvent, AuditOutcome};
@@ -12,9 +13,13 @@ use crate::correlation;
 use crate::user_store::UserStores;
 
 impl UserStores {
-    /// The events that are committed with an audit event.
-    pub(crate) fn events_of_audit<E: AuditEvent>(&self, event: &E) -> Vec<NewEvent> {
-        event.of_account().and_then(|event| self.event_of_account(event)).into_iter().collect()
+    /// The events that are committed with an audit row, and its copies for log collectors.
+    pub(crate) fn events_of_audit<E: AuditEvent>(&self, event: &E, row: &AuditRow) -> Vec<NewEvent> {
+        let view = self.view();
+        let tenant = event.tenant().and_then(|slug| view.tenant(slug)).map(|entry| &*entry.tenant);
+        let mut events = self.audit_copies(&view, tenant, || row.clone());
+        events.extend(event.of_account().and_then(|event| self.event_of_account(event)));
+        events
     }
 
     fn event_of_account(&self, event: &AccountEvent<'_>) -> Option<NewEvent> {
@@ -40,9 +45,14 @@ impl UserStores {
         }
     }
 
-    /// The events of a write to the control plane.
+    /// The events of a write to the control plane, and its copies for log collectors.
     pub(crate) fn events_of_write(&self, record: &AuditRecord) -> Vec<NewEvent> {
-        self.event_of_change(record).into_iter().collect()
+        let view = self.view();
+        let tenant = record.tenant.as_ref().and_then(|slug| view.tenant(slug)).map(|entry| &*entry.tenant);
+        let tenant = tenant.filter(|tenant| tenant.created_at <= record.at);
+        let mut events = self.audit_copies(&view, tenant, || record.into());
+        events.extend(self.event_of_change(record));
+        events
     }
 
     fn event_of_change(&self, record: &AuditRecord) -> Option<NewEvent> {

@@ -198,7 +198,7 @@ impl Sessions {
         if let Some((successor, overlap)) = rotation {
             let used = presented.token.id;
             let rotation = TokenRotation { used, successor, overlap, event: self.0.stores.event_row(&event) };
-            let events = self.0.stores.events_of_audit(&event);
+            let events = self.0.stores.events_of_audit(&event, &rotation.event);
             let is_rotated = if events.is_empty() {
                 database.rotate_refresh_token(rotation).await?
             } else {

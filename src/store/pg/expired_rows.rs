@@ -81,7 +81,7 @@ macro_rules! delete {
 }
 
 /// All rows that expire.
-pub const SWEEPS: [Sweep; 21] = [
+pub const SWEEPS: [Sweep; 23] = [
     // Sealed successors of refresh tokens whose overlap has ended.
     sweep!("overlaps", CLEAR_OVERLAPS, Duration::ZERO, OFTEN, PORTION),
     sweep!("events", delete!("events", "tenant, seq"), Duration::ZERO),
@@ -107,6 +107,8 @@ pub const SWEEPS: [Sweep; 21] = [
     sweep!("scim_users", ERASE_DELETED, Duration::ZERO, NOW_AND_THEN, FAMILIES),
     sweep!("sent_codes", delete!("sent_codes", "tenant, user_id, purpose"), Duration::ZERO),
     sweep!("sms", delete!("sms_outbox", "tenant, id"), Duration::ZERO),
+    sweep!("webhook_messages", delete!("webhook_outbox", "tenant, webhook, seq"), Duration::ZERO),
+    sweep!("pending_audit", delete!("pending_audit", "owner, webhook, position"), Duration::ZERO),
     sweep!("sms_counters", delete!("sms_counters", "tenant, counter"), Duration::ZERO),
 ];
 

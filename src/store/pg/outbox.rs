@@ -1,4 +1,4 @@
-//! Outboxes in PostgreSQL: `mail_outbox`, `sms_outbox` and `logout_outbox`. All work the same way.
+//! Outboxes in PostgreSQL: `mail_outbox`, `sms_outbox`, `logout_outbox` and `webhook_outbox`. All work the same way.
 //!
 //! A sender takes messages by moving their next attempt to the end of a lease. Until then no other sender takes them. If
 //! the sender dies, others take them after the lease. So a message is sent at least once, and a second time only if its
@@ -217,7 +217,7 @@ impl FromRow<'_, PgRow> for LogoutNotice {
 
 impl<M: OutboxMessage> Taken<M> {
     /// Binds the parameters that name this message and this attempt.
-    fn bind(&self, statement: &'static str) -> OutboxQuery<'_> {
+    pub(super) fn bind(&self, statement: &'static str) -> OutboxQuery<'_> {
         let attempts = i32::try_from(self.attempts).unwrap_or(i32::MAX);
         sqlx::query(statement).bind(self.tenant.as_str()).bind(self.message.key()).bind(attempts)
     }
@@ -263,7 +263,7 @@ impl Database {
         self.change_message("outbox.postpone", query).await
     }
 
-    async fn change_message(
+    pub(super) async fn change_message(
         &self,
         operation: &'static str,
         query: OutboxQuery<'_>,

@@ -66,6 +66,8 @@ const REMOVE: &[(&str, i64)] = &[
     (delete!("sms_counters", "counter"), 1000),
     (delete!("saml_metadata", "url"), 1000),
     (delete!("scim_groups", "id"), 1000),
+    (delete!("webhook_outbox", "webhook, seq"), 1000),
+    (delete!("webhook_states", "webhook"), 1000),
     (delete!("logout_outbox", "session, client_uuid"), 1000),
     (delete!("pending_events", "position"), 1000),
     (delete!("events", "seq"), 1000),

@@ -53,13 +53,17 @@ impl GeneratedClient {
         world.wait_for_newest_format().await;
         let scopes = json!(["openid", "profile", "email", "profile:read"]);
         world.put_client("acme", "web", json!({"scopes": scopes})).await;
+        world.put_tenant("acme", json!({"settings": {"events": {}}})).await;
         Self { world, people: std::cell::Cell::default() }
     }
 
     /// Restores everything that the examples name.
     async fn prepare(&self) {
         self.world.put_tenant(TENANT, json!({"settings": null})).await;
-        self.world.put_tenant(TENANT, json!({"settings": {"groups": {"finance": {}}}})).await;
+        let webhooks = json!({"siem": {"url": "https://siem.example", "kind": "audit"}});
+        self.world
+            .put_tenant(TENANT, json!({"settings": {"groups": {"finance": {}}, "webhooks": webhooks}}))
+            .await;
         let secret = json!({"client_type": "confidential"});
         self.world.put_client(TENANT, "web", secret).await;
         self.world.sql("DELETE FROM users WHERE tenant = 'acme'").await;

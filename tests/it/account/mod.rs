@@ -57,4 +57,5 @@ mod user_store;
 mod usernames;
 mod users;
 mod ways;
+mod webhooks;
 mod world;

@@ -21,13 +21,15 @@ use crate::harness::postgres::TestDb;
 /// Tables whose rows stay on purpose when their tenant is deleted.
 const KEPT: [&str; 3] = ["audit_events", "picture_objects", "tenant_lives"];
 /// Tables that are emptied by name. The rows of all others depend on one of these.
-const ROOTS: [&str; 17] = [
+const ROOTS: [&str; 19] = [
     "event_streams",
     "events",
     "pending_events",
     "client_revocations",
     "saml_metadata",
     "scim_groups",
+    "webhook_outbox",
+    "webhook_states",
     "sms_counters",
     "client_assertions",
     "denied_jti",

@@ -41,6 +41,11 @@ const ALLOWED: &str = "
     A DELETE /v1/admin/tenants/{slug}/groups/{name}
     ASR GET /v1/admin/tenants/{slug}/groups/{name}/members
     A POST /v1/admin/tenants/{slug}/groups/{name}/members
+    AR GET /v1/admin/tenants/{slug}/webhooks
+    AR GET /v1/admin/tenants/{slug}/webhooks/{name}/messages
+    A POST /v1/admin/tenants/{slug}/webhooks/{name}/test
+    A POST /v1/admin/tenants/{slug}/webhooks/{name}/resend
+    A POST /v1/admin/tenants/{slug}/webhooks/{name}/enable
     AR GET /v1/admin/tenants/{slug}/keys
     A POST /v1/admin/tenants/{slug}/keys/rotate
     AR GET /v1/admin/audit

@@ -24,13 +24,14 @@ const STAMPS: [&str; 9] = [
     "deleted_groups",
 ];
 /// Settings whose members are independent of each other, so that the first one to be set is a member like the others.
-const GROUPS: [&str; 8] = [
+const GROUPS: [&str; 9] = [
     "tokens",
     "passwordPolicy",
     "branding",
     "socialProviders",
     "directories",
     "scimSources",
+    "webhooks",
     "setupLinks",
     "groups",
 ];

@@ -2,6 +2,7 @@
 
 use super::TenantSettings;
 use super::declare::object;
+use super::webhooks::REFRESH_EVENT;
 
 object! {
     /// The settings of the tenant's events.
@@ -20,7 +21,7 @@ object! {
 impl TenantSettings {
     /// Whether the tenant's events are written.
     pub fn has_events(&self) -> bool {
-        self.events.is_some()
+        self.events.is_some() || self.webhooks.values().any(|webhook| !webhook.is_collector())
     }
 
     /// The settings of events that are set, or the defaults.
@@ -31,5 +32,6 @@ impl TenantSettings {
     /// Whether somebody has subscribed to refreshes.
     pub fn has_refresh_events(&self) -> bool {
         self.events.as_ref().is_some_and(|events| events.refreshes)
+            || self.webhooks.values().any(|webhook| webhook.wants(REFRESH_EVENT))
     }
 }

@@ -23,6 +23,7 @@ mod sources;
 pub mod tenant;
 mod tenant_role;
 mod value;
+mod webhooks;
 
 pub use budgets::Budgets;
 pub use claim_source::{ClaimSource, UnknownClaimSource};
@@ -54,3 +55,4 @@ pub use sources::{SourceKind, source_name};
 pub use tenant::{SecretField, Tenant, TenantPatch, TenantStatus};
 pub use tenant_role::TenantRole;
 pub use value::{MemberValue, ShowMembers, ShownObject, TextRule};
+pub use webhooks::{Webhook, WebhookKind};

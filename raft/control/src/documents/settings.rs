@@ -9,6 +9,7 @@ use super::declare::object;
 use super::mail::TenantSmtp;
 use super::social::{SocialProvider, check_name};
 use super::value::{TextRule, choices};
+use super::webhooks::Webhook;
 use super::{
     Alg, Directory, EventSettings, Group, LoginRules, PasskeySettings, Patch, SamlSettings, ScimSource,
     SecretField, SetupLink, SmsSettings,
@@ -173,6 +174,8 @@ object! {
         groups: BTreeMap<String, Group> = BTreeMap::new(), since ACCESS_FORMAT;
         /// The settings for events, which programs and browsers can follow. Set `{}` to switch events on. Default: off.
         events: Option<EventSettings> = None, since ACCESS_FORMAT;
+        /// The receivers of events and the log collectors, by name. Set an entry to `null` to remove it.
+        webhooks: BTreeMap<String, Webhook> = BTreeMap::new(), since ACCESS_FORMAT;
     }
 }
 
@@ -185,6 +188,7 @@ impl TenantSettings {
         let sms = self.sms.iter().flat_map(|sms| &sms.secret);
         let directories = self.directories.values().flat_map(|directory| &directory.bind_password);
         let scim = self.scim_sources.values().flat_map(|source| &source.token);
+        let webhooks = self.webhooks.values().flat_map(Webhook::secrets).map(|(_, secret)| secret);
         let saml = self.saml.iter().flat_map(|saml| saml.keys.values()).flat_map(|key| &key.private_key);
         let links = self.setup_links.values().flat_map(|link| &link.token);
         dsn.into_iter()
@@ -193,6 +197,7 @@ impl TenantSettings {
             .chain(sms)
             .chain(directories)
             .chain(scim)
+            .chain(webhooks)
             .chain(saml)
             .chain(links)
     }
@@ -258,6 +263,9 @@ impl TenantSettings {
             if check_name(name, &field, errors) && self.social_providers.contains_key(name) {
                 errors.add(field, "name_taken", "a provider has this name");
             }
+        }
+        for (name, webhook) in &self.webhooks {
+            webhook.check_rules(name, errors);
         }
         for name in self.scim_sources.keys() {
             check_name(name, &format!("settings.scimSources.{name}"), errors);

@@ -76,9 +76,9 @@ impl Tenant {
         has_name && self.source_id(kind, name) == id
     }
 
-    /// Gives ids to the sources that `before` lacks, and forgets those of removed sources.
+    /// Gives ids to the sources and webhooks that `before` lacks, and forgets those of removed ones.
     pub(crate) fn identify_sources(&mut self, before: &Self) {
-        let mut revisions = BTreeMap::new();
+        let mut revisions: BTreeMap<_, _> = self.webhook_revisions(before).collect();
         for kind in SourceKind::ALL {
             for name in kind.names(&self.settings) {
                 let (existed, key) =

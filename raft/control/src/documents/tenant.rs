@@ -43,6 +43,10 @@ pub enum SecretField<'a> {
     DirectoryPassword(&'a str),
     /// `settings.scimSources.{name}.token`.
     ScimToken(&'a str),
+    /// `settings.webhooks.{name}.secret` and `nextSecret`.
+    WebhookSecret(&'a str),
+    /// `settings.webhooks.{name}.authorization`.
+    WebhookAuthorization(&'a str),
     /// `settings.saml.keys.{name}.privateKey`.
     SamlKey(&'a str),
     /// `settings.setupLinks.{name}.token`.
@@ -55,7 +59,7 @@ document! {
         stored {
             /// Identifier.
             slug: Slug,
-            /// The revision in which each identity source was created, from format 6 on. See [`Tenant::source_id`].
+            /// The revision in which each identity source and webhook was created, from format 6 on. See [`Tenant::source_id`].
             source_revisions: BTreeMap<String, u64> = BTreeMap::new(),
             /// The names of deleted groups, which count as no role.
             deleted_groups: BTreeSet<String> = BTreeSet::new(),

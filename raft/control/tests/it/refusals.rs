@@ -35,6 +35,7 @@ fn is_map(path: &str) -> bool {
     let ways = [
         "/directories",
         "/scimSources",
+        "/webhooks",
         "/setupLinks",
         "/groups",
         "/groupRoles",

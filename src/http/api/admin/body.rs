@@ -44,6 +44,9 @@ pub(super) fn tenant(mut body: Object, slug: &Slug) -> Result<TenantInput> {
         each(settings, &["directories"]).for_each(|directory| drop_members(directory, &["bindPasswordSet"]));
         each(settings, &["scimSources", "scim_sources"])
             .for_each(|source| drop_members(source, &["tokenSet"]));
+        for webhook in each(settings, &["webhooks"]) {
+            drop_members(webhook, &["secretSet", "nextSecretSet", "authorizationSet"]);
+        }
         each(settings, &["setupLinks", "setup_links"]).for_each(|link| drop_members(link, &["tokenSet"]));
         if let Some(saml) = object(settings, &["saml"]) {
             each(saml, &["keys"]).for_each(|key| drop_members(key, &["privateKeySet"]));

@@ -27,6 +27,7 @@ mod tenant_or_own;
 mod tenants;
 pub mod user_store;
 pub mod users;
+mod webhooks;
 
 pub use explain::with_refusals;
 use hellojohn_service::AdminTask;
@@ -88,6 +89,7 @@ pub fn surface() -> Surface<AppState> {
         .route(Post, "/v1/admin/cluster/snapshot", User, Admin, snapshot::save)
         .merge(audit::surface())
         .merge(events::surface())
+        .merge(webhooks::surface())
         .merge(import_users::surface())
         .merge(user_store::surface())
         .merge(users::surface())

@@ -36,6 +36,7 @@ const AREAS: &[(&str, &str)] = &[
     ("consents.yaml", include_str!("consents.yaml")),
     ("audit.yaml", include_str!("audit.yaml")),
     ("events.yaml", include_str!("events.yaml")),
+    ("webhooks.yaml", include_str!("webhooks.yaml")),
     ("changes.yaml", include_str!("changes.yaml")),
     ("explain.yaml", include_str!("explain.yaml")),
     ("discovery.yaml", include_str!("discovery.yaml")),

@@ -59,6 +59,10 @@ tags:
     description: |
       Facts about a tenant's users, sessions and configuration, for programs that act on them. A later release can add types and
       fields, so ignore those that you do not know.
+  - name: webhooks
+    description: |
+      The state and the messages of the webhooks in a tenant's `settings.webhooks`. These operations work at every node, also
+      without a quorum.
   - name: audit
     description: |
       Security events: who did what, from where, and whether it was refused. The row is written together with the change. Refusals that

@@ -200,6 +200,7 @@ async fn every_action_is_a_line_and_a_row_that_says_the_same() {
     let_in(world).await;
     world.visited_from_elsewhere().await;
     mailing.use_other_ways().await;
+    world.use_webhooks(&admin).await;
     administer(world, &admin).await;
     world.use_console_link().await;
     drop(guard);

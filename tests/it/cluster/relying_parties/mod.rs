@@ -20,3 +20,4 @@ mod rust;
 mod saml;
 mod scim;
 mod token_checks;
+mod webhooks;
