@@ -202,6 +202,40 @@ fn cluster_status_and_wait_work_on_a_single_node() {
 }
 
 #[test]
+fn webhooks_are_managed_by_commands() {
+    let mut machine = DevMachine::new();
+    let dev = machine.start();
+    let run = |line: &str| {
+        let output =
+            machine.command(&format!("admin webhooks {line} --tenant local").split(' ').collect::<Vec<_>>());
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+    let put = format!(
+        "put crm --to http://127.0.0.1:{}/ --event user.*",
+        crate::harness::silent_server::dead_port()
+    );
+    // A new node takes up the newest format shortly after it starts.
+    let deadline = Instant::now() + PATIENCE;
+    while !run(&put).contains("whsec_") {
+        assert!(Instant::now() < deadline, "{}", dev.process.log_text());
+        pause();
+    }
+    for (line, expected) in [
+        (put.as_str(), "user.*"),
+        ("test crm", "queued: 1"),
+        ("messages crm", "webhook.test"),
+        ("resend crm", "queued"),
+        ("enable crm", "queued"),
+        ("list", "crm"),
+        ("delete crm", "removed"),
+        ("test crm", "webhook_not_found"),
+    ] {
+        let printed = run(line);
+        assert!(printed.contains(expected) && !printed.contains("whsec_"), "{line}: {printed}");
+    }
+}
+
+#[test]
 fn groups_and_access_are_managed_by_commands() {
     let mut machine = DevMachine::new();
     let dev = machine.start();

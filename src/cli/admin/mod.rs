@@ -10,6 +10,7 @@ mod ping;
 mod roles;
 mod scopes;
 mod tenants;
+mod webhooks;
 
 pub use audit::ShowAudit;
 use clap::Subcommand;
@@ -24,6 +25,7 @@ pub use roles::ListRoles;
 pub use scopes::ScopesCommand;
 use serde_json::{Value, json};
 pub use tenants::TenantsCommand;
+pub use webhooks::WebhooksCommand;
 
 use super::api::ApiAnswer;
 use super::context::CommandContext;
@@ -45,6 +47,9 @@ pub enum AdminCommand {
     /// Show and change the scopes of a tenant
     #[command(subcommand)]
     Scopes(ScopesCommand),
+    /// Manage the webhooks and log collectors of a tenant
+    #[command(subcommand)]
+    Webhooks(WebhooksCommand),
     /// Manage the groups of a tenant and their members
     #[command(subcommand)]
     Groups(GroupsCommand),
@@ -64,6 +69,7 @@ impl AdminCommand {
             AdminCommand::Tenants(tenants) => tenants.run(context).await,
             AdminCommand::Clients(clients) => clients.run(context).await,
             AdminCommand::Scopes(scopes) => scopes.run(context).await,
+            AdminCommand::Webhooks(webhooks) => Box::pin(webhooks.run(context)).await,
             AdminCommand::Groups(groups) => groups.run(context).await,
             AdminCommand::Roles(roles) => roles.run(context).await,
             AdminCommand::Links(links) => links.run(context).await,

@@ -2,10 +2,13 @@
 
 use hellojohn_control::documents::{Tenant, Webhook, WebhookKind};
 use hellojohn_control::{Slug, View};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::webhook_signature::new_webhook_secret;
 use hellojohn_domain::event::TenantEvent;
+use hellojohn_domain::rng::Rng;
 use hellojohn_store::pg::webhooks::{WebhookDelivery, WebhookHealth};
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::{WebhookService, message_of, queue_messages};
@@ -145,6 +148,16 @@ impl WebhookService {
             data: json!({"webhook": name}),
         }
     }
+}
+
+/// Adds a new secret to the patch of a webhook that would need one, and returns it. `stored` is what the API shows.
+pub fn complete_secret(patch: &mut Value, stored: &Value, rng: &dyn Rng) -> Option<SecretString> {
+    let is_for_events =
+        patch.get("kind").unwrap_or(&stored["kind"]).as_str().is_none_or(|kind| kind == "events");
+    let lacks_secret = patch.get("secret").map_or(stored["secretSet"] != true, Value::is_null);
+    let secret = (is_for_events && lacks_secret).then(|| new_webhook_secret(rng))?;
+    patch["secret"] = json!(secret.expose());
+    Some(secret)
 }
 
 fn find_permitted<'a>(
