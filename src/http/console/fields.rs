@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use hellojohn_control::documents::{
     Client, Directory, Group, MemberSchemas, SchemaSide, Schemas, ScimSource, SetupLink, SocialProvider,
-    Tenant,
+    Tenant, Webhook,
 };
 use hellojohn_control::limits;
 use serde::Serialize;
@@ -30,6 +30,7 @@ pub(super) const SAML: &str = "saml";
 pub(super) static TENANT: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Tenant::describe));
 pub(super) static CLIENT: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Client::describe));
 pub(super) static GROUP: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Group::describe));
+pub(super) static WEBHOOK: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Webhook::describe));
 pub(super) static PROVIDER: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(SocialProvider::describe));
 pub(super) static DIRECTORY: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(Directory::describe));
 pub(super) static SCIM_SOURCE: LazyLock<Vec<FormField>> = LazyLock::new(|| declared(ScimSource::describe));

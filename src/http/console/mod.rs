@@ -32,6 +32,7 @@ mod suggestions;
 mod tenants;
 mod trial;
 mod visit;
+mod webhooks;
 
 use std::sync::Arc;
 
@@ -129,6 +130,8 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/people/{id}", ToWrite(people::changes_access), people::person)
         .form("/tenants/{slug}/groups", Never, groups::list)
         .form("/tenants/{slug}/groups/{id}", ToWrite(groups::changes_access), groups::edit)
+        .form("/tenants/{slug}/webhooks", Never, webhooks::list)
+        .form("/tenants/{slug}/webhooks/{id}", ToWrite(webhooks::changes_settings), webhooks::edit)
         .form("/tenants/{slug}/import", Never, import::import)
         .form("/tenants/{slug}/do/{id}", ToOpen(steps::is_destructive), steps::take)
         .or_missing(|State(state): State<ConsoleState>, request: Request| {

@@ -73,6 +73,8 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "token",
     "trial",
     "values",
+    "webhook",
+    "webhooks",
 ];
 
 static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {

@@ -41,7 +41,7 @@ const fn destructive(
     ConsoleStep { name, method, api, then, is_destructive: true }
 }
 
-static STEPS: [ConsoleStep; 20] = [
+static STEPS: [ConsoleStep; 21] = [
     harmless("unlock", "/users/{of}/unlock?tenant_id={slug}"),
     harmless("enable", "/users/{of}/enable?tenant_id={slug}"),
     harmless("invite", "/users/{of}/invite?tenant_id={slug}"),
@@ -60,6 +60,7 @@ static STEPS: [ConsoleStep; 20] = [
         "/tenants/{slug}/applications",
     ),
     destructive("delete_provider", Method::PUT, "/tenants/{slug}", "/tenants/{slug}/providers"),
+    destructive("delete_webhook", Method::PUT, "/tenants/{slug}", "/tenants/{slug}/webhooks"),
     destructive("rotate_keys", Method::POST, "/tenants/{slug}/keys/rotate", "/tenants/{slug}/keys"),
     destructive("rotate_global_keys", Method::POST, "/keys/rotate", "/tenants/{slug}/keys"),
     destructive("delete_tenant", Method::DELETE, "/tenants/{slug}", "/tenants"),
@@ -108,6 +109,7 @@ pub(super) async fn take(visit: Visit) -> Shown {
                 let (member, name) = of_map.unwrap_or(("socialProviders", of));
                 json!({"settings": {member: {name: null}}})
             }
+            "delete_webhook" => json!({"settings": {"webhooks": {of: null}}}),
             "add_member" => json!({"name": of}),
             _ => Value::Null,
         };
@@ -128,7 +130,8 @@ pub(super) async fn take(visit: Visit) -> Shown {
         .to_owned(),
         (false, of)
             if of.is_empty()
-                || !(step.api.contains("{of}") || matches!(step.name, "delete_provider" | "add_member")) =>
+                || !(step.api.contains("{of}")
+                    || matches!(step.name, "delete_provider" | "delete_webhook" | "add_member")) =>
         {
             visit.slug.clone()
         }

@@ -154,6 +154,8 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
         ("/scopes", "Scopes"),
         ("/scopes/email", "email"),
         ("/keys", "Keys"),
+        ("/webhooks", "Webhooks"),
+        ("/webhooks/crm", "crm"),
         ("/nothing", "This page can't be shown"),
     ] {
         open(&format!("/tenants/acme{path}")).await;

@@ -7,6 +7,7 @@ mod import;
 mod own_pages;
 mod pictures;
 mod trials;
+mod webhooks;
 
 use hellojohn::boot::{Services, console_service};
 use url::Url;

@@ -1,0 +1,29 @@
+//! The pages of webhooks.
+
+use axum::http::StatusCode;
+
+use super::ROOT;
+use crate::account::world::World;
+use crate::harness::sms_gateway::FakeSmsGateway as FakeReceiver;
+
+#[tokio::test]
+async fn a_webhook_is_added_tested_switched_on_and_deleted() {
+    const LIST: &str = "/tenants/acme/webhooks";
+    const PAGE: &str = "/tenants/acme/webhooks/crm";
+    let (world, receiver) = (World::with_console().await, FakeReceiver::start().await);
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    assert_eq!(root.fill_in(LIST, &[("name", "CRM")]).await.url.path(), PAGE);
+    root.fill_in(PAGE, &[("url", &receiver.url), ("events", "users.*")]).await.says(422, "matches no event");
+    root.fill_in(PAGE, &[("url", &receiver.url), ("events", "user.*")]).await.says(200, "<pre>whsec_");
+
+    receiver.answer_with(StatusCode::GONE, "");
+    root.fill_in(PAGE, &[("do", "test")]).await.says(200, "webhook.test");
+    let refused = "SELECT count(*) FROM webhook_outbox WHERE refusals = 1";
+    world.send_webhooks_until("the attempt", async || world.count(refused).await == 1).await;
+    root.visit(LIST).await.says(200, "Switched off");
+    root.visit(&format!("{PAGE}?only=failing")).await.says(200, "it answered 410");
+    root.fill_in(PAGE, &[("do", "enable")]).await.says(200, "Send a test event");
+    root.fill_in(PAGE, &[("do", "resend")]).await.says(200, "queued again");
+    root.fill_in("/tenants/acme/do/delete_webhook?of=crm", &[]).await.says(200, "nothing to show");
+    world.end().await;
+}
