@@ -100,8 +100,7 @@ impl EventFeed {
         let own = tenant.settings.user_store.as_ref().map(|_| stores.database(tenant)).transpose()?;
         let _turn = if own.is_none() { Some(self.0.global_turns.acquire().await) } else { None };
         if !is_open {
-            // This also removes the pending events of a deleted tenant with the same slug.
-            self.end_of(tenant).await?;
+            self.open_stream(tenant).await?;
         }
         // Events of the control plane wait in the global database, wherever the tenant's users are.
         if let Some(global) = stores.pools().global().filter(|_| waits_in_global) {
@@ -120,10 +119,10 @@ impl EventFeed {
         for _ in 0..PORTIONS {
             let (positions, events): (Vec<_>, Vec<_>) =
                 source.pending_events(&tenant.slug, PORTION).await?.into_iter().unzip();
-            if !events.is_empty() {
-                self.append(tenant, events).await?;
-                source.delete_pending_events(&tenant.slug, &positions).await?;
+            if events.is_empty() || !self.append(tenant, events).await? {
+                break;
             }
+            source.delete_pending_events(&tenant.slug, &positions).await?;
             if positions.len() < PORTION.into() {
                 break;
             }
@@ -131,16 +130,20 @@ impl EventFeed {
         Ok(())
     }
 
-    async fn append(&self, tenant: &Tenant, mut events: Vec<TenantEvent>) -> Result<()> {
+    /// False if it leaves the events to another node, because this one may not know all webhooks.
+    async fn append(&self, tenant: &Tenant, mut events: Vec<TenantEvent>) -> Result<bool> {
         let (settings, now) = (tenant.settings.event_settings(), self.0.stores.now());
         let expires_at = now.plus(Duration::from_hours(24) * settings.retention_days.into());
         events.iter_mut().for_each(|event| name_group(tenant, event));
         let mut work = self.0.stores.begin(tenant).await?;
-        let start = work.events().lock().await?;
-        let mut end = start;
+        let stream = work.events().lock(tenant.revision, events.first().map(|first| first.timestamp)).await?;
+        if stream.is_node_behind {
+            return Ok(false);
+        }
+        let mut end = stream.end;
         let mut events = work.events().append(&mut end, events, expires_at).await?;
         if events.iter().any(|event| event.type_name == EventType::LoginFailed.as_str()) {
-            let attacks = work.events().attacks(start, &settings).await?;
+            let attacks = work.events().attacks(stream.end, &settings).await?;
             events.extend(work.events().append(&mut end, attacks, expires_at).await?);
         }
         let is_queued = self.0.stores.queue_webhook_events(&mut work, tenant, &events).await?;
@@ -152,7 +155,7 @@ impl EventFeed {
         for event_type in events.iter().filter_map(|event| EventType::parse(&event.type_name)) {
             metrics::counter!("hellojohn_events_total", "type" => event_type.as_str()).increment(1);
         }
-        Ok(())
+        Ok(true)
     }
 
     async fn announce_ends(&self, database: &Database, tenants: &[Slug]) -> Result<()> {

@@ -100,12 +100,17 @@ impl EventFeed {
     }
 
     /// The end of the tenant's stream, which it opens if necessary.
-    pub(super) async fn end_of(&self, tenant: &Tenant) -> Result<EventCursor> {
+    async fn end_of(&self, tenant: &Tenant) -> Result<EventCursor> {
         if let Some(end) = self.0.stores.read(tenant).await?.events().end().await? {
             return Ok(end);
         }
+        self.open_stream(tenant).await
+    }
+
+    /// This also removes the pending events of a deleted tenant with the same slug.
+    pub(super) async fn open_stream(&self, tenant: &Tenant) -> Result<EventCursor> {
         let mut work = self.0.stores.begin(tenant).await?;
-        let end = work.events().lock().await?;
+        let end = work.events().lock(tenant.revision, None).await?.end;
         work.commit().await?;
         Ok(end)
     }

@@ -18,6 +18,14 @@ use crate::unit_of_work::UnitOfWork;
 #[derive(Debug)]
 pub struct EventRows<'a>(pub(crate) &'a mut UnitOfWork);
 
+/// A tenant's stream while events are numbered.
+#[derive(Debug, Clone, Copy)]
+pub struct LockedStream {
+    pub end: EventCursor,
+    /// Whether another node knows newer settings of the tenant.
+    pub is_node_behind: bool,
+}
+
 /// An event with its place.
 #[derive(Debug, Clone)]
 pub struct NumberedEvent {
@@ -56,8 +64,10 @@ impl FromRow<'_, PgRow> for NumberedEvent {
     }
 }
 
-const LOCK: &str = "INSERT INTO event_streams (tenant) VALUES ($1) ON CONFLICT (tenant) DO UPDATE SET is_on = true \
-    RETURNING last_seq, last_id";
+// After ten seconds the nodes with a newer revision are gone, or the control plane was restored.
+const LOCK: &str = "INSERT INTO event_streams AS s (tenant, revision) VALUES ($1, $2) ON CONFLICT (tenant) DO UPDATE \
+    SET is_on = true, revision = CASE WHEN $3 < now() - interval '10 seconds' THEN $2 ELSE GREATEST(s.revision, $2) END \
+    RETURNING last_seq, last_id, revision > $2";
 
 const END: &str = "SELECT last_seq, last_id FROM event_streams WHERE tenant = $1 AND is_on";
 
@@ -96,11 +106,16 @@ const ATTACKS: &str = "SELECT DISTINCT ON (ip) tenant, new_event_id() AS id, at,
     ORDER BY ip, at";
 
 impl EventRows<'_> {
-    /// Opens the tenant's stream, locks it until the commit, and returns its end.
-    pub async fn lock(&mut self) -> Result<EventCursor, StoreError> {
+    /// Opens the tenant's stream, and locks it until the commit. `oldest` is the time of the first event to number.
+    pub async fn lock(
+        &mut self,
+        revision: u64,
+        oldest: Option<Timestamp>,
+    ) -> Result<LockedStream, StoreError> {
         self.0.lock_generation().await?;
-        statement!(self.0, "events.lock", query_as(LOCK), [], fetch_one)
-            .map(|(seq, id)| EventCursor { seq, id })
+        let revision = i64::try_from(revision).unwrap_or(i64::MAX);
+        statement!(self.0, "events.lock", query_as(LOCK), [revision, oldest.map(to_db)], fetch_one)
+            .map(|(seq, id, is_node_behind)| LockedStream { end: EventCursor { seq, id }, is_node_behind })
     }
 
     /// The end of the stream, if it is open.

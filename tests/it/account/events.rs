@@ -314,3 +314,16 @@ async fn the_command_prints_events_and_where_to_go_on() {
     assert_eq!(run(&format!("--output json {after}")).await.json()["data"]["reason"], "wrong_password");
     world.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_with_older_settings_leaves_events_to_the_others_for_a_while() {
+    let world = world_with(json!({"events": {}})).await;
+    page(&world, "").await;
+    world.sql("UPDATE event_streams SET revision = revision + 1").await;
+    world.try_login("acme", ANN, "wrong").await;
+    world.sql("UPDATE pending_events SET at = now() + interval '1 hour'").await;
+    assert_eq!(with_job(&world, page(&world, "wait=1")).await.json()["items"], json!([]));
+    world.sql("UPDATE pending_events SET at = now() - interval '11 seconds'").await;
+    assert_eq!(types(&next(&world, &mut String::new()).await), ["login.failed"]);
+    world.end().await;
+}
