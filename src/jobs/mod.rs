@@ -101,8 +101,9 @@ pub const JOBS: &[Job] = jobs! {
     "audit", secs(5), secs(60), View, |node| node.audit.run();
     // Numbers new events and wakes their readers. It asks no database while no tenant has events.
     "events", Duration::from_millis(150), secs(30), None, |node| node.events.tend();
+    "own events", Duration::from_millis(150), secs(30), None, |node| done(async { node.events.tend_own_databases() });
     // Revokes tokens of tenants and clients that were deleted or disabled while the database was down, and takes away the
-    // roles of removed sources. The leader's duty.
+    // roles of removed sources. It also stops the events of tenants that have switched them off. The leader's duty.
     "cleanup", secs(30), minutes(10), None, |node| node.catalogue.revoke_orphans(&node.stores);
     // Revokes the tokens that a change of `access` or of a group has left over. The leader's duty.
     "access", secs(30), minutes(10), None, |node| node.catalogue.revoke_lost_access(&node.stores);

@@ -17,6 +17,7 @@ use super::CatalogueService;
 use super::parallel::run_on_each;
 use super::sweep::own_databases;
 use crate::correlation;
+use crate::events::{close_unused_streams, has_events};
 use crate::user_store::UserStores;
 use crate::{Error, Result};
 
@@ -128,7 +129,7 @@ pub(super) async fn revoke_all(
     let mut total = 0;
     loop {
         let mut work = database.begin(slug).await?;
-        if stores.view().tenant(slug).is_some_and(|entry| entry.tenant.settings.has_events()) {
+        if has_events(&stores.view(), slug) {
             work.switch_events_on(correlation::current().as_deref()).await?;
         }
         let some = work.refresh_tokens().revoke_some(all, now).await?;
@@ -173,7 +174,8 @@ impl CatalogueService {
         for what in [LiveSessions::Families, LiveSessions::Browsers] {
             self.revoke_orphans_of(stores, database, what, only).await?;
         }
-        self.drop_orphaned_roles(stores, database, only).await
+        self.drop_orphaned_roles(stores, database, only).await?;
+        close_unused_streams(stores, database, only).await
     }
 
     async fn revoke_orphans_of(

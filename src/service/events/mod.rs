@@ -8,6 +8,7 @@ mod hub;
 mod listener;
 mod numbering;
 mod reading;
+mod switching_off;
 mod writing;
 
 use std::collections::HashMap;
@@ -22,6 +23,7 @@ pub use self::hub::{ListenerHub, WaitingSocket};
 pub use self::listener::{ListenerEnd, SessionListener};
 use self::numbering::NumberingState;
 pub use self::reading::{EventPage, EventStart};
+pub(crate) use self::switching_off::{close_unused_streams, has_events};
 pub(crate) use self::writing::report_login;
 use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;

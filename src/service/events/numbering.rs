@@ -5,13 +5,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
+use hellojohn_control::{Slug, View};
 use hellojohn_domain::event::{EventType, TenantEvent};
 use hellojohn_store::Database;
 use serde_json::json;
 
-use super::{EventFeed, lock};
+use super::{EventFeed, close_unused_streams, has_events, lock};
 use crate::{Error, Result};
 
 /// Tenants of the global database that are served at once. Logins need the other connections.
@@ -20,8 +20,6 @@ pub(super) const GLOBAL_TURNS: usize = 2;
 const PORTION: u16 = 500;
 /// Portions of a tenant before others get their turn.
 const PORTIONS: usize = 4;
-/// How long the leader waits until it knows every setting that other nodes know.
-const CATCH_UP: Duration = Duration::from_millis(500);
 
 /// What this node remembers of a tenant with events.
 #[derive(Debug, Default)]
@@ -29,48 +27,62 @@ pub(super) struct NumberingState {
     /// The revision of the tenant for which the stream was opened.
     opened_at: Option<u64>,
     is_running: bool,
+    /// Kept for the next run, so that a busy tenant still gets its events of the control plane.
+    waits_in_global: bool,
     is_failing: bool,
 }
 
 impl EventFeed {
-    /// Numbers pending events in the background, and wakes the readers of this node.
+    /// Numbers the global database's pending events in the background, and wakes the readers of this node.
     ///
     /// # Errors
-    /// `storage_unavailable` for the global database. Tenants with their own are served all the same.
+    /// `storage_unavailable`.
     pub async fn tend(&self) -> Result<()> {
         let view = self.0.stores.view();
-        let tenants: Vec<&Arc<Tenant>> = view
-            .tenants()
-            .values()
-            .map(|entry| &entry.tenant)
-            .filter(|tenant| tenant.settings.has_events())
-            .collect();
-        let known: Vec<Slug> = lock(&self.0.numbering).keys().cloned().collect();
-        if tenants.is_empty() && known.is_empty() {
+        self.forget_switched_off(&view);
+        let tenants: Vec<_> = tenants_with_events(&view).collect();
+        let Some(global) = self.0.stores.pools().global().filter(|_| !tenants.is_empty()) else {
             return Ok(());
-        }
-        let global = self.0.stores.pools().global();
-        let found = match global {
-            Some(global) => global.tenants_with_pending_events().await,
-            None => Ok(Vec::new()),
         };
+        let found = global.tenants_with_pending_events().await?;
         for tenant in tenants {
-            self.start_numbering(tenant, found.as_ref().is_ok_and(|found| found.contains(&tenant.slug)));
-        }
-        let found = found?;
-        if let Some(global) = global {
-            let mut watched = self.watched_tenants();
-            watched.retain(|slug| {
-                view.tenant(slug).is_some_and(|entry| entry.tenant.settings.user_store.is_none())
-            });
-            self.announce_ends(global, &watched).await?;
-        }
-        for slug in known.iter().chain(&found) {
-            if !view.tenant(slug).is_some_and(|entry| entry.tenant.settings.has_events()) {
-                self.switch_off(slug).await?;
+            let waits_in_global = found.contains(&tenant.slug);
+            if waits_in_global || tenant.settings.user_store.is_none() {
+                self.start_numbering(tenant, waits_in_global);
             }
         }
-        Ok(())
+        let mut watched = self.watched_tenants();
+        watched
+            .retain(|slug| view.tenant(slug).is_some_and(|entry| entry.tenant.settings.user_store.is_none()));
+        self.announce_ends(global, &watched).await
+    }
+
+    /// The same for the tenants' own databases, which must not wait for the global one.
+    pub fn tend_own_databases(&self) {
+        for tenant in
+            tenants_with_events(&self.0.stores.view()).filter(|tenant| tenant.settings.user_store.is_some())
+        {
+            self.start_numbering(tenant, false);
+        }
+    }
+
+    /// A slower job closes the streams for which this fails.
+    fn forget_switched_off(&self, view: &View) {
+        let stores = &self.0.stores;
+        let gone: Vec<_> = lock(&self.0.numbering)
+            .extract_if(|slug, state| !state.is_running && !has_events(view, slug))
+            .collect();
+        for (slug, _) in gone {
+            let own = stores.own_database(&slug).ok().flatten();
+            for database in stores.pools().global().into_iter().chain(&own) {
+                let (stores, slug, target) = (stores.clone(), slug.clone(), database.clone());
+                database.finish_in_background(async move {
+                    if let Err(error) = close_unused_streams(&stores, &target, Some(&slug)).await {
+                        tracing::warn!(tenant = %slug, ?error, "cannot switch events off in the database yet");
+                    }
+                });
+            }
+        }
     }
 
     /// Each tenant has a task of its own, so that a database that hangs delays no other tenant.
@@ -78,7 +90,8 @@ impl EventFeed {
         let mut states = lock(&self.0.numbering);
         let state = states.entry(tenant.slug.clone()).or_default();
         let is_open = state.opened_at == Some(tenant.revision);
-        if state.is_running || (is_open && !waits_in_global && tenant.settings.user_store.is_none()) {
+        state.waits_in_global |= waits_in_global;
+        if state.is_running || (is_open && !state.waits_in_global && tenant.settings.user_store.is_none()) {
             return;
         }
         let database = match self.0.stores.database(tenant) {
@@ -86,6 +99,7 @@ impl EventFeed {
             Err(error) => return state.finish(tenant, Some(error)),
         };
         state.is_running = true;
+        let waits_in_global = std::mem::take(&mut state.waits_in_global);
         let (feed, tenant) = (self.clone(), Arc::clone(tenant));
         database.finish_in_background(async move {
             let numbering = feed.number_tenant(&tenant, is_open, waits_in_global);
@@ -166,24 +180,10 @@ impl EventFeed {
         }
         Ok(())
     }
+}
 
-    /// Only the leader knows that events are off. Another node may not have learned yet that they are on.
-    async fn switch_off(&self, slug: &Slug) -> Result<()> {
-        let stores = &self.0.stores;
-        if stores.plane().node().check_writable().is_err() {
-            lock(&self.0.numbering).remove(slug);
-        }
-        let Some(view) = stores.plane().leading_view(CATCH_UP).await else { return Ok(()) };
-        // One attempt, because a tenant's dead database must not hold up this job.
-        lock(&self.0.numbering).remove(slug);
-        if !view.tenant(slug).is_some_and(|entry| entry.tenant.settings.has_events()) {
-            let own = stores.own_database(slug)?;
-            for database in stores.pools().global().into_iter().chain(&own) {
-                database.switch_events_off(slug).await?;
-            }
-        }
-        Ok(())
-    }
+fn tenants_with_events(view: &View) -> impl Iterator<Item = &Arc<Tenant>> {
+    view.tenants().values().map(|entry| &entry.tenant).filter(|tenant| tenant.settings.has_events())
 }
 
 impl NumberingState {

@@ -71,6 +71,8 @@ const LOCK: &str = "INSERT INTO event_streams AS s (tenant, revision) VALUES ($1
 
 const END: &str = "SELECT last_seq, last_id FROM event_streams WHERE tenant = $1 AND is_on";
 
+const OPEN: &str = "SELECT tenant FROM event_streams WHERE is_on";
+
 const ENDS: &str = "SELECT tenant, last_seq FROM event_streams WHERE tenant = ANY($1)";
 
 // The new id tells the holders of older cursors that they have missed what happened in between.
@@ -179,6 +181,12 @@ impl Database {
         let query = query(ENDS).bind(tenants.iter().map(Slug::as_str).collect::<Vec<_>>());
         let query = query.try_map(|row: PgRow| Ok((parsed(&row, "tenant")?, row.try_get("last_seq")?)));
         self.run_without_ping("events.ends", async |connection| query.fetch_all(connection).await).await
+    }
+
+    /// The tenants for which the triggers write events.
+    pub async fn tenants_with_open_streams(&self) -> Result<Vec<Slug>, StoreError> {
+        let query = query(OPEN).try_map(|row: PgRow| parsed(&row, "tenant"));
+        self.run("events.open", async |connection| query.fetch_all(connection).await).await
     }
 
     /// Closes the tenant's stream, and drops some of its pending events.

@@ -34,6 +34,7 @@ async fn with_job<T>(world: &World, work: impl Future<Output = T>) -> T {
     let twin = hellojohn_service::events::EventFeed::new(world.state.stores.clone(), Default::default());
     let mut work = Box::pin(tokio::time::timeout(PATIENCE, work));
     loop {
+        world.state.events.tend_own_databases();
         tokio::try_join!(world.state.events.tend(), twin.tend()).unwrap();
         if let Ok(done) = tokio::time::timeout(Duration::from_millis(20), &mut work).await {
             return done.unwrap();
@@ -325,5 +326,17 @@ async fn a_node_with_older_settings_leaves_events_to_the_others_for_a_while() {
     assert_eq!(with_job(&world, page(&world, "wait=1")).await.json()["items"], json!([]));
     world.sql("UPDATE pending_events SET at = now() - interval '11 seconds'").await;
     assert_eq!(types(&next(&world, &mut String::new()).await), ["login.failed"]);
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_cleanup_switches_off_what_no_node_saw_end() {
+    let world = world_with(json!({"events": {}})).await;
+    page(&world, "").await;
+    world.register("acme", ANN).await;
+    world.put_tenant("acme", json!({"settings": {"events": null}})).await;
+    world.state.catalogue.revoke_orphans(&world.state.stores).await.unwrap();
+    world.register("acme", "bob@example.com").await;
+    assert_eq!(world.count("SELECT count(*) FROM pending_events").await, 0);
     world.end().await;
 }

@@ -41,6 +41,7 @@ impl World {
         let deadline = Instant::now() + Duration::from_secs(60);
         while !Box::pin(holds()).await {
             assert!(Instant::now() < deadline, "not in time: {what}");
+            self.state.events.tend_own_databases();
             Box::pin(self.state.events.tend()).await.unwrap();
             Box::pin(self.state.webhooks.collect_audit()).await.unwrap();
             Box::pin(self.state.webhooks.send_due()).await.unwrap();
