@@ -81,8 +81,11 @@ impl MessageSender for LogoutSender {
 
     async fn lanes(&self, stores: &UserStores, view: &View, database: &Database) -> Result<Vec<Lane<Self>>> {
         let (mut lanes, mut strangers) = (Vec::new(), Vec::new());
+        let is_global = stores.pools().global().is_some_and(|global| global.is_same_pool(database));
         for client in database.clients_with_due_notices(stores.now()).await? {
             match LogoutReceiver::find(view, &client) {
+                // The owner of a database must not get logout tokens signed for another tenant.
+                Some(receiver) if !is_global && !stores.is_home(database, &receiver.entry.tenant) => {}
                 Some(receiver) => {
                     let name = format!("{}/{}", client.tenant, client.client_uuid);
                     lanes.push(Lane { name, recipients: client, receiver });

@@ -158,7 +158,7 @@ impl UserStores {
     }
 
     /// Whether this is the tenant's database. The owner of any other could have forged the tenant's rows in it.
-    fn is_home(&self, database: &Database, tenant: &Tenant) -> bool {
+    pub(crate) fn is_home(&self, database: &Database, tenant: &Tenant) -> bool {
         self.database(tenant).is_ok_and(|home| home.is_same_pool(database))
     }
 

@@ -23,6 +23,7 @@ use super::super::mail::Mailing;
 use super::super::session::cookie_of;
 use super::super::world::{Choice, ISSUER, PASSWORD, TokenPair, World, part, payload, slug, text_of};
 use super::{ASK, CALLBACK, VERIFIER, query, value, with};
+use crate::harness::postgres::TestDb;
 use crate::harness::silent_server::dead_port;
 
 const WAITING: &str = "SELECT count(*) FROM logout_outbox";
@@ -546,5 +547,23 @@ async fn the_browser_returns_after_the_clients_were_told() {
         assert!(begun.elapsed() < Duration::from_secs(8));
         world.sql("DELETE FROM logout_outbox").await;
     }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_tenants_own_database_causes_no_logout_in_another_tenant() {
+    let (world, own) = (World::with_listeners(Choice::default()).await, TestDb::new().await);
+    let listener = LogoutListener::start().await;
+    world.put_tenant("other", json!({"settings": {"userStore": {"dsn": own.dsn()}}})).await;
+    for (tenant, client) in [("acme", "foreign"), ("other", "own")] {
+        world.put_client(tenant, client, json!({"backchannel_logout_uri": listener.url()})).await;
+        let id = world.plane.view().tenant(&slug(tenant)).unwrap().clients[client].id;
+        let notice = sqlx::query("INSERT INTO logout_outbox VALUES ($1, $2, $2, $3, $2, now(), 'epoch')");
+        notice.bind(tenant).bind(id).bind(client).execute(&mut own.connection().await).await.unwrap();
+    }
+    world.services.logouts.look_everywhere();
+    world.deliver_logouts().await;
+    let audiences: Vec<Value> = listener.tokens().iter().map(|token| payload(token)["aud"].clone()).collect();
+    assert_eq!(audiences, ["own"]);
     world.end().await;
 }
