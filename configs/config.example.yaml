@@ -31,6 +31,10 @@ server:
   # the header from all other IP addresses.
   # TRUSTED_PROXIES; default: empty
   trusted_proxies:
+  # Refuse requests that did not arrive by TLS, directly or at a trusted proxy that sends `X-Forwarded-Proto`.
+  # Health checks, metrics, discovery documents and key sets are still served.
+  # SERVER_HTTPS_ONLY; default: 0
+  https_only: 0
   # The private networks to which the node may send requests, such as back-channel logouts and calls to
   # identity providers. Public IP addresses are always allowed. The local machine is allowed when
   # `server.public_url` points to it.
@@ -208,6 +212,22 @@ console:
   # ADMIN_UI_DIR; default: unset (the built-in console)
   dir:
 
+# The gRPC listener.
+grpc:
+  # Where the gRPC listener binds: `host:port`, or `:port` for every interface. The usual port is 50051.
+  # GRPC_ADDR; default: unset (no gRPC)
+  addr:
+  # The certificate chain of the gRPC listener, as a path or inline PEM.
+  # GRPC_TLS_CERT_FILE; default: unset (plain HTTP/2)
+  tls_cert_file:
+  # The private key of the gRPC listener, as a path or inline PEM.
+  # GRPC_TLS_KEY_FILE; default: unset (plain HTTP/2)
+  tls_key_file:
+  # CA certificates for mutual TLS, as a path or inline PEM. Each caller needs a certificate from one of them,
+  # in addition to its credentials.
+  # GRPC_TLS_CLIENT_CA_FILE; default: unset (callers need no certificate)
+  tls_client_ca_file:
+
 # Self-registration.
 register:
   # Return tokens after a registration, so that the user need not log in.
@@ -379,6 +399,34 @@ smtp:
   # SMTP_OAUTH_SCOPE; default: unset (none is asked for)
   oauth_scope:
 
+# Uploaded pictures and logos.
+pictures:
+  # Where uploaded pictures and logos are kept: `postgres` or `s3`. With `off`, none is accepted or served.
+  # PICTURES_STORE; default: off
+  store: "off"
+  # The maximum size of an uploaded picture in megapixels. Decoding a photo takes 3 MB of memory per
+  # megapixel.
+  # PICTURES_MAX_MEGAPIXELS; default: 52
+  max_megapixels: 52
+  # The URL of the S3-compatible server, without the bucket.
+  # PICTURES_S3_ENDPOINT; default: unset (no bucket)
+  s3_endpoint:
+  # The name of the bucket. It must exist, and it should be private.
+  # PICTURES_S3_BUCKET; default: unset (no bucket)
+  s3_bucket:
+  # The region of the bucket.
+  # PICTURES_S3_REGION; default: us-east-1
+  s3_region: "us-east-1"
+  # Put the bucket's name into the path of requests. With 0, it goes into the host name.
+  # PICTURES_S3_PATH_STYLE; default: 1
+  s3_path_style: 1
+  # The ID of an access key that may put, get and delete objects.
+  # PICTURES_S3_ACCESS_KEY_ID; default: unset (no bucket)
+  s3_access_key_id:
+  # The secret of the access key.
+  # PICTURES_S3_SECRET_ACCESS_KEY; default: unset (no bucket)
+  s3_secret_access_key:
+
 # Password policy.
 password:
   # The minimum number of characters in a password.
@@ -523,6 +571,9 @@ http:
   # The maximum size of the request line and headers. Give bytes, or a number with KiB.
   # HTTP_MAX_HEADER_BYTES; default: 32KiB
   max_header_bytes: 32KiB
+  # How many WebSockets for instant logout the node keeps open. They do not count as HTTP connections.
+  # EVENTS_MAX_LISTENERS; default: 10000
+  max_event_listeners: 10000
 
 # Security events.
 audit:
