@@ -26,6 +26,7 @@ use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 
+use super::cluster::PATIENCE;
 use crate::openapi::checked::Exchange;
 
 pub(crate) const SIGNING_KEY: &str = "0123456789abcdef0123456789abcdef";
@@ -269,9 +270,9 @@ pub(crate) async fn send(
     RouteResponse { status: parts.status.as_u16(), headers: parts.headers, body }
 }
 
-/// Polls a condition until it holds; fails after ten seconds.
+/// Polls a condition until it holds; fails after [`PATIENCE`].
 pub(crate) async fn until<F: Future<Output = bool>>(what: &str, mut holds: impl FnMut() -> F) {
-    let deadline = tokio::time::Instant::now() + Duration::from_secs(10);
+    let deadline = tokio::time::Instant::now() + PATIENCE;
     while !holds().await {
         assert!(tokio::time::Instant::now() < deadline, "not in time: {what}");
         tokio::time::sleep(Duration::from_millis(10)).await;
