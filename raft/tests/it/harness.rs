@@ -304,7 +304,7 @@ fn now() -> Timestamp {
 
 pub(super) fn single(root: &Path) -> NodeSettings {
     let nodes = BTreeMap::from([("solo".to_owned(), free_addr().to_string())]);
-    NodeSettings { mode: NodeMode::Single, ..settings("solo", root, &nodes) }
+    NodeSettings { mode: NodeMode::Single, write_timeout: PATIENCE, ..settings("solo", root, &nodes) }
 }
 
 pub(super) fn settings(name: &str, root: &Path, nodes: &BTreeMap<String, String>) -> NodeSettings {

@@ -9,6 +9,7 @@ use reqwest::{Certificate, Client, Method};
 use serde_json::{Value, json};
 
 use crate::harness::cluster::{PATIENCE, SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY};
+use crate::harness::node::WRITE_TIMEOUT_MS;
 use crate::harness::postgres::{TestDb, short_directory};
 use crate::harness::process::{BINARY, NodeProcess, free_port, run, start_process};
 use crate::harness::user_agent::UserAgent;
@@ -38,6 +39,7 @@ impl ProviderNode {
         let url = format!("https://localhost:{port}");
         let environment: BTreeMap<String, String> = [
             ("CLUSTER_MODE", "off".to_owned()),
+            ("CLUSTER_WRITE_TIMEOUT_MS", WRITE_TIMEOUT_MS.to_owned()),
             ("CONTROL_PLANE_FS_ROOT", file("node")),
             ("DISABLE_DOTENV", "1".to_owned()),
             ("HELLOJOHN_ADMIN_URL", url.clone()),

@@ -26,6 +26,7 @@ use url::form_urlencoded::Serializer;
 use self::app::App;
 use crate::harness::api::NodeApi;
 use crate::harness::cluster::{NAMES, ProcessCluster, SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY};
+use crate::harness::node::WRITE_TIMEOUT_MS;
 use crate::harness::postgres::TestDb;
 use crate::harness::process::{BINARY, free_port, run, start_process};
 use crate::harness::round_robin::RoundRobin;
@@ -56,6 +57,7 @@ impl BrowserTestNode {
             ("SERVER_ADDR", address.as_str()),
             ("SERVER_PUBLIC_URL", &url),
             ("STORAGE_DSN", &dsn),
+            ("CLUSTER_WRITE_TIMEOUT_MS", WRITE_TIMEOUT_MS),
             ("CONTROL_PLANE_FS_ROOT", &files),
             ("SIGNING_MASTER_KEY", SIGNING_MASTER_KEY),
             ("SECRETBOX_MASTER_KEY", SECRETBOX_MASTER_KEY),

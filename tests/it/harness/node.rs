@@ -31,6 +31,8 @@ use crate::openapi::checked::Exchange;
 
 pub(crate) const SIGNING_KEY: &str = "0123456789abcdef0123456789abcdef";
 pub(crate) const SECRETBOX_KEY: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
+/// `CLUSTER_WRITE_TIMEOUT_MS` of a single node. A disk that stalls outlasts the default.
+pub(crate) const WRITE_TIMEOUT_MS: &str = "15000";
 
 /// The node and the directory that it lives in.
 pub(crate) struct TestNode {
@@ -130,6 +132,7 @@ pub(crate) fn config(root: &std::path::Path, extra: &[(&str, &str)]) -> Config {
     let base = [
         ("SIGNING_MASTER_KEY", SIGNING_KEY),
         ("SECRETBOX_MASTER_KEY", SECRETBOX_KEY),
+        ("CLUSTER_WRITE_TIMEOUT_MS", WRITE_TIMEOUT_MS),
         ("CONTROL_PLANE_FS_ROOT", fs_root),
         ("JWT_ISSUER", "https://id.test"),
         ("ARGON2_MEMORY_KIB", "64"),

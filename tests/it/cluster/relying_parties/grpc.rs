@@ -15,6 +15,7 @@ use super::runtimes::ProgramRuntime;
 use crate::harness::api::NodeApi;
 use crate::harness::cluster::{SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY};
 use crate::harness::install;
+use crate::harness::node::WRITE_TIMEOUT_MS;
 use crate::harness::postgres::TestDb;
 use crate::harness::process::{BINARY, NodeProcess, free_port, run, start_process};
 use crate::harness::programs::GRPCURL;
@@ -49,6 +50,7 @@ impl MutualTlsNode {
             ("ALLOW_DEV_SHUTDOWN", "1".to_owned()),
             ("CLUSTER_MODE", "off".to_owned()),
             ("CLIENT_DEFAULTS", "strict".to_owned()),
+            ("CLUSTER_WRITE_TIMEOUT_MS", WRITE_TIMEOUT_MS.to_owned()),
             ("CONTROL_PLANE_FS_ROOT", file("node")),
             ("DISABLE_DOTENV", "1".to_owned()),
             ("GRPC_ADDR", address.clone()),
