@@ -115,7 +115,13 @@ async fn a_node_without_an_undamaged_snapshot_before_its_purged_log_serves_nothi
 /// makes the next one. It must arrive at the same state, with every document written once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_far_behind_catches_up_while_more_snapshots_are_made() {
-    let mut cluster = TestCluster::formed(&NAMES).await;
+    // No write may have an unknown outcome, so the leader and its writes must outlast a disk that stalls.
+    let mut cluster = TestCluster::formed_with(&NAMES, |settings| {
+        settings.timers.election_min = Duration::from_secs(6);
+        settings.timers.election_max = Duration::from_secs(7);
+        settings.write_timeout = Duration::from_secs(30);
+    })
+    .await;
     let leader = cluster.leader().await;
     let away = NAMES.into_iter().find(|name| *name != leader).unwrap();
     cluster.stop(away).await;
