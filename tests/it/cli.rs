@@ -394,7 +394,7 @@ async fn break_glass(machine: &DevMachine, api: &NodeApi) {
 /// The command line follows the leader by itself, and seeds through a follower.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn commands_sent_to_a_follower_reach_the_leader() {
-    let cluster = ProcessCluster::start().await;
+    let cluster = ProcessCluster::start_steady().await;
     let follower = cluster.followers().await[0];
     let mut env = cluster.env(follower);
     env.insert("HELLOJOHN_ADMIN_URL".to_owned(), cluster.url(follower));

@@ -102,7 +102,7 @@ async fn mod_auth_openidc_works_with_three_nodes() {
     let Some(browser) = Browser::start(UNTESTED).await else { return };
     let mut cluster = ProcessCluster::prepare().await;
     let balancer = RoundRobin::before(&mut cluster).await;
-    cluster.start_all().await;
+    cluster.start_all_steady().await;
     let mut intranet = Intranet::prepare();
     let secret = furnish(&cluster, &intranet).await;
     intranet.start(&balancer.url, &secret).await;

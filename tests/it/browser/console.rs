@@ -48,7 +48,7 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     ] {
         cluster.set(name, value);
     }
-    cluster.start_all().await;
+    cluster.start_all_steady().await;
     seed(&cluster, &NodeApi::new(&front.url).bearer(&cluster.mint_token())).await;
     let mut looks = Looks::through(&browser).await;
     let open = async |path: &str| browser.open(&format!("{}{path}", console.url)).await;
@@ -190,6 +190,7 @@ async fn a_new_administrator_does_a_days_work_and_sees_the_leader_die() {
     browser.follow("Cancel").await;
     let leader = cluster.leader().await;
     cluster.kill9(leader);
+    cluster.leader().await;
     let picture = format!(
         "return ['[data-node={leader}].silent', '.nodes .leader'].every(part => document.querySelector(part))"
     );

@@ -75,7 +75,7 @@ async fn only_the_members_of_a_group_get_into_gitea() {
     let mut cluster = ProcessCluster::prepare().await;
     let (front, console) =
         (RoundRobin::before(&mut cluster).await, RoundRobin::before_consoles(&mut cluster).await);
-    cluster.start_all().await;
+    cluster.start_all_steady().await;
     let api = NodeApi::new(&front.url).bearer(&cluster.mint_token());
     seed(&cluster, &api).await;
     let mut looks = Looks::through(&browser).await;

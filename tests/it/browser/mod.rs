@@ -116,7 +116,7 @@ impl BrowserTestNode {
         ] {
             cluster.set(name, value);
         }
-        cluster.start_all().await;
+        cluster.start_all_steady().await;
         let api = NodeApi::new(url).bearer(&cluster.mint_token());
         let nodes = NAMES.map(|name| cluster.api(name));
         let files = NAMES.map(|name| cluster.log(name));

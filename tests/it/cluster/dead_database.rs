@@ -66,7 +66,7 @@ async fn dead_databases_of_two_tenants_do_not_affect_a_third() {
     {
         cluster.set(name, value);
     }
-    cluster.start_all().await;
+    cluster.start_all_steady().await;
     let token = cluster.mint_token();
     make_acme(&cluster, &token).await;
     make_dead(&cluster, &token, "silent", silence.port).await;

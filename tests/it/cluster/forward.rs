@@ -19,7 +19,10 @@ async fn forwarding() -> (ProcessCluster, String) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_write_at_a_follower_is_answered_as_the_leader_answers() {
-    let (cluster, token) = forwarding().await;
+    let mut cluster = ProcessCluster::prepare_without_database();
+    cluster.set("CLUSTER_WRITE_MODE", "forward");
+    cluster.start_all_steady().await;
+    let token = cluster.mint_token();
     let follower = cluster.followers().await[0];
     let api = cluster.api(follower).bearer(&token);
     let path = "/v1/admin/tenants/acme";

@@ -7,7 +7,9 @@ use crate::harness::cluster::{NAMES, ProcessCluster};
 /// Reads right after a write, at every node. A local read at a follower may be behind, this one never is.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_linearizable_read_sees_what_was_written_before_on_any_node() {
-    let (cluster, token) = ProcessCluster::start_without_database().await;
+    let mut cluster = ProcessCluster::prepare_without_database();
+    cluster.start_all_steady().await;
+    let token = cluster.mint_token();
     for round in 0..50 {
         let name = format!("round {round}");
         cluster.put(&token, "/v1/admin/tenants/acme", &json!({"name": name})).await;

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{make_acme, wait_everywhere, with_acme};
+use super::{make_acme, wait_everywhere};
 use crate::harness::cluster::{NAMES, ProcessCluster, tree};
 
 /// The identity marker on a node's disk.
@@ -59,7 +59,9 @@ async fn a_follower_that_lost_its_disk_rejoins_under_a_new_raft_id() {
 /// All three nodes lose their disks one after the other. Everything that was written is still there.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_node_may_lose_its_disk_once_another_has_come_back() {
-    let (mut cluster, token) = with_acme().await;
+    let mut cluster = ProcessCluster::start().await;
+    let token = cluster.mint_token();
+    wait_everywhere(&cluster, make_acme(&cluster, &token).await).await;
     for (lost, name) in NAMES.into_iter().enumerate() {
         lose_the_disk_of(&mut cluster, name).await;
         let index = cluster.put_tenant(&token, &format!("after-{lost}")).await;

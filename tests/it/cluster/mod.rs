@@ -55,7 +55,7 @@ use crate::harness::cluster::{NAMES, PATIENCE, ProcessCluster};
 /// A cluster with the tenant `acme` and its public client `web`, known to every node. Returns an
 /// administrator's token, too.
 pub(crate) async fn with_acme() -> (ProcessCluster, String) {
-    let cluster = ProcessCluster::start().await;
+    let cluster = ProcessCluster::start_steady().await;
     let token = cluster.mint_token();
     let index = make_acme(&cluster, &token).await;
     for name in NAMES {

@@ -120,7 +120,7 @@ async fn rotate(cluster: &ProcessCluster, leader: &str, prepublish: u32) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn relying_parties_at_three_nodes_verify_every_token_through_rotations() {
     let mut cluster = ProcessCluster::prepare_without_database();
-    cluster.start_all().await;
+    cluster.start_all_steady().await;
     let admin = cluster.mint_token();
     cluster.put_tenant(&admin, "acme").await;
     let leader = cluster.leader().await;

@@ -7,6 +7,7 @@ use std::ops::{Deref, DerefMut};
 use std::path::Path;
 use std::time::Instant;
 
+use hellojohn_control::FORMAT;
 pub(crate) use hellojohn_harness::cluster::{
     NAMES, PATIENCE, SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY, tree, walk,
 };
@@ -15,6 +16,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::api::{NodeAnswer, NodeApi};
+use super::node::until;
 use super::postgres::TestDb;
 use super::process::{BINARY, free_port, start_group};
 use super::slow_link::SlowLink;
@@ -98,6 +100,30 @@ impl ProcessCluster {
         cluster.start_all().await;
         let token = cluster.mint_token();
         (cluster, token)
+    }
+
+    /// A cluster with a database, after [`Self::start_all_steady`].
+    pub(crate) async fn start_steady() -> Self {
+        let mut cluster = Self::prepare().await;
+        cluster.start_all_steady().await;
+        cluster
+    }
+
+    /// Starts the nodes for a test that is not about elections. The leader and its writes outlast a stall of a few
+    /// seconds, and no node answers `upgrade_pending`.
+    pub(crate) async fn start_all_steady(&mut self) {
+        // Not longer, because a new cluster can wait half of this for its first leader.
+        self.set("RAFT_ELECTION_MIN_MS", "4000");
+        self.set("RAFT_ELECTION_MAX_MS", "4600");
+        self.start_all().await;
+        let token = self.mint_token();
+        for name in NAMES {
+            let node = self.api(name).bearer(&token);
+            until("the newest format", || async {
+                node.get("/v1/admin/cluster").await.json()["format"] == json!(FORMAT)
+            })
+            .await;
+        }
     }
 
     pub(crate) async fn start_all(&mut self) {

@@ -2,19 +2,17 @@
 //! and clients.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ed25519_dalek::SigningKey;
-use hellojohn_control::FORMAT;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
 use super::super::{PASSWORD, wait_everywhere};
 use super::program;
 use crate::harness::api::NodeApi;
-use crate::harness::cluster::{NAMES, PATIENCE, ProcessCluster};
+use crate::harness::cluster::{NAMES, ProcessCluster};
 use crate::harness::process::free_port;
 use crate::harness::round_robin::RoundRobin;
 use crate::harness::user_agent::UserAgent;
@@ -83,24 +81,12 @@ impl RelyingPartyFixture {
         let front = RoundRobin::before(&mut cluster).await;
         // Administrators also use the load balancer.
         cluster.set("CLUSTER_WRITE_MODE", "forward");
-        cluster.start_all().await;
+        cluster.start_all_steady().await;
         let admin = NodeApi::new(&front.url).bearer(&cluster.mint_token());
         let issuer = front.url.clone();
         let stage = Self { front, cluster, issuer, admin, people: AtomicUsize::new(0) };
         stage.put("", json!({"name": "Acme"})).await;
         stage
-    }
-
-    /// A new cluster takes it up shortly after its start.
-    pub(super) async fn wait_for_newest_format(&self) {
-        let deadline = Instant::now() + PATIENCE;
-        for name in NAMES {
-            let node = self.cluster.admin(name);
-            while node.get("/v1/admin/cluster").await.expect(200).json()["format"] != json!(FORMAT) {
-                assert!(Instant::now() < deadline, "{name} keeps an older format");
-                tokio::time::sleep(Duration::from_millis(20)).await;
-            }
-        }
     }
 
     /// Kills the leader and a follower, and waits until the last node knows that it has no quorum.

@@ -27,7 +27,7 @@ async fn python() {
 
 /// Runs the program against the leader of a new cluster.
 async fn succeeds(mut program: Command) {
-    let cluster = ProcessCluster::start().await;
+    let cluster = ProcessCluster::start_steady().await;
     let url = cluster.url(cluster.leader().await);
     program.env("BASE_URL", url).env("TOKEN", cluster.mint_token());
     let Output { status, stdout, stderr } =

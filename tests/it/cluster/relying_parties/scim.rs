@@ -17,7 +17,6 @@ const BASE: &str = "/t/acme/scim/v2";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_tester_passes_and_one_node_is_enough() {
     let mut stage = RelyingPartyFixture::start().await;
-    stage.wait_for_newest_format().await;
     stage.put("", json!({"settings": {"scimSources": {"tester": {"token": TOKEN}}}})).await;
     if let Some(python) = ProgramRuntime::python_for("scim").await {
         let mut program = python.program("conformance.py");

@@ -39,7 +39,6 @@ async fn the_services_that_check_tokens() {
     let programs: Vec<ServiceProgram> =
         programs.filter_map(|(name, runtime)| Some((name, runtime?))).collect();
     let mut stage = RelyingPartyFixture::start().await;
-    stage.wait_for_newest_format().await;
     put(&stage, "local", json!({"name": "Local"})).await;
     put(&stage, "acme/scopes?mode=merge", json!({"scopes": [{"name": "roles"}]})).await;
     put(&stage, "acme/groups/reader", json!({"default": true})).await;

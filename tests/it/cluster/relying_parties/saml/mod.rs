@@ -19,7 +19,6 @@ const FAMILY_NAME: &str = "O'Neill & <Sons>";
 /// A cluster whose tenant has the active key `first`.
 async fn with_saml() -> RelyingPartyFixture {
     let stage = RelyingPartyFixture::start().await;
-    stage.wait_for_newest_format().await;
     set_saml(&stage, json!({})).await;
     stage
 }
