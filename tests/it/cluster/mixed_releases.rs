@@ -14,10 +14,20 @@ const NEWER: &str = "HELLOJOHN_NEXT_BUILD";
 const CURRENT: u64 = hellojohn_control::FORMAT as u64;
 
 async fn hand_over(cluster: &ProcessCluster, token: &str, to: &str) {
-    let leader = cluster.leader().await;
-    if leader != to {
+    let deadline = std::time::Instant::now() + PATIENCE;
+    loop {
+        let leader = cluster.leader().await;
+        if leader == to {
+            return;
+        }
         let path = "/v1/admin/cluster/step-down";
-        cluster.api(leader).bearer(token).post(path, json!({"to": to})).await.expect(200);
+        let answer = cluster.api(leader).bearer(token).post(path, json!({"to": to})).await;
+        if answer.status == 200 {
+            return;
+        }
+        // The successor is late, or there was an election. The handover has not begun.
+        assert!(answer.status == 409 && std::time::Instant::now() < deadline, "{answer:?}");
+        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
     }
 }
 
