@@ -131,9 +131,13 @@ impl EventFeed {
 
     async fn number_from(&self, source: &Database, tenant: &Tenant) -> Result<()> {
         for _ in 0..PORTIONS {
-            let (positions, events): (Vec<_>, Vec<_>) =
+            let (positions, mut events): (Vec<_>, Vec<_>) =
                 source.pending_events(&tenant.slug, PORTION).await?.into_iter().unzip();
-            if events.is_empty() || !self.append(tenant, events).await? {
+            if !self.0.stores.is_home(source, tenant) {
+                // The tenant has moved. What happens to the rows that it has left behind says nothing about its users.
+                events.retain(|event| event.user_id.is_none());
+            }
+            if positions.is_empty() || !self.append(tenant, events).await? {
                 break;
             }
             source.delete_pending_events(&tenant.slug, &positions).await?;

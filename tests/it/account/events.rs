@@ -277,6 +277,7 @@ async fn a_cursor_that_would_miss_events_is_gone() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cursor_moves_with_the_database() {
     let (world, own) = (world_with(json!({"events": {}})).await, TestDb::new().await);
+    world.register("acme", "bob@example.com").await;
     let mut cursor = String::new();
     copy_writes(&world).await;
     next(&world, &mut cursor).await;
@@ -291,6 +292,7 @@ async fn a_cursor_moves_with_the_database() {
         copy.finish().await.unwrap();
     }
     world.put_tenant("acme", json!({"settings": {"userStore": {"dsn": own.dsn()}}})).await;
+    world.sql("DELETE FROM users").await;
     copy_writes(&world).await;
     assert_eq!(types(&next(&world, &mut cursor).await), ["login.failed", "tenant.changed"]);
     world.register("acme", ANN).await;
