@@ -47,9 +47,9 @@ const FIND_LIVE: &str = "SELECT b.tenant, b.id, COALESCE(b.sid, b.id) AS sid, b.
 const TOUCH: &str = "UPDATE browser_sessions SET last_used_at = $3 \
     WHERE tenant = $1 AND id = $2 AND last_used_at <= $4";
 
-// Another session takes the place of this one, so no client is told of a logout.
+// Another session takes the place of this one, so no client is told of a logout. The setting tells its event why.
 const REPLACE: &str = "UPDATE browser_sessions SET revoked_at = $3, revoke_reason = 'logout' \
-    WHERE tenant = $1 AND id = $2 AND revoked_at IS NULL";
+    WHERE tenant = $1 AND id = $2 AND revoked_at IS NULL RETURNING set_config('hellojohn.replaced', id::text, true)";
 
 const CONTINUE: &str =
     "UPDATE browser_sessions SET sid = $4 WHERE tenant = $1 AND token_hash = $2 AND user_id = $3";

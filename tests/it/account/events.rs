@@ -11,6 +11,7 @@ use sqlx::Executor as _;
 
 use super::answer::{TestAnswer, TokenPair, call, send, text_of};
 use super::import_cli::{ran, serve};
+use super::session::{cookie_of, credentials};
 use super::world::{Choice, PASSWORD, World, context, slug};
 use crate::harness::postgres::TestDb;
 
@@ -307,7 +308,7 @@ async fn the_command_prints_events_and_where_to_go_on() {
     let ((url, _), root) = (serve(world.router.clone(), &[]).await, world.root());
     let run = async |more: &str| {
         number(&world).await;
-        ran(&url, "".as_ref(), format!("events --tenant acme {more}").trim(), Some(&root)).await
+        ran(&url, "".as_ref(), format!("hellojohn events --tenant acme {more}").trim(), Some(&root)).await
     };
     world.register("acme", ANN).await;
     let all = run("").await;
@@ -340,5 +341,25 @@ async fn the_cleanup_switches_off_what_no_node_saw_end() {
     world.state.catalogue.revoke_orphans(&world.state.stores).await.unwrap();
     world.register("acme", "bob@example.com").await;
     assert_eq!(world.count("SELECT count(*) FROM pending_events").await, 0);
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_second_login_in_a_browser_is_no_logout() {
+    let world = world_with(json!({"events": {}})).await;
+    let ann = world.session("acme", ANN).await;
+    let mut cookie = String::new();
+    for _ in 0..2 {
+        let mut login = call("POST", "/v1/session/login", None, &credentials("acme", ANN).to_string());
+        login.headers_mut().insert("content-type", "application/json".parse().unwrap());
+        login.headers_mut().insert("cookie", format!("hj_session={cookie}").parse().unwrap());
+        cookie = cookie_of(&world.send(login).await);
+    }
+    administer(&world, "POST", &format!("users/{}/disable", ann.claims().sub), Value::Null).await;
+
+    let mut ended = next(&world, &mut String::new()).await;
+    ended.retain(|event| event["type"] == "session.ended" && event["data"]["kind"] == "browser");
+    assert_eq!(ended[0]["data"], json!({"email": ANN, "kind": "browser", "reason": "replaced"}));
+    assert_eq!(ended[1]["data"]["sid"], ended[0]["session_id"]);
     world.end().await;
 }
