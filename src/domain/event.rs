@@ -23,6 +23,7 @@ stable_names! {
         UserDeleted = "user.deleted",
         RoleGranted = "role.granted",
         RoleRevoked = "role.revoked",
+        RoleChanged = "role.changed",
         GroupMemberAdded = "group.member_added",
         GroupMemberRemoved = "group.member_removed",
         SessionStarted = "session.started",

@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{Reject, Slug, TenantEntry};
+use hellojohn_domain::event::{EventType, NewEvent};
 use hellojohn_domain::role::{Permission, Role};
 use hellojohn_domain::user::UserId;
+use serde_json::json;
 
 use super::{PeopleService, find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
@@ -170,6 +172,14 @@ impl PeopleService {
         let now = self.0.clock.now();
         let permissions = work.roles().change_role(role, &change.add, &change.remove, now).await?;
         check_count(permissions.len(), MAX_PERMISSIONS, "permissions")?;
+        work.report(|tenant| {
+            NewEvent::new(
+                tenant,
+                EventType::RoleChanged,
+                None,
+                json!({"role": role, "permissions": permissions}),
+            )
+        });
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(permissions)
     }

@@ -108,6 +108,7 @@ async fn the_life_of_an_account_gives_every_type_as_it_is_described() {
         ("POST", format!("{user}/unlock"), Value::Null),
         ("POST", format!("rbac/{user}/roles"), json!({"add": ["editor", "staff"]})),
         ("POST", format!("rbac/{user}/roles"), json!({"remove": ["editor", "staff"]})),
+        ("POST", "rbac/roles/editor/perms".into(), json!({"add": ["posts:write"]})),
         ("POST", format!("{user}/disable"), Value::Null),
         ("POST", format!("{user}/enable"), Value::Null),
         ("DELETE", format!("{user}/mfa"), Value::Null),

@@ -66,6 +66,7 @@ components:
         - {$ref: '#/components/schemas/UserDeletedData'}
         - {$ref: '#/components/schemas/RoleGrantedData'}
         - {$ref: '#/components/schemas/RoleRevokedData'}
+        - {$ref: '#/components/schemas/RoleChangedData'}
         - {$ref: '#/components/schemas/GroupMemberAddedData'}
         - {$ref: '#/components/schemas/GroupMemberRemovedData'}
         - {$ref: '#/components/schemas/SessionStartedData'}
@@ -157,6 +158,14 @@ components:
       properties:
         email: {type: string}
         role: {type: string}
+    RoleChangedData:
+      title: role.changed
+      type: object
+      description: "An administrator set the permissions of a role."
+      required: [role, permissions]
+      properties:
+        role: {type: string}
+        permissions: {type: array, items: {type: string}}
     GroupMemberAddedData:
       title: group.member_added
       type: object
