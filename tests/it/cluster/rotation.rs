@@ -56,9 +56,11 @@ impl TokenTraffic {
         let pairs = self.nodes.iter().flat_map(|api| self.clients.iter().map(move |client| (api, client)));
         let issued = join_all(pairs.map(|(api, client)| token(api, client))).await;
         for (party, api) in self.parties.iter_mut().zip(&self.nodes) {
-            if party.asks(self.began.elapsed()) {
+            // The age of a cached answer counts from its request (RFC 9111 §4.2.3).
+            let asked_at = self.began.elapsed();
+            if party.asks(asked_at) {
                 let set = api.get(JWKS).await.expect(200).body;
-                party.learn(&set, self.began.elapsed());
+                party.learn(&set, asked_at);
                 // Earlier tokens are verified with the new set, too.
                 self.living.retain(|token| lives(token));
                 self.unverified += self.living.iter().filter(|token| !party.verifies(token)).count();
@@ -75,7 +77,7 @@ impl TokenTraffic {
         let done = Arc::new(AtomicBool::new(false));
         let seen = Arc::clone(&done);
         let traffic = tokio::spawn(async move {
-            while !seen.load(Ordering::Relaxed) {
+            while !seen.load(Ordering::Relaxed) || self.verified + self.unverified <= 1000 {
                 self.round().await;
             }
             self
@@ -149,6 +151,10 @@ async fn relying_parties_at_three_nodes_verify_every_token_through_rotations() {
 
     // Shows that the test can fail: a key that signs without being published first is unknown to relying
     // parties that cache the set.
-    let traffic = traffic.during(rotate(&cluster, leader, 0)).await;
-    assert!(traffic.unverified > 0, "of {}", traffic.verified);
+    let api = cluster.api(leader);
+    let party = RelyingParty::new(PATIENCE, &api.get(JWKS).await.expect(200).body, PATIENCE);
+    rotate(&cluster, leader, 0).await;
+    for client in &traffic.clients {
+        assert!(!party.verifies(&token(&api, client).await));
+    }
 }
