@@ -70,7 +70,7 @@ impl EventFeed {
     pub(super) async fn read(&self, tenant: &Tenant, start: EventStart, limit: usize) -> Result<EventPage> {
         if !tenant.settings.has_events() {
             return Err(Error::new(Code::EventsOff)
-                .detail("set the tenant's settings.events to {} to switch them on"));
+                .detail("set the tenant's settings.events.enabled to true to switch them on"));
         }
         // Read first: whatever is numbered meanwhile then shows in the rows.
         let end = self.end_of(tenant).await?;

@@ -338,7 +338,7 @@ async fn the_cleanup_switches_off_what_no_node_saw_end() {
     let world = world_with(json!({"events": {}})).await;
     page(&world, "").await;
     world.register("acme", ANN).await;
-    world.put_tenant("acme", json!({"settings": {"events": null}})).await;
+    world.put_tenant("acme", json!({"settings": {"events": {"enabled": false}}})).await;
     world.state.catalogue.revoke_orphans(&world.state.stores).await.unwrap();
     world.register("acme", "bob@example.com").await;
     assert_eq!(world.count("SELECT count(*) FROM pending_events").await, 0);

@@ -3,10 +3,13 @@
 use super::TenantSettings;
 use super::declare::object;
 use super::webhooks::REFRESH_EVENT;
+use crate::format::ACCESS_FORMAT;
 
 object! {
     /// The settings of the tenant's events.
     pub struct EventSettings in "camelCase", patch EventSettingsPatch {
+        /// Whether events are written. A webhook for events overrides false. Default: true once `events` is set.
+        enabled: bool = true, since ACCESS_FORMAT;
         /// How many days an event can be read. Default: 7.
         retention_days / "retentionDays": u16 [1..=30] = 7;
         /// Whether every refresh of a token is an event. Default: false.
@@ -21,7 +24,8 @@ object! {
 impl TenantSettings {
     /// Whether the tenant's events are written.
     pub fn has_events(&self) -> bool {
-        self.events.is_some() || self.webhooks.values().any(|webhook| !webhook.is_collector())
+        self.events.as_ref().is_some_and(|events| events.enabled)
+            || self.webhooks.values().any(|webhook| !webhook.is_collector())
     }
 
     /// The settings of events that are set, or the defaults.
