@@ -20,6 +20,16 @@ pub(super) fn cleaned(mut input: TenantInput) -> TenantInput {
         [&mut sms.url, &mut sms.account, &mut sms.from].into_iter().for_each(text);
         secret(&mut sms.secret);
     }
+    if let Patch::Set(webhooks) = &mut settings.webhooks {
+        for webhook in webhooks.values_mut() {
+            if let Patch::Set(webhook) = webhook {
+                text(&mut webhook.url);
+                [&mut webhook.secret, &mut webhook.next_secret, &mut webhook.authorization]
+                    .into_iter()
+                    .for_each(secret);
+            }
+        }
+    }
     if let Patch::Set(directories) = &mut settings.directories {
         for directory in directories.values_mut() {
             if let Patch::Set(DirectoryPatch {

@@ -229,7 +229,7 @@ async fn a_tenants_admin_moves_no_secret_and_collects_no_other_tenant() {
         world.ask("PUT", ACME, &admin, json!({"settings": {"webhooks": {"app": webhook}}})).await
     };
     let stored =
-        put(json!({"url": "https://one.example", "secret": SECRET, "authorization": "Bearer abc"})).await;
+        put(json!({"url": "https://one.example ", "secret": format!("\u{feff}{SECRET}\r\n"), "authorization": "Bearer abc\n"})).await;
     assert!(stored.status == 200 && !stored.text().contains("whsec_"), "{}", stored.text());
     assert_eq!(put(stored.json()["settings"]["webhooks"]["app"].clone()).await.status, 200);
     for (patch, error) in [
