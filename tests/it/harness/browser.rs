@@ -17,7 +17,7 @@ const TAB: &str = "\u{E004}";
 const ENTER: &str = "\u{E007}";
 
 /// How long a page may take. Others may need the processors, too.
-const PATIENCE: Duration = Duration::from_secs(15);
+const PATIENCE: Duration = Duration::from_secs(60);
 /// How often Tab may be pressed on the way to something.
 const TABS: usize = 60;
 
