@@ -146,11 +146,7 @@ impl Lifecycle {
     }
 
     /// Waits for SIGTERM, SIGINT or the failure of a task, then drains. Returns when every task is joined.
-    ///
-    /// # Errors
-    /// When the signal handlers cannot be installed.
-    pub async fn run(self) -> io::Result<Exit> {
-        let mut signals = Signals::install()?;
+    pub(super) async fn run(self, mut signals: Signals) -> Exit {
         tokio::select! {
             name = signals.next() => {
                 tracing::info!(signal = name, delay = ?self.delay, grace = ?self.grace, "stopping");
@@ -164,7 +160,7 @@ impl Lifecycle {
             let name = signals.next().await;
             tracing::warn!(signal = name, "further signal: stopping now");
         };
-        Ok(self.drain(hurry).await)
+        self.drain(hurry).await
     }
 
     /// Serves on for the delay: load balancers send requests until they have asked `/readyz` again.
@@ -216,13 +212,13 @@ impl Lifecycle {
 
 const SIGTERM: &str = "SIGTERM";
 
-struct Signals {
+pub(super) struct Signals {
     terminate: Signal,
     interrupt: Signal,
 }
 
 impl Signals {
-    fn install() -> io::Result<Self> {
+    pub(super) fn install() -> io::Result<Self> {
         Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())? })
     }
 
@@ -306,9 +302,7 @@ mod tests {
         let life = Lifecycle::new(Duration::from_secs(60)).with_delay(Duration::from_secs(60));
         let shutdown = life.shutdown().clone();
         life.spawn("slow", ok_after(shutdown.hard.clone()));
-        let mut run = Box::pin(life.run());
-        // The first poll installs the handlers; from then on the signals are ours.
-        assert!(futures::poll!(&mut run).is_pending());
+        let run = life.run(Signals::install().unwrap());
         let signals = async {
             raise(Sig::SIGTERM).unwrap();
             shutdown.leaving.cancelled().await;
@@ -319,7 +313,7 @@ mod tests {
             raise(Sig::SIGINT).unwrap();
         };
         let (exit, ()) = tokio::join!(run, signals);
-        assert_eq!(exit.unwrap(), Exit::Clean);
+        assert_eq!(exit, Exit::Clean);
     }
 
     #[tokio::test]
@@ -330,11 +324,11 @@ mod tests {
             let life = Lifecycle::new(Duration::from_secs(5)).with_delay(delay);
             let soft = life.shutdown().soft.clone();
             life.spawn("quick", ok_after(soft));
-            let mut run = Box::pin(life.run());
-            assert!(futures::poll!(&mut run).is_pending());
+            // A signal that comes while the node still starts is kept.
+            let signals = Signals::install().unwrap();
             let since = std::time::Instant::now();
             raise(signal).unwrap();
-            assert_eq!(run.await.unwrap(), Exit::Clean);
+            assert_eq!(life.run(signals).await, Exit::Clean);
             let served_on = since.elapsed() >= Duration::from_millis(200);
             assert_eq!(served_on, signal == Sig::SIGTERM, "{signal}: {:?}", since.elapsed());
         }

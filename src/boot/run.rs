@@ -23,7 +23,7 @@ use super::assemble::{Assembled, ProcessHandles, assemble};
 use super::certificates::Certificates;
 use super::forwarding::Answering;
 use super::grpc_tls::GrpcTls;
-use super::lifecycle::{Exit, Lifecycle};
+use super::lifecycle::{Exit, Lifecycle, Signals};
 use super::listeners::{Limits, Listener, ListenerSettings};
 use super::tls::ServerTls;
 use super::{BootError, ConfigReader, certificates, console_service, node_list, schema, surface, telemetry};
@@ -145,7 +145,9 @@ async fn serve(
         None => None,
     };
     let assembled = assemble(Arc::clone(&config), &process).await?;
-    let started = start(&config, &process, &life, &assembled, public, metrics).and_then(|()| {
+    // A node that has answered a request must stop in order, so the handlers come first.
+    let started = Signals::install().map_err(BootError::Signals).and_then(|signals| {
+        start(&config, &process, &life, &assembled, public, metrics)?;
         if let Some(listener) = grpc {
             let services = &assembled.services;
             listen(
@@ -155,7 +157,8 @@ async fn serve(
                 grpc::service(&services.edge, &services.state, process.leaving.clone())?,
             );
         }
-        console.map_or(Ok(()), |listener| start_console(&process, &life, &assembled, listener))
+        console.map_or(Ok(()), |listener| start_console(&process, &life, &assembled, listener))?;
+        Ok(signals)
     });
     let certificates = Certificates::new(&config, assembled.plane.clone(), tls, grpc_tls);
     watch_certificates(&process, &life, certificates);
@@ -164,7 +167,7 @@ async fn serve(
         watch_node_list(&process, &life, &assembled, reader);
     }
     let exit = match started {
-        Ok(()) => life.run().await.map_err(BootError::Signals),
+        Ok(signals) => Ok(life.run(signals).await),
         Err(error) => Err(error),
     };
     assembled.shutdown().await;
