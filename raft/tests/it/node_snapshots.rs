@@ -171,13 +171,16 @@ async fn a_leader_with_a_damaged_snapshot_makes_another_for_a_follower_far_behin
             }
         }
     }
+    // A restart ends the transfer of a snapshot that was read before the damage. A new leader reads none until the
+    // follower answers.
+    for name in &running {
+        cluster.stop(name).await;
+        cluster.start(name).await;
+        cluster.put_everywhere(&format!("restarted-{name}")).await;
+    }
     let roots: Vec<PathBuf> = running.iter().map(|name| cluster.root(name)).collect();
     let damaged: Vec<PathBuf> = roots.iter().map(|root| snapshots(root).remove(0)).collect();
     damaged.iter().for_each(|file| flip(file));
-    // A new term drops a snapshot that was read before the damage. Its leader reads none until the follower answers.
-    for name in &running {
-        cluster.make_leader(name).await;
-    }
     cluster.start(away).await;
     cluster.put_everywhere("last").await;
     cluster.wait_for_same_state().await;
