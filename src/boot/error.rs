@@ -22,6 +22,9 @@ pub enum BootError {
     /// The metrics recorder.
     #[error("metrics cannot be recorded: {0}")]
     Metrics(String),
+    /// The exporter of traces.
+    #[error("traces cannot be sent to TRACES_URL: {0}; check that this machine has CA certificates")]
+    Traces(#[source] reqwest::Error),
     /// A listener.
     #[error(transparent)]
     Bind(#[from] BindError),

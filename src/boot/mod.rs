@@ -20,6 +20,7 @@ pub mod services;
 pub mod surface;
 pub mod telemetry;
 pub mod tls;
+mod traces;
 
 pub use assemble::{Assembled, ProcessHandles, assemble};
 pub use derived_key::load_config;

@@ -26,6 +26,7 @@ use super::grpc_tls::GrpcTls;
 use super::lifecycle::{Exit, Lifecycle, Signals};
 use super::listeners::{Limits, Listener, ListenerSettings};
 use super::tls::ServerTls;
+use super::traces::Traces;
 use super::{BootError, ConfigReader, certificates, console_service, node_list, schema, surface, telemetry};
 use crate::jobs::{JOBS, JobParts, Timer};
 
@@ -61,13 +62,14 @@ fn run_process(
     reader: Option<ConfigReader>,
     stop: CancellationToken,
 ) -> Result<(), BootError> {
-    if let Err(error) = telemetry::init(&config.observability) {
-        tracing::warn!(%error, "the log settings are not applied");
-    }
     // Fails when a provider is installed already. Code that needs ring names it.
     let _installed = rustls::crypto::ring::default_provider().install_default();
     let metrics = recorder()?;
     let product = runtime(Builder::new_multi_thread().thread_name("hellojohn"))?;
+    let traces = Traces::of(&config, product.handle()).map_err(BootError::Traces)?;
+    if let Err(error) = telemetry::init(&config.observability, traces.as_ref()) {
+        tracing::warn!(%error, "the log settings are not applied");
+    }
     let raft = runtime(
         Builder::new_multi_thread()
             .thread_name("raft")
@@ -90,6 +92,9 @@ fn run_process(
         });
         serve(Arc::new(config), reader, process, life).await
     });
+    if let Some(traces) = traces {
+        traces.flush();
+    }
     // Here no runtime is entered, so both may be waited for and dropped.
     raft.shutdown_timeout(THREADS_END);
     product.shutdown_timeout(THREADS_END);

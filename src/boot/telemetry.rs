@@ -11,8 +11,11 @@ use tracing::Subscriber;
 use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer, Registry};
+
+use super::traces::Traces;
 
 /// Log target of security events.
 const AUDIT: &str = "audit";
@@ -29,12 +32,15 @@ impl fmt::Display for AlreadyInstalled {
 
 impl std::error::Error for AlreadyInstalled {}
 
-/// Sends the log of this process to standard error.
-pub fn init(settings: &ObservabilityConfig) -> Result<(), AlreadyInstalled> {
+/// Sends the log of this process to standard error, and its spans to `traces`.
+pub(super) fn init(settings: &ObservabilityConfig, traces: Option<&Traces>) -> Result<(), AlreadyInstalled> {
     let ansi = std::io::stderr().is_terminal();
-    subscriber(settings.log_format, &settings.log_level, ansi, std::io::stderr)
-        .try_init()
-        .map_err(|_| AlreadyInstalled)
+    let log = subscriber(settings.log_format, &settings.log_level, ansi, std::io::stderr);
+    match traces {
+        Some(traces) => log.with(traces.layer()).try_init(),
+        None => log.try_init(),
+    }
+    .map_err(|_| AlreadyInstalled)
 }
 
 /// The subscriber that [`init`] installs, writing to `writer`; `ansi` colours text lines.
@@ -43,7 +49,7 @@ fn subscriber<W>(
     level: &LogLevel,
     ansi: bool,
     writer: W,
-) -> impl Subscriber + Send + Sync + 'static
+) -> impl Subscriber + for<'a> LookupSpan<'a> + Send + Sync + 'static
 where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
 {
@@ -191,7 +197,7 @@ mod tests {
     fn second_initialisation_is_reported_and_harmless() {
         let settings = settings("off", "json");
         // Another test of this process may have been first; the second call here cannot be.
-        let _first = init(&settings);
-        assert_eq!(init(&settings), Err(AlreadyInstalled));
+        let _first = init(&settings, None);
+        assert_eq!(init(&settings, None), Err(AlreadyInstalled));
     }
 }

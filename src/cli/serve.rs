@@ -64,6 +64,7 @@ pub(super) fn failed(error: &BootError) -> CommandError {
         | BootError::RaftAddr { .. } => ExitKind::Usage,
         BootError::Runtime(_)
         | BootError::Metrics(_)
+        | BootError::Traces(_)
         | BootError::Reflection(_)
         | BootError::HashPool(_)
         | BootError::Raft(_)

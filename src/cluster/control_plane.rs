@@ -11,6 +11,7 @@ use hellojohn_control::{
 };
 use hellojohn_domain::clock::Clock;
 use hellojohn_raft::{Node, ProposeError};
+use tracing::Instrument as _;
 
 /// Actor, request and precondition of a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -114,7 +115,8 @@ impl ControlPlane {
             idempotency: origin.idempotency.clone(),
             command,
         };
-        let result = self.node.propose(envelope).await;
+        let result =
+            self.node.propose(envelope).instrument(tracing::debug_span!("raft.commit", action)).await;
         let outcome = match &result {
             Ok(written) if matches!(written.outcome, Outcome::Replayed { .. }) => "replayed",
             Ok(_) => "ok",

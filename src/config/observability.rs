@@ -1,12 +1,15 @@
-//! `observability`: logs and metrics.
+//! `observability`: logs, metrics and traces.
 
+use percent_encoding::percent_decode_str;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
 
+use super::secret::Secret;
 use super::section_reader::SectionReader;
 use super::setting::{RawValue, section};
 use super::value::net::{self, ListenAddr};
-use super::value::{Invalid, quoted};
+use super::value::url::{BaseUrl, base_url};
+use super::value::{Invalid, each, quoted, whole};
 
 /// Form of the log lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +32,7 @@ impl LogLevel {
 }
 
 section! {
-    /// Logs and metrics.
+    /// Logs, metrics and traces.
     pub struct ObservabilityConfig in "observability" {
         /// Where a separate listener serves `/metrics`: `host:port` or `:port`.
         metrics_addr: Option<ListenAddr> = Unset("/metrics on the public listener"), env ["METRICS_ADDR"],
@@ -39,6 +42,12 @@ section! {
         /// The log level: `off`, `error`, `warn`, `info`, `debug` or `trace`. A module can have its own level, as in
         /// `info,hellojohn_raft=debug`.
         log_level: LogLevel = Literal("info"), env ["LOG_LEVEL"], Public, log_level;
+        /// The URL of a collector that takes traces by OTLP over HTTP, such as `http://collector:4318`.
+        traces_url: Option<BaseUrl> = Unset("no traces"), env ["TRACES_URL"], Public, base_url;
+        /// Headers for the collector, as `name=value` with commas between them.
+        traces_headers: Option<Vec<(String, Secret)>> = Unset("none"), env ["TRACES_HEADERS"], Secret, headers;
+        /// How many of 100 requests are traced. A request with `traceparent` follows its caller's decision.
+        traces_percent: u8 = Literal("10"), env ["TRACES_PERCENT"], Public, whole(0, 100);
     }
 }
 
@@ -53,6 +62,26 @@ impl ObservabilityConfig {
             );
         }
     }
+}
+
+/// The syntax of `OTEL_EXPORTER_OTLP_HEADERS`, in which vendors hand out their credentials.
+fn headers(raw: &RawValue) -> Result<Vec<(String, Secret)>, Invalid> {
+    let header = |item: &str| {
+        let (name, value) = item.split_once('=')?;
+        let (name, value) = (name.trim(), percent_decode_str(value.trim()).decode_utf8().ok()?);
+        let is_valid = !name.is_empty()
+            && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
+            && value.bytes().all(|byte| byte.is_ascii_graphic() || byte == b' ');
+        is_valid.then(|| (name.to_owned(), Secret::new(value)))
+    };
+    each(raw, |item| {
+        header(item).ok_or_else(|| {
+            Invalid::new(
+                "has an item that is no HTTP header",
+                "write name=value, as in Authorization=Bearer%20abc",
+            )
+        })
+    })
 }
 
 fn log_format(raw: &RawValue) -> Result<LogFormat, Invalid> {

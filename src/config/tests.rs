@@ -295,6 +295,14 @@ fn contradictions_and_foreign_values_are_refused() {
             vec![("JWT_ISSUER", "https://id.example.com/")],
             "jwt.issuer (JWT_ISSUER): \"https://id.example.com/\" ends with a slash",
         ),
+        (
+            vec![("TRACES_HEADERS", "Authorization: Basic YQ==")],
+            "observability.traces_headers (TRACES_HEADERS): has an item that is no HTTP header",
+        ),
+        (
+            vec![("TRACES_HEADERS", "a=b%0D%0Ac: d")],
+            "observability.traces_headers (TRACES_HEADERS): has an item that is no HTTP header",
+        ),
         (vec![("LOG_LEVEL", "inof")], "observability.log_level (LOG_LEVEL): \"inof\" is not a log level"),
         (vec![("LOG_LEVEL", "a=b=c")], "observability.log_level (LOG_LEVEL): \"a=b=c\" is not a log filter"),
         (vec![("LOG_FORMAT", "xml")], "observability.log_format (LOG_FORMAT): \"xml\" is not a log format"),

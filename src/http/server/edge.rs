@@ -35,6 +35,8 @@ pub struct EdgeSettings {
     pub public_https: bool,
     /// `SERVER_HTTPS_ONLY`.
     pub https_only: bool,
+    /// Whether `TRACES_URL` is set.
+    pub exports_traces: bool,
     /// The addresses to which followers redirect.
     pub redirects: LeaderRedirects,
 }
@@ -49,6 +51,7 @@ impl Default for EdgeSettings {
             trusted_proxies: TrustedProxies::default(),
             public_https: false,
             https_only: false,
+            exports_traces: false,
             redirects: LeaderRedirects::default(),
         }
     }
@@ -64,6 +67,7 @@ impl EdgeSettings {
             trusted_proxies: TrustedProxies::new(config.server.trusted_proxies.clone()),
             public_https: config.server.public_url.is_https(),
             https_only: config.server.https_only,
+            exports_traces: config.observability.traces_url.is_some(),
             redirects: LeaderRedirects::from_config(&config.cluster),
             ..Self::default()
         }

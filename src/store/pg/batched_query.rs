@@ -13,6 +13,7 @@ use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
 use tokio::sync::oneshot;
 use tokio::task::yield_now;
+use tracing::Instrument as _;
 
 use super::refresh_rotation::{TokenLookup, TokenRotation};
 use super::token_status::ClaimedSession;
@@ -29,6 +30,9 @@ pub(crate) type BatchedAnswer<T> = Result<T, Arc<StoreError>>;
 pub(crate) trait BatchedQuery: fmt::Debug + Sized + Send + 'static {
     /// The answer to one question.
     type Answer: fmt::Debug + Send + 'static;
+
+    /// Its name in errors and traces.
+    const OPERATION: &str;
 
     /// The waiting questions of this kind.
     fn batch(database: &Database) -> &QueryBatch<Self>;
@@ -116,7 +120,7 @@ impl Database {
         }
         let lost =
             |_| Err(Arc::new(StoreError::unavailable(Outage::ShuttingDown, "together", "nobody asked")));
-        told.await.unwrap_or_else(lost)
+        told.instrument(tracing::debug_span!("db", operation = Q::OPERATION)).await.unwrap_or_else(lost)
     }
 }
 

@@ -122,6 +122,8 @@ fn bind_rotations<'q>(
 impl BatchedQuery for TokenLookup {
     type Answer = Option<(PresentedToken, User)>;
 
+    const OPERATION: &str = "exchange.look";
+
     fn batch(database: &Database) -> &QueryBatch<Self> {
         &database.batches().exchanges
     }
@@ -130,13 +132,13 @@ impl BatchedQuery for TokenLookup {
         database: &Database,
         requests: &[Self],
     ) -> Result<Vec<BatchedAnswer<Self::Answer>>, StoreError> {
-        const NAME: &str = "exchange.look";
         let tenants: Vec<&str> = requests.iter().map(|request| request.tenant.as_str()).collect();
         let hashes: Vec<&[u8]> = requests.iter().map(|request| request.hash.0.as_slice()).collect();
         let query = sqlx::query(FIND_TOKENS).bind(tenants).bind(hashes);
-        let rows =
-            database.run_without_ping(NAME, async |connection| query.fetch_all(connection).await).await?;
-        let found = in_places(NAME, requests.len(), &rows).into_iter();
+        let rows = database
+            .run_without_ping(Self::OPERATION, async |connection| query.fetch_all(connection).await)
+            .await?;
+        let found = in_places(Self::OPERATION, requests.len(), &rows).into_iter();
         let both = |found: TokenLookupRow| (found.presented, found.user);
         Ok(found.map(|found| found.map(|found| found.map(both))).collect())
     }
@@ -146,16 +148,18 @@ impl BatchedQuery for Arc<TokenRotation> {
     /// Whether the token was rotated.
     type Answer = bool;
 
+    const OPERATION: &str = "exchange.rotate";
+
     fn batch(database: &Database) -> &QueryBatch<Self> {
         &database.batches().rotations
     }
 
     async fn ask(database: &Database, requests: &[Self]) -> Result<Vec<BatchedAnswer<bool>>, StoreError> {
-        const NAME: &str = "exchange.rotate";
         let query = bind_rotations(ROTATE_SKIP_LOCKED, requests);
-        let rows =
-            database.run_without_ping(NAME, async |connection| query.fetch_all(connection).await).await?;
-        let done = in_places::<(i64,)>(NAME, requests.len(), &rows).into_iter();
+        let rows = database
+            .run_without_ping(Self::OPERATION, async |connection| query.fetch_all(connection).await)
+            .await?;
+        let done = in_places::<(i64,)>(Self::OPERATION, requests.len(), &rows).into_iter();
         Ok(done.map(|place| place.map(|done| done.is_some())).collect())
     }
 }

@@ -71,6 +71,8 @@ const STANDINGS: &str = concat!(
 impl BatchedQuery for ClaimedSession {
     type Answer = Option<TokenStatus>;
 
+    const OPERATION: &str = "standing";
+
     fn batch(database: &Database) -> &QueryBatch<Self> {
         &database.batches().standings
     }
@@ -79,15 +81,15 @@ impl BatchedQuery for ClaimedSession {
         database: &Database,
         asked: &[Self],
     ) -> Result<Vec<BatchedAnswer<Option<TokenStatus>>>, StoreError> {
-        const NAME: &str = "standing";
         let tenants: Vec<&str> = asked.iter().map(|claimed| claimed.tenant.as_str()).collect();
         let jtis: Vec<&str> = asked.iter().map(|claimed| claimed.jti.as_str()).collect();
         let sessions: Vec<Uuid> = asked.iter().map(|claimed| claimed.session.0).collect();
         let users: Vec<Uuid> = asked.iter().map(|claimed| claimed.user.0).collect();
         let query = sqlx::query(STANDINGS).bind(tenants).bind(jtis).bind(sessions).bind(users);
-        let rows =
-            database.run_without_ping(NAME, async |connection| query.fetch_all(connection).await).await?;
-        Ok(in_places(NAME, asked.len(), &rows))
+        let rows = database
+            .run_without_ping(Self::OPERATION, async |connection| query.fetch_all(connection).await)
+            .await?;
+        Ok(in_places(Self::OPERATION, asked.len(), &rows))
     }
 }
 

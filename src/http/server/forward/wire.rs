@@ -13,6 +13,7 @@ use http_body_util::{BodyExt as _, Limited};
 use serde::{Deserialize, Serialize};
 
 use crate::server::extract::{ClientInfo, idempotency};
+use crate::server::middleware::trace_context::{TRACEPARENT, TraceContext};
 use crate::server::request_id::{self, RequestId};
 
 /// Request headers that are forwarded. The `X-Forwarded-*` headers are not: the first node has evaluated them.
@@ -23,7 +24,7 @@ const ASKED: [HeaderName; 9] = [
     header::IF_NONE_MATCH,
     header::USER_AGENT,
     header::ACCEPT,
-    HeaderName::from_static("traceparent"),
+    TRACEPARENT,
     idempotency::KEY,
     request_id::CORRELATION,
 ];
@@ -71,10 +72,16 @@ impl ForwardedRequest {
     /// The request that this node has received.
     pub(super) fn of(parts: &request::Parts, body: Bytes) -> Self {
         let client = ClientInfo::of(&parts.extensions);
+        let mut headers = listed(&parts.headers, &ASKED);
+        // The leader's span goes below this node's, if it has one.
+        headers.retain(|(name, _)| name != TRACEPARENT.as_str());
+        headers.extend(
+            parts.extensions.get::<TraceContext>().map(|trace| (TRACEPARENT.to_string(), trace.header())),
+        );
         Self {
             method: parts.method.to_string(),
             uri: parts.uri.path_and_query().map_or_else(|| "/".to_owned(), ToString::to_string),
-            headers: listed(&parts.headers, &ASKED),
+            headers,
             request_id: RequestId::of(&parts.extensions).as_str().to_owned(),
             ip: client.ip,
             https: client.https,

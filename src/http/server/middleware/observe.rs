@@ -7,17 +7,16 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use axum::extract::{MatchedPath, Request};
-use axum::http::{Extensions, HeaderMap, HeaderName, Method};
+use axum::http::{Extensions, HeaderMap, Method};
 use axum::response::Response;
 use hellojohn_service::correlation;
 use tracing::{Instrument as _, Span};
+use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 
-use super::trace_context::TraceContext;
+use super::trace_context::{TRACEPARENT, TraceContext};
 use crate::server::edge::{Connection, Edge, EdgeSettings};
 use crate::server::extract::ClientInfo;
 use crate::server::request_id::{self, RequestId};
-
-const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 
 /// The limits for body extractors.
 #[derive(Debug, Clone, Copy)]
@@ -67,7 +66,7 @@ impl<'a> Observed<'a> {
         let started = Instant::now();
         let request_id = RequestId::accept_or_make(headers, edge.rng());
         let correlation_id = RequestId::accept(headers, request_id::CORRELATION);
-        let trace =
+        let mut trace =
             headers.get(TRACEPARENT).and_then(|value| value.to_str().ok()).and_then(TraceContext::parse);
         let method = method_label(method);
         let span = tracing::info_span!(
@@ -78,6 +77,14 @@ impl<'a> Observed<'a> {
             correlation_id = correlation_id.as_ref().map(RequestId::as_str),
             trace_id = trace.map(tracing::field::display),
         );
+        if edge.settings().exports_traces
+            && let Some(own) = TraceContext::join(&span, trace)
+        {
+            if trace.is_none() && own.sampled {
+                span.record("trace_id", tracing::field::display(own));
+            }
+            trace = Some(own);
+        }
         Self { edge, route, method, started, ip: client.ip, request_id, correlation_id, trace, span }
     }
 
@@ -89,6 +96,9 @@ impl<'a> Observed<'a> {
             response.headers_mut().insert(request_id::CORRELATION, id.into_header_value());
         }
         let status = response.status().as_u16();
+        if edge.settings().exports_traces {
+            self.span.set_attribute("status", i64::from(status));
+        }
         let elapsed = self.started.elapsed();
         let duration_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
         self.span.in_scope(|| {

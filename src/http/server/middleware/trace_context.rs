@@ -1,6 +1,14 @@
-//! W3C Trace Context: the `traceparent` of the caller, so that our log lines join its trace.
+//! W3C Trace Context: the `traceparent` of the caller, so that our log lines and spans join its trace.
 
 use std::fmt;
+
+use axum::http::HeaderName;
+use opentelemetry::Context;
+use opentelemetry::trace::{SpanContext, TraceContextExt as _, TraceFlags, TraceState};
+use tracing::Span;
+use tracing_opentelemetry::OpenTelemetrySpanExt as _;
+
+pub(crate) const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 
 /// The trace and the caller's span.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,6 +37,27 @@ impl TraceContext {
         let sampled = hex(flags, 2)? & 1 == 1;
         (trace_id != 0 && parent_id != 0).then_some(Self { trace_id, parent_id, sampled })
     }
+
+    /// Puts a span that has not been entered into the caller's trace, or into a new one. Returns the context that its
+    /// own calls pass on.
+    pub(super) fn join(span: &Span, caller: Option<Self>) -> Option<Self> {
+        if let Some(Self { trace_id, parent_id, sampled }) = caller {
+            let flags = TraceFlags::default().with_sampled(sampled);
+            let parent = SpanContext::new(trace_id.into(), parent_id.into(), flags, true, TraceState::NONE);
+            span.set_parent(Context::new().with_remote_span_context(parent)).ok()?;
+        }
+        let own = span.context().span().span_context().clone();
+        own.is_valid().then(|| Self {
+            trace_id: u128::from_be_bytes(own.trace_id().to_bytes()),
+            parent_id: u64::from_be_bytes(own.span_id().to_bytes()),
+            sampled: own.is_sampled(),
+        })
+    }
+
+    /// The value of `traceparent`.
+    pub(crate) fn header(self) -> String {
+        format!("00-{self}-{:016x}-{:02x}", self.parent_id, u8::from(self.sampled))
+    }
 }
 
 impl fmt::Display for TraceContext {
@@ -54,6 +83,7 @@ mod tests {
         let context = TraceContext::parse(&format!("00-{TRACE}-00f067aa0ba902b7-01")).unwrap();
         assert_eq!(context.to_string(), TRACE);
         assert!(context.sampled);
+        assert_eq!(context.header(), format!("00-{TRACE}-00f067aa0ba902b7-01"));
         assert!(!TraceContext::parse(&format!("00-{TRACE}-00f067aa0ba902b7-02")).unwrap().sampled);
         assert!(TraceContext::parse(&format!("01-{TRACE}-00f067aa0ba902b7-01-more")).is_some());
     }

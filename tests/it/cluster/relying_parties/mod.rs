@@ -20,4 +20,5 @@ mod rust;
 mod saml;
 mod scim;
 mod token_checks;
+mod traces;
 mod webhooks;

@@ -1,0 +1,72 @@
+//! Traces of requests, sent to a collector by OTLP. See docs/traces.md.
+
+mod conventions;
+mod exporter;
+
+use std::time::Duration;
+
+use hellojohn_config::Config;
+use opentelemetry::KeyValue;
+use opentelemetry::trace::TracerProvider as _;
+use opentelemetry_sdk::Resource;
+use opentelemetry_sdk::trace::{Sampler, SdkTracerProvider};
+use tokio::runtime::Handle;
+use tracing::Subscriber;
+use tracing_subscriber::Layer;
+use tracing_subscriber::filter::{FilterExt as _, LevelFilter, dynamic_filter_fn, filter_fn};
+use tracing_subscriber::registry::LookupSpan;
+
+use self::conventions::{COMMIT, DATABASE, REQUEST, WithoutProbes};
+use self::exporter::OtlpExporter;
+
+/// How long the last spans may hold up the end of the process.
+const FLUSH: Duration = Duration::from_secs(3);
+
+/// Collects finished spans, and exports them from a thread of its own.
+pub(super) struct Traces(SdkTracerProvider);
+
+impl Traces {
+    /// `None` without `TRACES_URL`. `runtime` drives the connections to the collector.
+    pub(super) fn of(config: &Config, runtime: &Handle) -> reqwest::Result<Option<Self>> {
+        let settings = &config.observability;
+        let Some(url) = &settings.traces_url else { return Ok(None) };
+        let exporter =
+            OtlpExporter::new(url, settings.traces_headers.clone().unwrap_or_default(), runtime.clone())?;
+        let resource = Resource::builder().with_service_name("hellojohn").with_attributes([
+            KeyValue::new("service.version", env!("CARGO_PKG_VERSION")),
+            KeyValue::new("service.instance.id", super::raft::name(config)),
+        ]);
+        let share = Sampler::TraceIdRatioBased(f64::from(settings.traces_percent) / 100.0);
+        let provider = SdkTracerProvider::builder()
+            .with_resource(resource.build())
+            .with_sampler(Sampler::ParentBased(Box::new(WithoutProbes(share))))
+            .with_batch_exporter(exporter);
+        Ok(Some(Self(provider.build())))
+    }
+
+    /// Takes the spans of requests. Log lines stay out, because they name users.
+    pub(super) fn layer<S>(&self) -> impl Layer<S> + use<S>
+    where
+        S: Subscriber + for<'a> LookupSpan<'a>,
+    {
+        let known = filter_fn(|site| site.is_span() && [REQUEST, DATABASE, COMMIT].contains(&site.name()))
+            .with_max_level_hint(LevelFilter::DEBUG);
+        // Each statement of a job would be a trace of its own.
+        let in_request =
+            dynamic_filter_fn(|site, context| site.name() == REQUEST || context.lookup_current().is_some())
+                .with_max_level_hint(LevelFilter::DEBUG);
+        tracing_opentelemetry::layer()
+            .with_tracer(self.0.tracer("hellojohn"))
+            .with_location(false)
+            .with_threads(false)
+            .with_tracked_inactivity(false)
+            .with_filter(known.and(in_request))
+    }
+
+    /// Sends the remaining spans. The runtime must still run.
+    pub(super) fn flush(self) {
+        if let Err(error) = self.0.shutdown_with_timeout(FLUSH) {
+            tracing::warn!(%error, "the last traces were not sent");
+        }
+    }
+}
