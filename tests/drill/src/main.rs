@@ -9,6 +9,7 @@ use hellojohn_drill::drills::{self, Drill, events, upgrade};
 use hellojohn_drill::failover::{self, FailoverMode};
 use hellojohn_drill::load::Plan;
 use hellojohn_drill::net::NodePlacement;
+use hellojohn_drill::people::crowd::DrillCrowd;
 use hellojohn_drill::report::DrillFigures;
 use hellojohn_drill::run::DrillContext;
 use hellojohn_drill::{check, history, schedule};
@@ -67,6 +68,8 @@ enum DrillCommand {
         /// A PostgreSQL database that nobody has used
         #[arg(long)]
         dsn: String,
+        #[command(flatten)]
+        crowd: DrillCrowd,
     },
     /// Kill nodes while a cursor and a webhook follow events
     Events {
@@ -157,10 +160,10 @@ async fn run(cli: &DrillCli) -> Result<bool, String> {
             }
             finish(cli, &all)
         }
-        DrillCommand::Upgrade { from, dsn } => {
+        DrillCommand::Upgrade { from, dsn, crowd } => {
             let context = context(cli)?;
             eprintln!("==> {}: from {}", upgrade::NAME, from.display());
-            let figures = upgrade::run(&context, from, dsn).await;
+            let figures = Box::pin(upgrade::run(&context, from, dsn, *crowd)).await;
             print_figures(cli, &context, Some(&figures), upgrade::NAME);
             finish(cli, &[figures])
         }

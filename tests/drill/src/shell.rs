@@ -16,12 +16,17 @@ pub async fn run(program: &str, args: &[&str]) -> Result<String, String> {
 }
 
 /// Runs a prepared command and gives what it printed.
-pub async fn output(mut command: Command) -> Result<String, String> {
+pub async fn output(command: Command) -> Result<String, String> {
+    output_within(LIMIT, command).await
+}
+
+/// As [`output`], for a command that may take longer.
+pub async fn output_within(limit: Duration, mut command: Command) -> Result<String, String> {
     let shown = format!("{:?}", command.as_std());
     let running = command.stdin(Stdio::null()).kill_on_drop(true).output();
-    let output = timeout(LIMIT, running)
+    let output = timeout(limit, running)
         .await
-        .map_err(|_| format!("{shown} did not end within {} s", LIMIT.as_secs()))?
+        .map_err(|_| format!("{shown} did not end within {} s", limit.as_secs()))?
         .map_err(|error| format!("{shown} cannot be started: {error}"))?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
     if !output.status.success() {

@@ -72,9 +72,14 @@ pub struct NodeClient {
 impl NodeClient {
     /// A client of the node at `base`, without a token.
     pub fn new(base: &str) -> Result<Self, String> {
+        Self::built_with(Client::builder(), base)
+    }
+
+    /// As [`Self::new`], with further settings such as a CA.
+    pub fn built_with(builder: reqwest::ClientBuilder, base: &str) -> Result<Self, String> {
         // Fails only if the process has a provider already.
         drop(rustls::crypto::ring::default_provider().install_default());
-        let http = Client::builder()
+        let http = builder
             .no_proxy()
             .connect_timeout(Duration::from_millis(300))
             .redirect(reqwest::redirect::Policy::none())

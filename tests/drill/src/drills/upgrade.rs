@@ -8,12 +8,13 @@ use hellojohn_harness::cluster::{SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY};
 use reqwest::Method;
 use serde_json::json;
 use tokio::process::Command;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
-use super::setup;
+use super::{proxied, setup};
 use crate::net::NODES;
 use crate::people::DrillPeople;
 use crate::people::company::DrillCompany;
+use crate::people::crowd::DrillCrowd;
 use crate::report::DrillFigures;
 use crate::run::{DrillContext, DrillRun};
 use crate::shell;
@@ -23,9 +24,12 @@ pub const NAME: &str = "upgrade";
 const TITLE: &str = "an older release, this build, and back";
 /// How long two releases work together before the next node is replaced.
 const TOGETHER: Duration = Duration::from_secs(3);
+/// The longest that a user may wait for an answer.
+const SLOWEST: Duration = Duration::from_secs(1);
+const MIGRATION: Duration = Duration::from_secs(900);
 
 /// Runs the drill with the older release at `from` and an empty database.
-pub async fn run(context: &DrillContext, from: &Path, dsn: &str) -> DrillFigures {
+pub async fn run(context: &DrillContext, from: &Path, dsn: &str, crowd: DrillCrowd) -> DrillFigures {
     let figures = DrillFigures { drill: NAME.to_owned(), title: TITLE.to_owned(), ..DrillFigures::default() };
     let failed = |why: String| DrillFigures {
         violations: vec![format!("the drill could not begin: {why}")],
@@ -34,15 +38,26 @@ pub async fn run(context: &DrillContext, from: &Path, dsn: &str) -> DrillFigures
     let mut setup = setup(context, NAME);
     from.clone_into(&mut setup.settings.nodes.binary);
     setup.settings.set("STORAGE_DSN", dsn);
+    setup.settings.set("HTTP_SHUTDOWN_DELAY", proxied::DELAY);
+    // Nodes and PostgreSQL share one machine, so full-cost hashes would queue for its processors during the migration.
+    for (name, value) in
+        [("ARGON2_MEMORY_KIB", "1024"), ("ARGON2_ITERATIONS", "1"), ("ARGON2_PARALLELISM", "1")]
+    {
+        setup.settings.set(name, value);
+    }
     // Nodes that end in order answer everybody.
     setup.plan.patience = Duration::from_secs(3);
     if let Err(why) = migrate(from, dsn).await {
         return failed(why);
     }
+    if let Err(error) = crowd.fill(dsn).await {
+        return failed(error.to_string());
+    }
     match DrillRun::begin(setup, NAME, TITLE).await {
         Ok(mut run) => {
             let drilled = there_and_back(&mut run, &context.binary, from, dsn).await;
-            Box::pin(run.finish(drilled)).await
+            let counted = crowd.count(dsn).await.map(|found| run.note(found));
+            Box::pin(run.finish(drilled.and(counted))).await
         }
         Err(why) => failed(why),
     }
@@ -51,6 +66,8 @@ pub async fn run(context: &DrillContext, from: &Path, dsn: &str) -> DrillFigures
 async fn there_and_back(run: &mut DrillRun, to: &Path, from: &Path, dsn: &str) -> Result<(), String> {
     let leader = run.leader().await?;
     let people = DrillPeople::start(&run.cluster.clients, leader).await?;
+    let (_haproxy, through) = proxied::start_haproxy(run).await?;
+    people.go_through(through);
     let mut company = DrillCompany::start(&run.cluster.clients, leader).await?;
     let in_doubt = run.load.in_doubt();
     let replaced = async {
@@ -58,7 +75,9 @@ async fn there_and_back(run: &mut DrillRun, to: &Path, from: &Path, dsn: &str) -
             company.check([false; NODES]).await?;
         }
         // As docs/upgrade.md says: the schema first, while the older release runs.
+        let began = Instant::now();
         migrate(to, dsn).await?;
+        run.note(format!("migrated in {} s", began.elapsed().as_secs()));
         replace_all(run, (&people, &mut company), to, true).await?;
         replace_all(run, (&people, &mut company), from, false).await
     };
@@ -66,9 +85,12 @@ async fn there_and_back(run: &mut DrillRun, to: &Path, from: &Path, dsn: &str) -
     let seen = people.stop().await;
     run.figures.violations.extend(seen.violations());
     run.note(format!(
-        "people: {} requests, {} logins, {} steps from one release to the other",
-        seen.requests, seen.logins, seen.across
+        "people: {} requests ({} through HAProxy), {} logins, {} steps from one release to the other",
+        seen.requests, seen.proxied, seen.logins, seen.across
     ));
+    let (waited, step) = &seen.slowest;
+    run.note(format!("slowest: {} ms for {step}", waited.as_millis()));
+    run.expect(*waited <= SLOWEST, &format!("no user waits longer than {SLOWEST:?}"));
     if let Some(company) = company {
         run.note(format!("company: {} links, written and used by both releases", company.links()));
     }
@@ -139,5 +161,5 @@ pub(super) async fn migrate(binary: &Path, dsn: &str) -> Result<(), String> {
     ];
     let mut command = Command::new(binary);
     command.args(["--env", "migrate"]).env_clear().envs(env);
-    shell::output(command).await.map(drop)
+    shell::output_within(MIGRATION, command).await.map(drop)
 }

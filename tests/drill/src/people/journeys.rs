@@ -4,9 +4,11 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use super::browser::{FormInputs, ScriptlessBrowser, VERIFIER, encoded};
 use super::{CALLBACK, CLIENT, TENANT, VisitorState};
+use crate::cluster::node_clients::borrowed;
 use hellojohn_harness::client::NodeAnswer;
 use hellojohn_harness::totp::totp;
 
@@ -179,27 +181,39 @@ impl<'a> DrillVisitor<'a> {
         body: Option<String>,
         expected: &[u16],
     ) -> Result<NodeAnswer, String> {
-        let place = self.shared.traffic.enter().ok_or("no node takes people")?;
-        let (before, release) = (self.last.replace(place.upgraded), release(Some(place.upgraded)));
         let step = format!("{method} {}", path.split('?').next().unwrap_or_default());
-        let directory = &self.shared.directory;
-        let answer = directory.send_as_person(PATIENCE, place.node, method, path, headers, body).await;
-        let what = match answer {
-            Ok(answer) if expected.contains(&answer.status) => {
-                self.shared.note(|seen| {
-                    seen.requests += 1;
-                    seen.across += u64::from(before.is_some_and(|before| before != place.upgraded));
-                });
-                return Ok(answer);
-            }
-            Ok(answer) => format!("{} {}", answer.status, answer.code()),
-            Err(silence) => format!("{silence:?}"),
+        let (shared, began) = (self.shared, Instant::now());
+        let (answer, way) = if let Some(proxy) = shared.proxy.get().filter(|_| self.number > 0) {
+            shared.note(|seen| seen.proxied += 1);
+            let body = body.map(String::into_bytes);
+            (
+                proxy.send_within(PATIENCE, method, path, &borrowed(headers), body).await,
+                "through the proxy".to_owned(),
+            )
+        } else {
+            let place = shared.traffic.enter().ok_or("no node takes people")?;
+            let before = self.last.replace(place.upgraded);
+            shared
+                .note(|seen| seen.across += u64::from(before.is_some_and(|before| before != place.upgraded)));
+            let way = format!(
+                "at node{}, {}, after a step at {}",
+                place.node + 1,
+                release(Some(place.upgraded)),
+                release(before)
+            );
+            (shared.directory.send_as_person(PATIENCE, place.node, method, path, headers, body).await, way)
         };
-        Err(format!(
-            "{step} at node{}, {release}, after a step at {}: {what}",
-            place.node + 1,
-            self::release(before)
-        ))
+        match answer {
+            Ok(answer) if expected.contains(&answer.status) => {
+                shared.note(|seen| {
+                    seen.requests += 1;
+                    seen.slowest = (began.elapsed(), step).max(std::mem::take(&mut seen.slowest));
+                });
+                Ok(answer)
+            }
+            Ok(answer) => Err(format!("{step} {way}: {} {}", answer.status, answer.code())),
+            Err(silence) => Err(format!("{step} {way}: {silence:?}")),
+        }
     }
 }
 

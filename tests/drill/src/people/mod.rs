@@ -2,13 +2,15 @@
 
 mod browser;
 pub mod company;
+pub mod crowd;
 mod journeys;
 mod load_balancer;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use hellojohn_harness::client::NodeClient;
 use hellojohn_harness::until;
 use journeys::DrillVisitor;
 use load_balancer::LoadBalancer;
@@ -34,6 +36,8 @@ const CALLBACK: &str = "https://app.example.test/cb";
 struct VisitorState {
     directory: Arc<NodeClients>,
     traffic: LoadBalancer,
+    /// A real load balancer, which nobody tells of a restart.
+    proxy: OnceLock<NodeClient>,
     seen: Mutex<VisitorRecords>,
 }
 
@@ -46,6 +50,10 @@ pub struct VisitorRecords {
     pub logins: u64,
     /// Steps that one release began and the other went on with.
     pub across: u64,
+    /// Requests that went through the proxy.
+    pub proxied: u64,
+    /// The longest wait for an answer, and its request.
+    pub slowest: (Duration, String),
     /// What was refused, and how often.
     refused: BTreeMap<String, u64>,
 }
@@ -78,6 +86,7 @@ impl DrillPeople {
         let shared = Arc::new(VisitorState {
             directory: Arc::clone(directory),
             traffic: LoadBalancer::default(),
+            proxy: OnceLock::new(),
             seen: Mutex::default(),
         });
         let (stop, mut visitors) = (CancellationToken::new(), JoinSet::new());
@@ -87,6 +96,12 @@ impl DrillPeople {
         let people = Self { shared, stop, visitors };
         people.flow().await?;
         Ok(people)
+    }
+
+    /// Sends them through a proxy from now on. The first one goes on calling the nodes in turn, so that it is known
+    /// which release answers.
+    pub fn go_through(&self, proxy: NodeClient) {
+        self.shared.proxy.get_or_init(|| proxy);
     }
 
     /// Waits until more of them have logged in.

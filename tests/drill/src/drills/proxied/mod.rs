@@ -12,6 +12,8 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
+use hellojohn_harness::client::NodeClient;
+use hellojohn_harness::process::NodeProcess;
 use tokio::time::{Instant, sleep};
 
 use crate::net::{NODES, NodePlacement, namespaces};
@@ -24,7 +26,7 @@ const PORT: u16 = 17190;
 /// How long each event may trouble a client: an election, and the health checks of the proxy.
 const BOUND: Duration = Duration::from_secs(6);
 /// How long a node that is told to stop serves on; the slowest proxies ask once a second.
-const DELAY: &str = "2s";
+pub(super) const DELAY: &str = "2s";
 /// How long a node stays away, and how long the proxy has to find it again.
 const PAUSE: Duration = Duration::from_secs(3);
 /// A request that begins so soon after a kill can still be put on a connection to the dead node.
@@ -79,6 +81,15 @@ pub(super) fn behind<'a>(run: &'a mut DrillRun, proxy: &'a Proxy) -> LocalBoxFut
         process.kill9()
     }
     .boxed_local()
+}
+
+/// Starts HAProxy before the nodes of another drill, and returns it with a client.
+pub(super) async fn start_haproxy(run: &mut DrillRun) -> Result<(NodeProcess, NodeClient), String> {
+    let nodes: Vec<String> = (0..NODES).map(|node| run.cluster.net.http(node)).collect();
+    let process = proxies::HAPROXY.start(run, "proxy", PORT, &nodes)?;
+    Curl::new(run, PORT).until("/.well-known/jwks.json", 200).await?;
+    let builder = traffic::client_builder(run, PORT)?.http1_only();
+    Ok((process, NodeClient::built_with(builder, &format!("https://{}:{PORT}", proxies::HOST))?))
 }
 
 async fn events(run: &mut DrillRun, proxy: &Proxy) -> Result<(), String> {

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use reqwest::{Certificate, Client, RequestBuilder, Version};
+use reqwest::{Certificate, Client, ClientBuilder, RequestBuilder, Version};
 use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -26,6 +26,13 @@ const CLIENTS: [(Asks, Version); 4] = [
     (Asks::Write, Version::HTTP_2),
     (Asks::Write, Version::HTTP_11),
 ];
+
+/// For clients that find and trust the proxy at this port.
+pub(super) fn client_builder(run: &mut DrillRun, port: u16) -> Result<ClientBuilder, String> {
+    let ca = read(&run.cluster.settings_mut().certificates().join("ca.pem"))?;
+    let ca = Certificate::from_pem(ca.as_bytes()).map_err(|error| error.to_string())?;
+    Ok(Client::builder().no_proxy().tls_certs_only([ca]).resolve(HOST, ([127, 0, 0, 1], port).into()))
+}
 
 /// A call that failed.
 #[derive(Debug)]
@@ -62,15 +69,9 @@ pub(super) struct Traffic {
 
 impl Traffic {
     pub(super) fn start(run: &mut DrillRun, port: u16) -> Result<Self, String> {
-        let ca = read(&run.cluster.settings_mut().certificates().join("ca.pem"))?;
-        let ca = Certificate::from_pem(ca.as_bytes()).map_err(|error| error.to_string())?;
         let (mut all, mut clients) = (Vec::new(), JoinSet::new());
         for (asks, version) in CLIENTS {
-            let client = Client::builder()
-                .no_proxy()
-                .timeout(Duration::from_secs(5))
-                .tls_certs_only([ca.clone()])
-                .resolve(HOST, ([127, 0, 0, 1], port).into());
+            let client = client_builder(run, port)?.timeout(Duration::from_secs(5));
             let client = if version == Version::HTTP_2 { client } else { client.http1_only() };
             let client = client.build().map_err(|error| error.to_string())?;
             let calls = Arc::new(Mutex::new(Calls::none(asks, version, Instant::now())));
