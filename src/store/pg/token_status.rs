@@ -57,6 +57,7 @@ impl FromRow<'_, PgRow> for TokenStatus {
     }
 }
 
+/// `IS TRUE` keeps the planner on the primary key. On a young table it chose the index of all sessions of the user.
 const STANDINGS: &str = concat!(
     "SELECT n, u.*, EXISTS (SELECT 1 FROM denied_jti WHERE tenant = q_tenant AND jti = q_jti) AS denied, \
     COALESCE(session_live, false) AS session_live, client_uuid, grant_type, amr \
@@ -65,7 +66,7 @@ const STANDINGS: &str = concat!(
     user_columns!(),
     " FROM users WHERE tenant = q_tenant AND id = q_user) AS u ON true \
     LEFT JOIN LATERAL (SELECT revoked_at IS NULL AS session_live, client_uuid, grant_type, amr FROM token_families \
-        WHERE tenant = q_tenant AND id = q_session AND user_id = q_user) AS f ON true"
+        WHERE tenant = q_tenant AND id = q_session AND (user_id = q_user) IS TRUE) AS f ON true"
 );
 
 impl BatchedQuery for ClaimedSession {
