@@ -11,8 +11,10 @@ use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visi
 
 /// Parses `json`. Refuses duplicate keys and trailing bytes.
 pub(crate) fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, serde_json::Error> {
-    serde_json::from_slice::<UniqueKeys>(json)?;
-    serde_json::from_slice(json)
+    // One check of the whole text is faster than one for each string.
+    let json = std::str::from_utf8(json).map_err(de::Error::custom)?;
+    serde_json::from_str::<UniqueKeys>(json)?;
+    serde_json::from_str(json)
 }
 
 /// Any JSON value without duplicate keys. Depth is bounded by serde_json (128).
@@ -64,12 +66,12 @@ impl<'de> Visitor<'de> for UniqueKeysVisitor {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<UniqueKeys, A::Error> {
         // This runs for every token. Sorting a few borrowed keys is cheaper than hashing copies.
-        let mut keys = Vec::new();
+        let mut keys = Vec::with_capacity(16);
         while let Some(JsonKey(key)) = map.next_key()? {
             keys.push(key);
             map.next_value::<UniqueKeys>()?;
         }
-        keys.sort_unstable();
+        keys.sort_unstable_by(|a, b| a.len().cmp(&b.len()).then_with(|| a.cmp(b)));
         if keys.windows(2).any(|pair| pair[0] == pair[1]) {
             return Err(de::Error::custom("duplicate key"));
         }

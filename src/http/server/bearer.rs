@@ -41,7 +41,11 @@ pub fn bearer_of(headers: &HeaderMap) -> Result<BearerToken, Error> {
     let text = value.to_str().map_err(|_| malformed())?;
     let (scheme, token) = text.split_once(' ').ok_or_else(malformed)?;
     let body = token.trim_end_matches('=');
-    let b64token = body.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._~+/".contains(&b));
+    // Without an early exit, the compiler checks many bytes at once.
+    let is_allowed = |b: u8| {
+        b.is_ascii_alphanumeric() | (b'-'..=b'/').contains(&b) | (b == b'_') | (b == b'~') | (b == b'+')
+    };
+    let b64token = body.bytes().fold(true, |all, b| all & is_allowed(b));
     if !scheme.eq_ignore_ascii_case("bearer") || body.is_empty() || token.len() > MAX_TOKEN || !b64token {
         return Err(malformed());
     }
