@@ -42,15 +42,20 @@ impl CatalogueService {
         context.principal.rights.check_tenant(slug)?;
         let mut input = parse_message(metadata_bytes(&input), || self.completed(slug, input)).await?;
         let current = self.plane.view().tenant(slug).map(|entry| Arc::clone(&entry.tenant));
-        Box::pin(check_passkey_domain(&input, current.as_deref(), stores)).await?;
-        Box::pin(generate_keys(&mut input, slug, current.as_deref(), self.plane.now())).await?;
+        let has_settings = !input.settings.is_keep();
+        if has_settings {
+            Box::pin(check_passkey_domain(&input, current.as_deref(), stores)).await?;
+            Box::pin(generate_keys(&mut input, slug, current.as_deref(), self.plane.now())).await?;
+        }
         let changes_methods = current.is_some() && touches_login_methods(&input) && !self.was_done(context);
         let touches_groups = input.settings.as_set().is_some_and(|settings| !settings.groups.is_keep());
         if changes_methods || current.is_some() && touches_groups && !self.was_done(context) {
             Box::pin(self.prepare_tenant_opening(&context.principal.rights, slug, input.clone(), stores))
                 .await?;
         }
-        Box::pin(self.prepare_new_groups(slug, &input, stores)).await?;
+        if touches_groups {
+            Box::pin(self.prepare_new_groups(slug, &input, stores)).await?;
+        }
         let (tenant, created, index) = match context.principal.rights {
             AdminRights::Installation => Box::pin(self.write_tenant(context, slug, input)).await?,
             _ => Box::pin(self.write_own_tenant(context, slug, input)).await?,
@@ -63,7 +68,7 @@ impl CatalogueService {
         {
             wait_for_revocation(Box::pin(self.end_closed_sessions(stores, slug))).await;
         }
-        if let Some(before) = current.filter(|_| !context.was_replayed()) {
+        if let Some(before) = current.filter(|_| has_settings && !context.was_replayed()) {
             wait_for_revocation(Box::pin(self.drop_roles_of_removed(stores, &before, &tenant))).await;
             wait_for_revocation(Box::pin(empty_deleted_groups(stores, &before, &tenant))).await;
         }

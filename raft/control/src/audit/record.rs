@@ -187,7 +187,8 @@ impl AuditRecord {
 
 /// The text without control characters, which PostgreSQL refuses, and cut to `limit` bytes.
 fn without_control_characters(text: &str, limit: usize) -> String {
-    let mut kept: String = text.chars().filter(|c| !c.is_control()).collect();
+    let mut kept = text.to_owned();
+    kept.retain(|c| !c.is_control());
     kept.truncate(kept.floor_char_boundary(limit));
     kept
 }
