@@ -341,20 +341,25 @@ impl Services {
             ListenerHub::new(events.clone(), authenticator.clone(), places, process.leaving.clone());
         let console = ConsoleService::new(tickets, login_service.clone(), access, stores.clone());
         let authorizer = Arc::new(ApiAuthorizer { authenticator, console: console.clone() });
-        let edge_with = |origins, forwards| {
+        let edge_with = |origins, domains, forwards| {
             Edge::new(EdgeParts {
                 settings: edge_settings.clone(),
                 gate: Arc::new(catalogue.clone()),
                 authorizer: authorizer.clone(),
                 origins,
+                domains,
                 forwarder: forwarding::outbound(forwards, &plane),
                 limits: limits.clone(),
                 recent_refusals: Arc::clone(&explain.refusals),
                 rng: Arc::clone(&rng),
             })
         };
-        let edge = edge_with(Arc::clone(&origins), config.cluster.write_mode == WriteMode::Forward);
-        let console_edge = edge_with(Arc::new(Origins::new(BTreeSet::new(), None)), true);
+        let edge = edge_with(
+            Arc::clone(&origins),
+            Some(plane.clone()),
+            config.cluster.write_mode == WriteMode::Forward,
+        );
+        let console_edge = edge_with(Arc::new(Origins::new(BTreeSet::new(), None)), None, true);
         let state = AppState::from(AppParts {
             events,
             catalogue,

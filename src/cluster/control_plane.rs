@@ -13,6 +13,8 @@ use hellojohn_domain::clock::Clock;
 use hellojohn_raft::{Node, ProposeError};
 use tracing::Instrument as _;
 
+use crate::host_tenant;
+
 /// Actor, request and precondition of a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WriteOrigin {
@@ -81,8 +83,16 @@ impl ControlPlane {
         Self { node, clock }
     }
 
-    /// The newest view. Lock-free.
+    /// The newest view. Lock-free. At a tenant's own domain it has only that tenant, see [`host_tenant`].
     pub fn view(&self) -> Arc<View> {
+        match host_tenant::current() {
+            Some(tenant) => Arc::new(self.whole_view().narrowed_to(&tenant.slug)),
+            None => self.whole_view(),
+        }
+    }
+
+    /// The newest view with all tenants, at any host. Never look up in it what a caller names.
+    pub fn whole_view(&self) -> Arc<View> {
         self.node.view()
     }
 

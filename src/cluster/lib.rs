@@ -4,6 +4,7 @@
 //! requests; the services decide what may be written.
 
 mod control_plane;
+pub mod host_tenant;
 pub mod offline;
 mod sealing;
 

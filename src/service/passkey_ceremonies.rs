@@ -51,7 +51,7 @@ impl PasskeyCeremonies {
     /// `provider_not_allowed` if the tenant has no passkeys.
     pub(crate) fn relying_party<'a>(&'a self, tenant: &'a Tenant) -> Result<RelyingParty<'a>> {
         let id = tenant.settings.passkey_domain().ok_or(Code::ProviderNotAllowed)?;
-        Ok(RelyingParty { id, origin: &self.settings.origin })
+        Ok(RelyingParty { id, origin: tenant.public_url(&self.settings.origin) })
     }
 
     /// A new challenge for the purpose: the ceremony, the tenant, and who may answer.

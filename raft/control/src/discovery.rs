@@ -142,7 +142,7 @@ fn render(
 
 pub(crate) fn issuer_of(issuer: &Issuer, tenant: &Tenant) -> String {
     let settings = &tenant.settings;
-    match (settings.issuer_mode, &settings.issuer_override) {
+    match (settings.issuer_mode, settings.issuer_override.as_ref().or(settings.public_url.as_ref())) {
         (IssuerMode::Global, _) => issuer.as_str().to_owned(),
         (IssuerMode::Path, Some(replaced)) => replaced.clone(),
         (IssuerMode::Path, None) => format!("{}/t/{}", issuer.as_str(), tenant.slug),
@@ -161,15 +161,15 @@ pub(crate) fn tenant(
     scopes: &ScopeCatalogue,
     keys: &KeyRing,
 ) -> Option<Bytes> {
-    let (global, settings) = (issuer.as_str(), &tenant.settings);
+    let (root, settings) = (tenant.public_url(issuer.as_str()), &tenant.settings);
     match settings.issuer_mode {
         IssuerMode::Global => None,
         IssuerMode::Path => {
             let base = match settings.discovery_endpoints {
-                DiscoveryEndpoints::Global => global.to_owned(),
-                DiscoveryEndpoints::Tenant => format!("{global}/t/{}", tenant.slug),
+                DiscoveryEndpoints::Global => root.to_owned(),
+                DiscoveryEndpoints::Tenant => format!("{root}/t/{}", tenant.slug),
             };
-            let jwks_uri = format!("{global}/.well-known/jwks/{}.json", tenant.slug);
+            let jwks_uri = format!("{root}/.well-known/jwks/{}.json", tenant.slug);
             let issuer = issuer_of(issuer, tenant);
             Some(render(&issuer, &base, jwks_uri, scopes, keys, settings.self_registration))
         }

@@ -83,7 +83,8 @@ impl Image {
     }
 
     pub(crate) fn of(state: &ReplicatedState) -> Self {
-        let ReplicatedState { formation, global, tenants, deleted_revisions, requests, audit } = state;
+        let ReplicatedState { formation, global, tenants, hosts: _, deleted_revisions, requests, audit } =
+            state;
         Self {
             v: state.format(),
             formation: formation.clone(),
@@ -124,6 +125,7 @@ impl Image {
             formation,
             global: GlobalKeys::new(issuer, ring(global_keys)?),
             tenants: OrdMap::new(),
+            hosts: OrdMap::new(),
             deleted_revisions: DeletedRevisions::new(tombstones.into_iter().collect(), revision_floor),
             requests: RememberedRequests::new(idempotency)
                 .ok_or_else(|| ImageError::Duplicate("an idempotency key".to_owned()))?,
@@ -131,6 +133,11 @@ impl Image {
         };
         for TenantImage { tenant, clients, scopes, keys } in tenants {
             let slug = tenant.slug.clone();
+            if let Some(host) = tenant.settings.public_host()
+                && state.hosts.insert(host.to_owned(), slug.clone()).is_some()
+            {
+                return Err(ImageError::Duplicate(format!("the domain {host}")));
+            }
             let mut by_id = OrdMap::new();
             for client in clients {
                 let id = client.client_id.clone();

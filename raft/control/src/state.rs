@@ -215,6 +215,8 @@ pub struct ReplicatedState {
     pub(crate) formation: Option<Arc<Formation>>,
     pub(crate) global: GlobalKeys,
     pub(crate) tenants: OrdMap<Slug, Arc<TenantEntry>>,
+    /// The tenants that have their own domain, by its host. It follows from `tenants`.
+    pub(crate) hosts: OrdMap<String, Slug>,
     /// Last revisions of deleted documents.
     pub(crate) deleted_revisions: DeletedRevisions,
     /// Outcomes of requests with an idempotency key.
@@ -239,6 +241,7 @@ impl ReplicatedState {
             formation: None,
             global: GlobalKeys::new(issuer, KeyRing::default()),
             tenants: OrdMap::new(),
+            hosts: OrdMap::new(),
             deleted_revisions: DeletedRevisions::default(),
             requests: RememberedRequests::default(),
             audit: AuditQueue::default(),

@@ -113,6 +113,25 @@ impl View {
         self.state.tenants.get(slug)
     }
 
+    /// Whether any tenant has its own domain.
+    pub fn has_domains(&self) -> bool {
+        !self.state.hosts.is_empty()
+    }
+
+    /// The tenant whose own domain is `host`, a name in lower case without a port.
+    pub fn tenant_at(&self, host: &str) -> Option<&Arc<TenantEntry>> {
+        self.tenant(self.state.hosts.get(host)?)
+    }
+
+    /// This view without the other tenants.
+    #[must_use]
+    pub fn narrowed_to(&self, slug: &Slug) -> Self {
+        let mut view = self.clone();
+        view.state.tenants =
+            self.tenant(slug).map_or_else(OrdMap::new, |entry| OrdMap::unit(slug.clone(), Arc::clone(entry)));
+        view
+    }
+
     /// All tenants, by slug.
     pub fn tenants(&self) -> &OrdMap<Slug, Arc<TenantEntry>> {
         &self.state.tenants

@@ -108,6 +108,9 @@ pub struct PutTenant {
     /// Whether users can log in
     #[arg(long, value_name = "STATUS")]
     status: Option<TenantStatusChoice>,
+    /// The tenant's own domain, which also becomes its issuer; an empty value removes it
+    #[arg(long, value_name = "URL")]
+    public_url: Option<String>,
     /// File with a JSON object to merge into the tenant, or - for standard input
     #[arg(long, value_name = "JSON")]
     file: Option<PathBuf>,
@@ -216,6 +219,13 @@ impl PutTenant {
             };
             body.insert("status".to_owned(), json!(status));
         }
+        if let Some(url) = &self.public_url {
+            let settings = body.entry("settings").or_insert_with(|| json!({})).as_object_mut();
+            let settings = settings.ok_or_else(|| {
+                CommandError::usage("--public-url needs settings in --file to be an object")
+            })?;
+            settings.insert("publicUrl".to_owned(), json!((!url.is_empty()).then_some(url)));
+        }
         let api = self.connection.authorised(context).await?;
         let path = path(&self.slug) + if self.force { "?force=1" } else { "" };
         let answer = api.put(&path, &Value::Object(body), Condition::Always).await.map_err(|error| {
@@ -238,6 +248,7 @@ fn show(answer: &ApiAnswer, context: &mut CommandContext<'_>) -> Result<(), Comm
             ("slug", cell(body, "/slug")),
             ("name", cell(body, "/name")),
             ("status", cell(body, "/status")),
+            ("public URL", cell(body, "/settings/publicUrl")),
             ("issuer mode", cell(body, "/settings/issuerMode")),
             ("issuer", cell(body, "/settings/issuerOverride")),
             ("own database", cell(body, "/settings/userStore/dsnSet")),

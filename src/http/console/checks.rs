@@ -68,7 +68,7 @@ pub(super) async fn test(visit: Visit) -> Shown {
         "found": result.as_ref().ok(),
         "failure": result.as_ref().err(),
         "back": visit.tenant_page(&back),
-        "login": format!("{}/t/{tenant}/login", app.settings.server.public_url),
+        "login": format!("{}/t/{tenant}/login", visit.public_url()),
     });
     visit.show("tested", values)
 }

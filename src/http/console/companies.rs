@@ -172,6 +172,6 @@ impl ConnectionForm<'_> {
     }
 
     fn public_url(&self, below: &str) -> String {
-        format!("{}/t/{}/{below}", self.visit.app().settings.server.public_url, self.visit.slug)
+        format!("{}/t/{}/{below}", self.visit.public_url(), self.visit.slug)
     }
 }

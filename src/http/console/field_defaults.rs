@@ -38,7 +38,6 @@ fn from_node(node: &Config, id: &str) -> Option<Value> {
         "passwordPolicy.requireDigit" => json!(node.password.require_digit),
         "passwordPolicy.requireSymbol" => json!(node.password.require_symbol),
         "branding.primaryColor" => json!(COLOR.to_string()),
-        "passkeys.rpId" => json!(node.server.public_url.url().host_str()),
         "budgets.mailsPerDay" => json!(Budgets::MAILS_PER_DAY),
         "budgets.smsPerDay" => json!(Budgets::SMS_PER_DAY),
         _ => return None,
@@ -59,6 +58,10 @@ fn from_tenant(visit: &VisitParts, entry: &TenantEntry, id: &str) -> Option<Valu
     };
     Some(match id {
         "tenant.events.enabled" => json!(entry.tenant.settings.has_events()),
+        "tenant.passkeys.rpId" => {
+            let installation = visit.app().settings.server.public_url.url().host_str();
+            json!(entry.tenant.settings.public_host().or(installation))
+        }
         "tenant.branding.displayName" => json!(entry.tenant.name),
         "client.access_ttl_seconds" => json!(lifetimes.access_of(entry, &bare()?).as_secs()),
         "client.refresh_ttl_seconds" => json!(lifetimes.refresh_of(entry, &bare()?).as_secs()),

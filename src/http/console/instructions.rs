@@ -58,7 +58,7 @@ impl SetupInstructions {
         OpenApplication { entry, client }: &OpenApplication,
         provider: &ProviderMetadata,
     ) -> Self {
-        let (public_url, tenant) = (visit.app().settings.server.public_url.as_str(), &entry.tenant);
+        let (public_url, tenant) = (&visit.public_url(), &entry.tenant);
         let key = tenant.settings.saml.as_ref().and_then(|saml| saml.keys.get(saml.active_key.as_ref()?));
         let preset = SAML_PRESETS.iter().find(|preset| preset.title == client.name);
         // The presets whose steps name the application's URL have it as their entity ID.

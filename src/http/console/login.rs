@@ -37,11 +37,17 @@ pub(super) async fn begin(visit: Visit) -> Shown {
     // Other tabs may be logging in, too.
     let verifier =
         visit.cookie(Cookie::Login).unwrap_or_else(|| new_verifier(app.rng.as_ref()).expose().to_owned());
-    let issuer = format!("{}/t/{tenant}/login/console", app.settings.server.public_url);
+    let base = app.public_url_of(&tenant);
     let challenge = CodeChallenge::of(&verifier).text();
     let asked =
         [("challenge", challenge.as_str()), ("next", visit.value("next")), ("fresh", visit.value("fresh"))];
-    let mut response = go_to(&with_query(&issuer, &asked))?;
+    let issuer = with_query(&format!("{base}/t/{tenant}/login/console"), &asked);
+    let mut response = if base == app.settings.server.public_url.as_str() {
+        go_to(&issuer)?
+    } else {
+        // The form's `form-action` cannot list the domains of all tenants, so the browser would refuse a redirect.
+        visit.show("login_onward", json!({"onward": issuer}))?
+    };
     visit.set_cookie(&mut response, Cookie::Login, &verifier, Some(LOGIN_LIFE));
     Ok(response)
 }
@@ -49,7 +55,7 @@ pub(super) async fn begin(visit: Visit) -> Shown {
 /// Takes the answer of the issuer.
 pub(super) async fn finish(visit: Visit) -> Shown {
     if let Ok(tenant) = Slug::parse(visit.value("refused")) {
-        let logout = format!("{}/t/{tenant}/oauth2/logout", visit.app().settings.server.public_url);
+        let logout = format!("{}/t/{tenant}/oauth2/logout", visit.app().public_url_of(&tenant));
         let problem =
             ApiProblem::from(Error::new(Code::Forbidden).detail("this account has no administrator's role"));
         return visit.show_again("login", json!({"tenant": tenant, "logout": logout}), Some(&problem));

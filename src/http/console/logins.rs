@@ -78,7 +78,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
         "users": users.map(|users| json!({"total": users.total, "with_mfa": users.with_mfa})),
         "has_sms": settings.sms.is_some(),
         "registration": WhoRegisters::of(settings),
-        "login_page": format!("{}/t/{}/login", visit.app().settings.server.public_url, visit.slug),
+        "login_page": format!("{}/t/{}/login", visit.public_url(), visit.slug),
         "warnings": find_warnings(&tenant, None),
     });
     visit.show_again("logins", values, problem.as_ref())

@@ -56,8 +56,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     }
     let form = editor.view_in_tenant(problem.as_ref()).await?;
     let (settings, is_saml) = (&entry.tenant.settings, preset.kind == SocialKind::Saml);
-    let (stored, public_url) =
-        (settings.social_providers.get(name), visit.app().settings.server.public_url.as_str());
+    let (stored, public_url) = (settings.social_providers.get(name), &visit.public_url());
     // Without a button it is reached at every application that accepts passwords.
     let has_button = stored.map_or(!is_saml, |stored| stored.button);
     let values = json!({

@@ -71,6 +71,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "layout",
     "link",
     "login",
+    "login_onward",
     "logins",
     "look",
     "new_group",
@@ -183,11 +184,14 @@ impl VisitParts {
         let around = minijinja::Value::from(Serde(self.around(language)));
         let template = ENVIRONMENT.get_template(template).map_err(Error::internal)?;
         let html = template.render(context! { ..values, ..around, ..frame }).map_err(Error::internal)?;
+        let own_domain =
+            Some(self.public_url()).filter(|url| url != self.app().settings.server.public_url.as_str());
         // Browsers apply `form-action` to redirects too, and the login is at the issuer.
         let policy = format!(
-            "default-src 'none'; {}; connect-src 'self'; frame-src 'self'; form-action 'self' {}; frame-ancestors 'none'; base-uri 'none'",
+            "default-src 'none'; {}; connect-src 'self'; frame-src 'self'; form-action 'self' {}{}; frame-ancestors 'none'; base-uri 'none'",
             *POLICY,
             self.app().settings.server.public_url.url().origin().ascii_serialization(),
+            own_domain.map(|url| format!(" {url}")).unwrap_or_default(),
         );
         let headers = [
             (header::CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8")),
@@ -227,7 +231,7 @@ impl VisitParts {
             "form_token": self.form_token(),
             "is_person": login.is_some(),
             "my_tenant": login.map(|login| &login.session.tenant),
-            "my_account": login.map(|login| format!("{}/t/{}/account", self.app().settings.server.public_url, login.session.tenant)),
+            "my_account": login.map(|login| format!("{}/t/{}/account", self.app().public_url_of(&login.session.tenant), login.session.tenant)),
             "may": {
                 "all": *rights == AdminRights::Installation,
                 "manage": rights.may(AdminTask::Manage),

@@ -42,7 +42,7 @@ pub(super) async fn try_it(visit: Visit) -> Shown {
     // An assertion is for the application alone, so this login ends there.
     if client.saml.is_some() && client.redirect_uris.is_empty() {
         let start = format!("start/{}", segment(&visit.id));
-        return go_to(&saml_url(app.settings.server.public_url.as_str(), &visit.tenant()?, &start));
+        return go_to(&saml_url(&visit.public_url(), &visit.tenant()?, &start));
     }
     // Other tabs may be in a trial, too.
     let verifier =
@@ -58,7 +58,7 @@ pub(super) async fn try_it(visit: Visit) -> Shown {
         ("", _) => match app.oauth.begin_trial(&trial)? {
             TrialStart::Tokens(tokens) => Ok(tokens),
             TrialStart::LogIn(path) => {
-                let mut response = go_to(&format!("{}{path}", app.settings.server.public_url))?;
+                let mut response = go_to(&format!("{}{path}", visit.public_url()))?;
                 visit.set_cookie(&mut response, Cookie::Trial, &verifier, Some(LIFE));
                 return Ok(response);
             }

@@ -260,6 +260,13 @@ impl VisitParts {
         Slug::parse(&self.slug).map_err(|_| Code::TenantNotFound.into())
     }
 
+    /// The base of the URLs of that tenant, or else of the installation.
+    pub(super) fn public_url(&self) -> String {
+        let app = self.app();
+        self.tenant()
+            .map_or_else(|_| app.settings.server.public_url.to_string(), |slug| app.public_url_of(&slug))
+    }
+
     pub(super) fn is_post(&self) -> bool {
         self.parts.method == Method::POST
     }

@@ -142,7 +142,7 @@ impl SetupVisit<'_> {
             });
         }
         let has_new_token = done.is_ok() && part == Some(SetupPart::Scim) && self.sent["do"] == "save";
-        let public_url = self.state.settings.server.public_url.as_str();
+        let public_url = &self.state.public_url_of(&access.tenant);
         let provider =
             saml_url(public_url, &access.tenant, &format!("providers/{}", access.name_of(SetupPart::Saml)));
         let values = context! {

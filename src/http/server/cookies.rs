@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue, header};
+use hellojohn_cluster::host_tenant;
 use hellojohn_config::auth::DEVICE_COOKIE;
 use hellojohn_config::{Config, SameSite};
 use hellojohn_control::Slug;
@@ -172,7 +173,8 @@ impl CookieRules {
 
     fn session_attributes(&self) -> String {
         let SessionCookie { domain, same_site, secure, .. } = &self.0.session;
-        let domain = domain.as_ref().map(|domain| format!("; Domain={domain}")).unwrap_or_default();
+        let domain = domain.as_deref().filter(|domain| covers_host(domain));
+        let domain = domain.map(|domain| format!("; Domain={domain}")).unwrap_or_default();
         let secure = if *secure { "; Secure" } else { "" };
         format!("HttpOnly; SameSite={}{secure}{domain}", same_site.as_str())
     }
@@ -186,6 +188,14 @@ impl CookieRules {
     pub(crate) fn add_device(&self, headers: &HeaderMap, token: &OpaqueToken) -> Result<HeaderValue> {
         self.set(DEVICE, &held_in(headers, DEVICE, TokenKind::Device).with(token).text(), DEVICE_TTL)
     }
+}
+
+/// Browsers drop a cookie for `domain` that comes from a tenant's host outside it.
+fn covers_host(domain: &str) -> bool {
+    host_tenant::current().is_none_or(|tenant| {
+        let below = tenant.settings.public_host().and_then(|host| host.strip_suffix(domain));
+        below.is_some_and(|below| below.is_empty() || below.ends_with('.'))
+    })
 }
 
 pub(crate) fn header_of(text: String) -> Result<HeaderValue> {

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use hellojohn_cluster::ControlPlane;
 use hellojohn_config::Config;
+use hellojohn_control::View;
 use hellojohn_domain::rng::Rng;
 use hellojohn_service::explain::RecentRefusals;
 use hellojohn_service::limits::RateLimiter;
@@ -85,6 +87,8 @@ pub struct EdgeParts {
     pub authorizer: Arc<dyn Authorizer>,
     /// Which origins may call from a browser.
     pub origins: Arc<Origins>,
+    /// Knows the domains of tenants. `None` if the host of a request selects no tenant.
+    pub domains: Option<ControlPlane>,
     /// Sends writes to the leader, when followers forward them.
     pub forwarder: Option<SharedForwarder>,
     /// The rate limits.
@@ -136,6 +140,11 @@ impl Edge {
 
     pub(crate) fn origins(&self) -> Arc<Origins> {
         Arc::clone(&self.0.parts.origins)
+    }
+
+    /// The view of all tenants, if any has its own domain.
+    pub(crate) fn view_with_domains(&self) -> Option<Arc<View>> {
+        self.0.parts.domains.as_ref().map(ControlPlane::whole_view).filter(|view| view.has_domains())
     }
 
     pub(crate) fn forwarder(&self) -> Option<&SharedForwarder> {

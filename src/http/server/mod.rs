@@ -23,6 +23,7 @@ pub mod router;
 pub(crate) mod same_origin;
 pub mod state;
 pub mod successor;
+mod tenant_domain;
 
 #[cfg(test)]
 pub(crate) mod testing;

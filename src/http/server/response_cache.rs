@@ -11,7 +11,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwapOption;
 use axum::Router;
 use axum::body::{Body, Bytes, HttpBody};
-use axum::http::{HeaderMap, HeaderValue, Method, Request, header};
+use axum::http::{HeaderMap, HeaderValue, Method, Request, Uri, header};
 use axum::response::Response;
 use tower::ServiceExt as _;
 
@@ -20,6 +20,7 @@ use super::extract::{ClientInfo, conditions};
 use super::middleware::limit;
 use super::middleware::observe::Observed;
 use super::request_id;
+use super::tenant_domain::tenant_at;
 
 /// Marks an answer (200) that depends only on the path and the state of the control plane, so that it can be cached.
 #[derive(Debug, Clone)]
@@ -72,7 +73,9 @@ impl ListenerService {
     {
         let path = request.uri().path();
         let repeated = self.0.repeated.iter().find(|repeated| repeated.path == path && is_plain(&request));
-        if let Some(answer) = repeated.and_then(|repeated| repeated.answer(&connection, request.headers())) {
+        if let Some(answer) =
+            repeated.and_then(|repeated| repeated.answer(&connection, request.uri(), request.headers()))
+        {
             return answer;
         }
         request.extensions_mut().insert(connection);
@@ -103,15 +106,20 @@ struct CachedPath {
 struct CachedAnswer {
     headers: HeaderMap,
     of: Cacheable,
+    /// Whether some hosts get a tenant's document at this path.
+    depends_on_host: bool,
 }
 
 impl CachedPath {
     /// The cached answer, if it is still current and the client is within its rate limit.
-    fn answer(&self, connection: &Connection, headers: &HeaderMap) -> Option<Response> {
+    fn answer(&self, connection: &Connection, uri: &Uri, headers: &HeaderMap) -> Option<Response> {
         let answer = self.answer.load();
         let answer = answer.as_ref()?;
         let (edge, gate) = (&self.edge, self.edge.gate());
         if gate.applied_index() != answer.of.index || gate.check_knows().is_err() {
+            return None;
+        }
+        if answer.depends_on_host && tenant_at(edge, uri, headers).is_some() {
             return None;
         }
         let client = ClientInfo::derive(Some(connection), headers, &edge.settings().trusted_proxies);
@@ -136,7 +144,8 @@ impl CachedPath {
                 *value = HeaderValue::from_static("");
             }
         }
-        self.answer.store(Some(Arc::new(CachedAnswer { headers, of })));
+        let depends_on_host = self.edge.view_with_domains().is_some();
+        self.answer.store(Some(Arc::new(CachedAnswer { headers, of, depends_on_host })));
     }
 }
 

@@ -1,5 +1,5 @@
-//! The declaration of a route, and the checks in front of its handler. Their order: `SERVER_HTTPS_ONLY`, 503 while
-//! the node has no catalogue yet, 401, 403, the leader gate, the body.
+//! The declaration of a route, and the checks in front of its handler. Their order: the host, `SERVER_HTTPS_ONLY`,
+//! 503 while the node has no catalogue yet, 401, 403, the leader gate, the body.
 //!
 //! Only a request that has passed the leader gate gets a [`WriteContext`], which every write to the control plane
 //! needs.
@@ -199,6 +199,9 @@ pub(crate) async fn guard(
     mut request: Request,
     handler: Route,
 ) -> Result<Response, Infallible> {
+    if let Some(response) = super::tenant_domain::divert(&edge, &spec, request.uri()) {
+        return Ok(response);
+    }
     let limit = edge.settings().request_timeout;
     let mut past_gate = false;
     let work = async {

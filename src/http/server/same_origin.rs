@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
+use hellojohn_cluster::host_tenant;
 use hellojohn_config::Config;
 use hellojohn_service::{Code, Error, Result};
 
@@ -71,6 +72,13 @@ impl OwnOrigins {
         }
     }
 
+    fn contains(&self, origin: &str) -> bool {
+        match host_tenant::current() {
+            Some(tenant) => tenant.settings.public_url.as_deref() == Some(origin),
+            None => self.origins.contains(origin),
+        }
+    }
+
     fn admits(&self, headers: &HeaderMap) -> bool {
         let mut origins = headers.get_all(header::ORIGIN).iter();
         let mut sites = headers.get_all(FETCH_SITE).iter();
@@ -83,7 +91,7 @@ impl OwnOrigins {
             Some(Ok(origin)) if self.ui.as_deref() == Some(origin) => true,
             Some(Ok(origin)) if self.is_of_this_server(origin, site, headers) => true,
             // `Sec-Fetch-Site` must not contradict `Origin`.
-            Some(Ok(origin)) => self.origins.contains(origin) && site != Some(b"cross-site"),
+            Some(Ok(origin)) => self.contains(origin) && site != Some(b"cross-site"),
             Some(Err(_)) => false,
             None => matches!(site, None | Some(b"same-origin" | b"none")),
         }

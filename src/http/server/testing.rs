@@ -126,6 +126,7 @@ fn parts(settings: EdgeSettings, gate: Arc<FakeGate>, limits: RateLimiter) -> Ed
             ["https://app.test".to_owned()].into(),
             Some("https://ui.test".to_owned()),
         )),
+        domains: None,
         forwarder: None,
         limits,
         recent_refusals: Arc::new(RecentRefusals::new(Arc::new(ManualClock::at(Timestamp::default())))),

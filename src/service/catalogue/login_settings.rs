@@ -17,6 +17,11 @@ use crate::{Error, Result};
 
 const LINK_LIFE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
+/// Whether browsers use passkeys of `domain` at `host`.
+pub(super) fn is_passkey_domain_of(domain: &str, host: &str) -> bool {
+    domain == host || (domain.contains('.') && host.ends_with(&format!(".{domain}")))
+}
+
 /// Writes the host of the public URL into passkeys that have no domain, so that a later change of that URL cannot change it.
 fn complete_passkeys(input: &mut TenantInput, current: Option<&Tenant>, public_url: &Url) -> Result<()> {
     let Patch::Set(settings) = &mut input.settings else { return Ok(()) };
@@ -35,7 +40,7 @@ fn complete_passkeys(input: &mut TenantInput, current: Option<&Tenant>, public_u
     };
     let wanted =
         passkeys.rp_id.as_set().map_or_else(|| host.to_owned(), |wanted| wanted.trim().to_lowercase());
-    if wanted != host && !(wanted.contains('.') && host.ends_with(&format!(".{wanted}"))) {
+    if !is_passkey_domain_of(&wanted, host) {
         return Err(refused(format!("must be {host} or a domain above it, without scheme and port")));
     }
     passkeys.rp_id = Patch::Set(wanted);
@@ -197,14 +202,9 @@ impl super::CatalogueService {
     pub(super) fn completed(&self, slug: &Slug, input: TenantInput) -> Result<TenantInput> {
         let (view, mut input) = (self.plane.view(), super::pasted_settings::cleaned(input));
         let current = view.tenant(slug).map(|entry| entry.tenant.as_ref());
-        complete_passkeys(&mut input, current, self.defaults.public_url.url())?;
-        super::saml_settings::complete_tenant(
-            &mut input,
-            slug,
-            current,
-            self.defaults.public_url.as_str(),
-            view.format(),
-        )?;
+        let public_url = self.complete_public_url(&mut input, slug, &view)?;
+        complete_passkeys(&mut input, current, public_url.url())?;
+        super::saml_settings::complete_tenant(&mut input, slug, current, public_url.as_str(), view.format())?;
         super::groups::clean_groups(&mut input)?;
         complete_setup_links(&mut input, self.plane.now())?;
         Ok(input)

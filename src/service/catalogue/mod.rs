@@ -20,6 +20,7 @@ pub(super) mod new_documents;
 mod parallel;
 mod pasted_settings;
 mod picture_cleanup;
+mod public_url;
 mod removed_sources;
 mod revert;
 mod saml_settings;

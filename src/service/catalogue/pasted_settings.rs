@@ -13,6 +13,9 @@ const DISCOVERY: &str = "/.well-known/openid-configuration";
 
 pub(super) fn cleaned(mut input: TenantInput) -> TenantInput {
     let Patch::Set(settings) = &mut input.settings else { return input };
+    if let Patch::Set(url) = &mut settings.public_url {
+        *url = trim(url).trim_end_matches('/').to_ascii_lowercase();
+    }
     if let Patch::Set(smtp) = &mut settings.smtp {
         clean_smtp(smtp);
     }

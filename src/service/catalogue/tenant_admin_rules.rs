@@ -31,6 +31,7 @@ pub(super) fn check_tenant(
     refuse_first(&[
         ("status", before.status != after.status),
         ("settings.userStore", old.user_store != new.user_store),
+        ("settings.publicUrl", old.public_url != new.public_url),
         ("settings.issuerOverride", old.issuer_override != new.issuer_override),
         // The global keys would sign whatever the tenant says of its people.
         ("settings.issuerMode", old.issuer_mode != new.issuer_mode),

@@ -17,7 +17,8 @@ impl UserStores {
     pub(crate) fn events_of_audit<E: AuditEvent>(&self, event: &E, row: &AuditRow) -> Vec<NewEvent> {
         let view = self.view();
         let tenant = event.tenant().and_then(|slug| view.tenant(slug)).map(|entry| &*entry.tenant);
-        let mut events = self.audit_copies(&view, tenant, || row.clone());
+        // The collectors for all tenants belong to other tenants.
+        let mut events = self.audit_copies(&self.plane().whole_view(), tenant, || row.clone());
         events.extend(event.of_account().and_then(|event| self.event_of_account(event)));
         events
     }

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_cluster::host_tenant;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::sealed_answer::FormKey;
 use hellojohn_crypto::secret::SecretBytes;
@@ -91,6 +92,7 @@ impl LoginService {
             // The caller may be gone.
             drop(send.send(result));
         };
+        let task = host_tenant::scope(host_tenant::current(), task);
         database.finish_in_background(correlation::scope(correlation::current(), task).in_current_span());
         receive.await.map_err(Error::internal)?.ok_or_else(|| Code::DeadlineExceeded.into())
     }

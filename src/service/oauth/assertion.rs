@@ -42,7 +42,7 @@ impl OAuthService {
         if assertion.client_id() != client.client_id.as_str() {
             return Err(invalid_client("its assertion is another client's"));
         }
-        let base = view.global_issuer();
+        let base = entry.tenant.public_url(view.global_issuer());
         let audiences = [
             view.issuer_of(entry),
             format!("{base}/oauth2/token"),

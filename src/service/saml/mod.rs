@@ -103,7 +103,7 @@ impl SamlService<'_> {
     }
 
     fn url(&self, tenant: &Tenant, path: &str) -> String {
-        saml_url(&self.parts.settings.public_url, &tenant.slug, path)
+        saml_url(tenant.public_url(&self.parts.settings.public_url), &tenant.slug, path)
     }
 
     fn acs_url(&self, tenant: &Tenant, provider: &str) -> String {

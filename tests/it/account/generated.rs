@@ -196,7 +196,7 @@ async fn examples_work() {
 fn without_stand_ins(mut body: Value) -> Value {
     for (parent, members) in [
         ("/saml", &["metadata", "certificate"][..]),
-        ("/settings", &["saml"]),
+        ("/settings", &["publicUrl", "saml"]),
         ("/settings/passkeys", &["rpId"]),
         ("/settings/directories/any-name", &["ca"]),
         ("/settings/socialProviders/any-name/saml", &["metadata", "certificate"]),

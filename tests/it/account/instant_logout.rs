@@ -50,8 +50,12 @@ impl SocketServer {
     }
 
     async fn connect(&self, token: &str) -> PageSocket {
+        self.connect_at(&self.addr.to_string(), token).await
+    }
+
+    async fn connect_at(&self, host: &str, token: &str) -> PageSocket {
         let stream = TcpStream::connect(self.addr).await.unwrap();
-        let upgrade = Box::pin(client_async(format!("ws://{}/v1/me/events", self.addr), stream));
+        let upgrade = Box::pin(client_async(format!("ws://{host}/v1/me/events"), stream));
         let (mut socket, _) = timeout(PATIENCE, upgrade).await.unwrap().unwrap();
         socket.send(Message::text(token)).await.unwrap();
         PageSocket(socket)
@@ -238,5 +242,19 @@ async fn listeners_have_limits_of_their_own() {
     drop(waiting);
     assert!(admit(0).is_some());
     assert_eq!(world.get("/v1/me/events", &ann.access).await.refusal(), (400, "invalid_header".to_owned()));
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_domain_of_a_tenant_takes_no_token_of_another() {
+    let world = World::new().await;
+    let server = SocketServer::start(&world).await;
+    world.put_tenant("globex", json!({"settings": {"publicUrl": "http://globex.localhost"}})).await;
+    let token = world.session("acme", ANN).await.access;
+    assert_eq!(
+        server.connect_at("globex.localhost", &token).await.read().await,
+        closed(4401, "invalid_token")
+    );
+    server.listen(&token).await;
     world.end().await;
 }

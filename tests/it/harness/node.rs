@@ -229,6 +229,7 @@ fn router(assembled: &Assembled, gate: Arc<dyn LeaderGate>) -> Router {
         gate,
         authorizer: Arc::new(TestAuthorizers),
         origins: Arc::clone(&assembled.services.origins),
+        domains: None,
         forwarder: None,
         limits: RateLimiter::none(),
         recent_refusals: Arc::clone(&assembled.services.state.explain.refusals),

@@ -12,6 +12,7 @@ mod groups;
 mod logins;
 pub mod mail;
 pub mod patch;
+mod public_url;
 mod saml;
 mod schema;
 pub mod scopes;

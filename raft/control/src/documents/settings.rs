@@ -124,6 +124,11 @@ object! {
         issuer_mode / "issuerMode": IssuerMode = IssuerMode::Global;
         /// An https URL that replaces the issuer of a tenant in path mode.
         issuer_override / "issuerOverride": Option<String> [TextRule::WebUrl("https://login.acme.example")] = None;
+        /// The tenant's own domain, as an origin. Its pages, issuer, endpoints, emails, SAML and passkeys use it, and
+        /// that host serves no other tenant. Setting it also sets `issuerMode: path` and `discoveryEndpoints: tenant`.
+        /// Only `sys:admin` can change it. Default: the URL of the installation.
+        public_url / "publicUrl": Option<String>
+            [TextRule::Origin("https://login.acme.example")] = None, since ACCESS_FORMAT;
         /// Which endpoints the discovery document lists in path mode. With `tenant`, it lists the tenant's own
         /// endpoints. Another tenant can then have a client with the same client ID. Default: `global`.
         discovery_endpoints / "discoveryEndpoints": DiscoveryEndpoints = DiscoveryEndpoints::Global;
@@ -246,6 +251,7 @@ impl TenantSettings {
         if self.issuer_override.as_ref().is_some_and(|url| url.ends_with('/') || url.contains('?')) {
             errors.add("settings.issuerOverride", "invalid_url", "must not end in '/' or have a query");
         }
+        self.check_public_url(errors);
         if self.smtp.as_ref().is_some_and(|smtp| smtp.oauth.is_some() && smtp.username.is_none()) {
             errors.add(
                 "settings.smtp.username",

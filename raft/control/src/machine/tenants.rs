@@ -39,6 +39,10 @@ impl Machine {
         if tenant.settings.issuer_override != base.settings.issuer_override {
             self.check_issuer_is_free(&tenant)?;
         }
+        if tenant.settings.public_url != base.settings.public_url {
+            self.release_host(&base);
+            self.claim_host(&tenant)?;
+        }
         if let Some(entry) = existing.as_ref().filter(|_| tenant.deleted_groups != base.deleted_groups) {
             check_deleted_groups(entry, &tenant)?;
         }
@@ -81,11 +85,36 @@ impl Machine {
         let Some(issuer) = &tenant.settings.issuer_override else { return Ok(()) };
         let mut others = self.state.tenants.values().filter(|entry| entry.tenant.slug != tenant.slug);
         let mut errors = DocumentErrors::default();
-        if let Some(other) = others.find(|o| o.tenant.settings.issuer_override.as_ref() == Some(issuer)) {
+        let has_it = |other: &Tenant| {
+            [other.settings.issuer_override.as_ref(), other.settings.public_url.as_ref()]
+                .contains(&Some(issuer))
+        };
+        if let Some(other) = others.find(|other| has_it(&other.tenant)) {
             let message = format!("is the issuer of tenant {} already", other.tenant.slug);
             errors.add("settings.issuerOverride", "issuer_in_use", message);
         }
         errors.into_result().map_err(invalid)
+    }
+
+    /// The domain becomes the tenant's issuer, so it must not be the `issuerOverride` of another either.
+    fn claim_host(&mut self, tenant: &Tenant) -> Result<(), Reject> {
+        let Some(host) = tenant.settings.public_host() else { return Ok(()) };
+        let owner = self.state.hosts.insert(host.to_owned(), tenant.slug.clone());
+        let same_issuer = self.state.tenants.values().map(|entry| &entry.tenant).find(|other| {
+            other.slug != tenant.slug && other.settings.issuer_override == tenant.settings.public_url
+        });
+        let mut errors = DocumentErrors::default();
+        if let Some(other) = owner.as_ref().or(same_issuer.map(|other| &other.slug)) {
+            let message = format!("belongs to tenant {other}; remove it there, or choose another host");
+            errors.add("settings.publicUrl", "domain_in_use", message);
+        }
+        errors.into_result().map_err(invalid)
+    }
+
+    fn release_host(&mut self, tenant: &Tenant) {
+        if let Some(host) = tenant.settings.public_host() {
+            self.state.hosts.remove(host);
+        }
     }
 
     pub(super) fn delete_tenant(
@@ -100,6 +129,7 @@ impl Machine {
         for (client_id, client) in &entry.clients {
             self.state.deleted_revisions.remember(client_name(slug, client_id), client.revision);
         }
+        self.release_host(&entry.tenant);
         self.state.tenants.remove(slug);
         Ok(Outcome::TenantDeleted)
     }

@@ -4,6 +4,7 @@ mod access;
 mod applications;
 mod clients;
 mod cluster;
+mod domains;
 mod format;
 mod key_rotation;
 mod keys;

@@ -64,6 +64,7 @@ paths:
         array replaces the old one. The answer of a GET can be sent back. The first `issuerMode: path` also creates signing
         keys for the tenant. A tenant in `ADMIN_TENANTS` cannot be suspended, cannot use path mode and cannot have its own
         database (422 `admin_tenant`). `issuerOverride` cannot be another issuer of this installation (422 `reserved_issuer`).
+        The host of `publicUrl` cannot be that of the installation (422 `reserved_domain`) or of another tenant (422 `domain_in_use`).
         The database of a new `userStore.dsn` must answer (`tenant_db_error`).
       security: [{administrator: []}]
       x-gated: true

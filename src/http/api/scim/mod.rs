@@ -109,7 +109,7 @@ async fn route(
     let (endpoint, id, method) = (address.endpoint.as_str(), address.id.as_deref(), &parts.method);
     let is_search = method == Method::POST && id.unwrap_or(endpoint) == ".search";
     let query = form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes()).collect();
-    let base = format!("{}/t/{tenant}/scim/v2", state.settings.server.public_url);
+    let base = format!("{}/t/{tenant}/scim/v2", state.public_url_of(&tenant));
     let request = ScimRequest {
         people: &state.people,
         caller,

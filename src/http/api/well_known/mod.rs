@@ -5,6 +5,7 @@ use axum::extract::State;
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use hellojohn_cluster::host_tenant;
 use hellojohn_control::{Slug, TenantEntry, View};
 use hellojohn_service::oauth::OAuthService;
 use hellojohn_service::{Code, Error};
@@ -40,7 +41,9 @@ struct Rendered {
 impl IntoResponse for Rendered {
     fn into_response(self) -> Response {
         let mut response = self.body.clone().into_response();
-        response.extensions_mut().insert(Cacheable { index: self.index, body: self.body });
+        if host_tenant::current().is_none() {
+            response.extensions_mut().insert(Cacheable { index: self.index, body: self.body });
+        }
         let headers = response.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
         set_applied(headers, self.index);
@@ -61,7 +64,8 @@ impl PathParam for KeySetFile {
 }
 
 async fn global_discovery(ReadView(view): ReadView) -> ApiResult<Rendered> {
-    Ok(Rendered { index: view.applied_index(), body: view.global_discovery() })
+    let own = tenant_of_host(&view).and_then(|entry| view.discovery_of(entry));
+    Ok(Rendered { index: view.applied_index(), body: own.unwrap_or_else(|| view.global_discovery()) })
 }
 
 async fn tenant_discovery(ReadView(view): ReadView, Segment(slug): Segment<Slug>) -> ApiResult<Rendered> {
@@ -73,7 +77,8 @@ async fn tenant_discovery(ReadView(view): ReadView, Segment(slug): Segment<Slug>
 }
 
 async fn global_jwks(ReadView(view): ReadView) -> ApiResult<Rendered> {
-    Ok(Rendered { index: view.applied_index(), body: view.global_keys().jwks().clone() })
+    let keys = tenant_of_host(&view).map_or(view.global_keys(), |entry| &entry.keys);
+    Ok(Rendered { index: view.applied_index(), body: keys.jwks().clone() })
 }
 
 async fn tenant_jwks(
@@ -85,7 +90,7 @@ async fn tenant_jwks(
 }
 
 async fn global_paserk(State(oauth): State<OAuthService>, ReadView(view): ReadView) -> ApiResult<Rendered> {
-    render_paserk(&oauth, &view, None)
+    render_paserk(&oauth, &view, tenant_of_host(&view))
 }
 
 async fn tenant_paserk(
@@ -99,6 +104,11 @@ async fn tenant_paserk(
 fn render_paserk(oauth: &OAuthService, view: &View, entry: Option<&TenantEntry>) -> ApiResult<Rendered> {
     let body = serde_json::to_vec(&oauth.paserk_set(view, entry)?).map_err(Error::internal)?;
     Ok(Rendered { index: view.applied_index(), body: Bytes::from(body) })
+}
+
+/// At a tenant's own domain, its documents take the place of the global ones.
+fn tenant_of_host(view: &View) -> Option<&TenantEntry> {
+    view.tenant(&host_tenant::current()?.slug).map(AsRef::as_ref)
 }
 
 fn tenant<'a>(view: &'a View, slug: &Slug) -> Result<&'a TenantEntry, Error> {

@@ -9,12 +9,14 @@ use std::sync::Arc;
 use axum::extract::{DefaultBodyLimit, Request};
 use axum::response::Response;
 use axum::routing::Route;
+use hellojohn_cluster::host_tenant;
 use tower::ServiceExt as _;
 
 use self::cors::Cors;
 pub(crate) use self::meters::Meters;
 pub(crate) use self::refusals::Refusals;
 use super::edge::Edge;
+use super::tenant_domain::tenant_at;
 
 pub mod concurrency;
 pub mod cors;
@@ -40,8 +42,9 @@ pub(crate) async fn conventions(
 ) -> Result<Response, Infallible> {
     let edge = &edge;
     DefaultBodyLimit::max(edge.settings().max_body_bytes).apply(&mut request);
-    let answer = async |request| {
-        let Ok(mut response) = route.oneshot(request).await;
+    let answer = async |request: Request| {
+        let tenant = tenant_at(edge, request.uri(), request.headers());
+        let Ok(mut response) = host_tenant::scope(tenant, route.oneshot(request)).await;
         // Reserve space for all headers at once.
         response.headers_mut().reserve(HEADERS);
         response

@@ -247,7 +247,7 @@ impl MailWriter {
             )
         } else {
             let token = OpaqueToken::generate_of(TokenKind::Mail, rng.as_ref(), &tenant.slug);
-            let text = format!("{}/{page}?token={}", settings.base_url, token.expose());
+            let text = format!("{}/{page}?token={}", tenant.public_url(&settings.base_url), token.expose());
             (MailContent { link: Some(text.clone()), ..content }, token.hash(), text)
         };
         let mail = self.mail(tenant, kind, content, expires_at)?;
@@ -335,7 +335,7 @@ impl MailWriter {
     }
 
     fn page(&self, tenant: &Tenant, page: &str) -> String {
-        format!("{}/{page}?tenant_id={}", self.0.settings.public_url, tenant.slug)
+        format!("{}/{page}?tenant_id={}", tenant.public_url(&self.0.settings.public_url), tenant.slug)
     }
 
     fn mail(

@@ -153,7 +153,14 @@ impl SocialLogins {
     pub(crate) fn provider(&self, entry: &TenantEntry, name: &str) -> Result<Provider> {
         let own = match self.owner(entry, name).ok_or(Code::ProviderNotAllowed)? {
             ProviderOwner::Tenant(own) => own,
-            ProviderOwner::Installation(google) => return Ok(google.provider.clone()),
+            ProviderOwner::Installation(google) => {
+                let mut provider = google.provider.clone();
+                // The browser must return to the host that has the cookie of its login.
+                if let Some(url) = &entry.tenant.settings.public_url {
+                    provider.redirect_uri = format!("{url}/v1/auth/social/{GOOGLE}/callback");
+                }
+                return Ok(provider);
+            }
         };
         let tenant = &entry.tenant.slug;
         let open = |sealed| self.sealing.open_setting(tenant, SecretField::SocialClientSecret(name), sealed);
@@ -162,7 +169,10 @@ impl SocialLogins {
             id: entry.tenant.source_id(SourceKind::Provider, name),
             settings: own.clone(),
             client_secret: own.client_secret.as_ref().map(open).transpose().map_err(Error::internal)?,
-            redirect_uri: format!("{}/t/{tenant}/v1/auth/social/{name}/callback", self.public_url),
+            redirect_uri: format!(
+                "{}/t/{tenant}/v1/auth/social/{name}/callback",
+                entry.tenant.public_url(&self.public_url)
+            ),
             tenant: Some(tenant.clone()),
         })
     }

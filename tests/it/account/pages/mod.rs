@@ -114,6 +114,9 @@ impl PageBrowser<'_> {
             None => url.path().to_owned(),
         };
         let mut request = call(method, &path, None, "").map(|_| Body::from(body.as_ref().to_vec()));
+        if !url.as_str().starts_with(ISSUER) {
+            request.headers_mut().insert("host", url.authority().parse().unwrap());
+        }
         let jar = self.jar.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>();
         let own = [
             ("accept", "text/html"),

@@ -7,6 +7,7 @@ mod code_after_password;
 mod directory;
 mod events;
 mod mail_code;
+mod own_domains;
 mod passkeys;
 mod saml;
 mod saml_providers;

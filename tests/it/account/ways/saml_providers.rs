@@ -33,7 +33,7 @@ async fn connect(world: &World, saml: Value) {
 }
 
 /// Answers the request in `url` for Ada, and returns the page of the callback.
-async fn answer(
+pub(super) async fn answer(
     world: &World,
     provider: &SamlStandIn,
     browser: &mut PageBrowser<'_>,
