@@ -16,6 +16,7 @@ mod cluster;
 mod companies;
 mod company;
 mod connect;
+mod domain;
 mod editor;
 mod events;
 mod explain;
@@ -126,6 +127,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/changes/{id}", ToOpen(VisitParts::is_post), changes::one)
         .form("/explain", Never, explain::explain)
         .form("/tenants/{slug}", ToEdit(settings::changes_access), settings::edit)
+        .form("/tenants/{slug}/domain", EVERY_WRITE, domain::edit)
         .form("/search", Never, search::search)
         .form("/tenants", Never, tenant_list::list)
         .page(Get, "/tenants/{slug}/overview", Administrator, overview::show)

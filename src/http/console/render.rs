@@ -56,6 +56,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "connect_saml",
     "connected",
     "disable_users",
+    "domain",
     "editor",
     "events",
     "explain",

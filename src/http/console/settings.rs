@@ -1,4 +1,4 @@
-//! A tenant's settings, except those that Login methods and Look have.
+//! A tenant's settings, except those that Login methods, Look and Own domain have.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -12,6 +12,7 @@ const ON_OTHER_PAGES: &[&str] = &[
     "settings.branding",
     "settings.logins",
     "settings.passkeys",
+    "settings.publicUrl",
     "settings.registrationDomains",
     "settings.selfRegistration",
 ];

@@ -21,7 +21,7 @@ const SECTIONS: &[(&str, AdminTask, &[&str])] = &[
     ("webhooks", AdminTask::Read, &["/webhooks"]),
     ("scopes", AdminTask::Read, &["/scopes"]),
     ("keys", AdminTask::Read, &["/keys"]),
-    ("settings", AdminTask::Read, &[""]),
+    ("settings", AdminTask::Read, &["", "/domain"]),
 ];
 
 #[derive(Debug, Default, Serialize)]

@@ -9,6 +9,7 @@ mod change_notice;
 mod code_after_password;
 mod constant_time;
 mod directory;
+mod domain_check;
 mod federation;
 mod form_answers;
 pub(crate) mod login_target;

@@ -102,6 +102,7 @@ fn special(path: &str, is_client: bool, world: &World) -> Vec<(&'static str, Str
 fn other_page(path: &str) -> Option<&'static str> {
     match path.strip_prefix("settings.")?.split('.').next()? {
         "branding" => Some("/tenants/acme/look"),
+        "publicUrl" => Some("/tenants/acme/domain"),
         "logins" | "passkeys" | "registrationDomains" | "selfRegistration" => Some("/tenants/acme/logins"),
         _ => None,
     }

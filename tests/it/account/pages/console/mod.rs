@@ -6,6 +6,7 @@ mod connections;
 mod controls;
 mod crawl;
 mod documents;
+mod domain;
 mod forms;
 mod groups;
 mod import;

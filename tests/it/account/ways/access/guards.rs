@@ -60,6 +60,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
     assert_eq!(public, ["/login", "/callback", "/link", "/link"]);
     let of_tenant = [
         "",
+        "/domain",
         "/logins",
         "/providers/{id}",
         "/directories/{id}",

@@ -1,0 +1,50 @@
+//! A tenant's own domain. A new one is tested and must be confirmed, because every connected application depends on it.
+
+use serde::Serialize;
+
+use super::Shown;
+use super::editor::{Editor, FormView};
+use super::fields::TENANT;
+use super::visit::{Visit, go_to};
+
+const FIELD: &str = "settings.publicUrl";
+
+#[derive(Serialize)]
+struct DomainPage {
+    form: FormView,
+    login_page: String,
+    issuer: String,
+    applications: usize,
+    providers: usize,
+    /// The posted form changes the domain.
+    is_changed: bool,
+    is_tested: bool,
+    failure: Option<String>,
+}
+
+pub(super) async fn edit(visit: Visit) -> Shown {
+    let entry = visit.read_tenant().await?;
+    let editor = Editor::new(&visit, &TENANT).section("domain_title", &[FIELD]);
+    let (patch, mut problem, mut tested) = (editor.patch(), None, None);
+    let is_confirmed = visit.posted().iter().any(|(name, _)| name == "new_issuer");
+    let url = visit.value(FIELD).trim_end_matches('/');
+    if is_confirmed && visit.value("do") != "test" {
+        match editor.save(&visit.tenant_api(""), &patch).await {
+            Ok(_) => return go_to(&visit.tenant_page("/domain?done=saved")),
+            Err(refusal) => problem = Some(refusal),
+        }
+    } else if visit.is_post() && !url.is_empty() {
+        tested = Some(visit.app().login_service.test_domain(visit.rights(), &entry.tenant.slug, url).await?);
+    }
+    let page = DomainPage {
+        form: editor.view_in_tenant(problem.as_ref()).await?,
+        login_page: format!("{}/t/{}/login", visit.public_url(), visit.slug),
+        issuer: visit.app().catalogue.plane().view().issuer_of(&entry),
+        applications: entry.clients.len(),
+        providers: entry.tenant.settings.social_providers.len(),
+        is_changed: patch.get("settings").is_some(),
+        is_tested: tested.is_some(),
+        failure: tested.and_then(Result::err),
+    };
+    visit.show_again("domain", page, problem.as_ref())
+}
