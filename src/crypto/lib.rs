@@ -25,6 +25,7 @@ pub mod signed_timestamp;
 pub mod signer;
 pub mod subject_key;
 pub mod totp;
+pub mod user_code;
 pub mod webauthn;
 pub mod webhook_signature;
 pub mod x509;

@@ -30,6 +30,8 @@ pub enum TokenKind {
     Browser,
     /// An authorization code (RFC 6749 §4.1.2).
     Code,
+    /// What a device polls with (RFC 8628 §3.2).
+    DeviceCode,
     /// Lets an application collect a login at an upstream provider.
     Login,
     /// The `state` of a login at an upstream provider.
@@ -46,6 +48,7 @@ impl TokenKind {
             Self::Mail => "hjl_",
             Self::Browser => "hjb_",
             Self::Code => "hjc_",
+            Self::DeviceCode => "hjv_",
             Self::Login => "hja_",
             Self::ProviderState => "hjp_",
         }
@@ -177,6 +180,7 @@ pub(super) mod tests {
             TokenKind::Mail,
             TokenKind::Browser,
             TokenKind::Code,
+            TokenKind::DeviceCode,
             TokenKind::Login,
             TokenKind::ProviderState,
         ];

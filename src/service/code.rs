@@ -174,6 +174,12 @@ codes! {
     InvalidTarget = "invalid_target", 3047, 400, 400 "invalid_target", "The resource is not one that the client may ask for";
     /// The user denied access, or the client does not allow the user (RFC 6749 §4.1.2.1).
     AccessDenied = "access_denied", 3048, 403, 400 "access_denied", "The person does not let the client in";
+    /// The user has not answered the request of a device yet (RFC 8628 §3.5).
+    AuthorizationPending = "authorization_pending", 3081, 400, 400 "authorization_pending", "The user has not answered yet";
+    /// A device polls too often (RFC 8628 §3.5).
+    SlowDown = "slow_down", 3082, 400, 400 "slow_down", "The device must wait five seconds longer between its requests";
+    /// The device code has expired (RFC 8628 §3.5).
+    ExpiredToken = "expired_token", 3083, 400, 400 "expired_token", "The device code has expired: start a new login";
     /// Nobody is logged in, and the request forbids to ask (OpenID Connect Core §3.1.2.6).
     LoginRequired = "login_required", 3049, 401, 401 "login_required", "Somebody must log in";
     /// The person has not consented, and the request forbids to ask (OpenID Connect Core §3.1.2.6).
@@ -200,7 +206,7 @@ codes! {
     ReauthenticationRequired = "reauthentication_required", 3064, 403, 400 "invalid_grant", "The identity must be proven again";
     /// A login at an identity provider took too long, has finished, or began in another browser.
     InvalidLoginState = "invalid_login_state", 3071, 400, 400 "invalid_grant", "This login was begun elsewhere or too long ago, or is finished";
-    /// The code of a login at an identity provider is unknown, expired, used, or belongs to another application.
+    /// The code of a device, or of a login at an identity provider, is unknown, expired, used, or belongs to another application.
     InvalidLoginCode = "invalid_login_code", 3072, 400, 400 "invalid_grant", "The login code is not valid";
     /// The identity provider does not answer, or its answer is not valid.
     ProviderFailed = "provider_failed", 3073, 502, 502 "temporarily_unavailable", "The identity provider did not answer as it should";

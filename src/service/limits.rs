@@ -46,6 +46,8 @@ pub enum LimitedAction {
     Register,
     /// Audit rows of logins that were refused without a check of the password: the limits of `Login`, counted separately.
     RefusalRow,
+    /// Requests of devices, and wrong user codes: the limits of `Login`, counted separately.
+    Device,
     /// Mails that reset a password, and registrations that answer by mail only.
     Forgot,
     /// Mails that verify an address.
@@ -62,10 +64,11 @@ pub enum LimitedAction {
 
 impl LimitedAction {
     /// Every pool.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Login,
         Self::Register,
         Self::RefusalRow,
+        Self::Device,
         Self::Forgot,
         Self::Verify,
         Self::MfaEnroll,
@@ -80,6 +83,7 @@ impl LimitedAction {
             Self::Login => "login",
             Self::Register => "register",
             Self::RefusalRow => "refusal_row",
+            Self::Device => "device",
             Self::Forgot => "forgot",
             Self::Verify => "verify",
             Self::MfaEnroll => "mfa_enroll",
@@ -92,7 +96,9 @@ impl LimitedAction {
     /// Limit and window for an account.
     fn rule(self, rate: &RateConfig) -> (u32, Duration) {
         match self {
-            Self::Login | Self::Register | Self::RefusalRow => (rate.login_limit, rate.login_window),
+            Self::Login | Self::Register | Self::RefusalRow | Self::Device => {
+                (rate.login_limit, rate.login_window)
+            }
             Self::Forgot => (rate.forgot_limit, rate.forgot_window),
             Self::Verify => (rate.verify_limit, rate.verify_window),
             Self::MfaEnroll => (rate.mfa_enroll_limit, rate.mfa_enroll_window),

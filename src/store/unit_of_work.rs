@@ -21,6 +21,7 @@ use super::pg::browser_sessions::BrowserSessions;
 use super::pg::client_assertions::ClientAssertions;
 use super::pg::consents::Consents;
 use super::pg::denied_jtis::DeniedJtis;
+use super::pg::device_requests::DeviceRequests;
 use super::pg::directory_entries::DirectoryEntries;
 use super::pg::events::EventRows;
 use super::pg::form_answers::FormAnswers;
@@ -115,6 +116,7 @@ repositories! {
     consents: Consents,
     browser_sessions: BrowserSessions,
     authorization_codes: AuthorizationCodes,
+    device_requests: DeviceRequests,
     client_assertions: ClientAssertions,
     sessions: UserSessions,
     denied_jtis: DeniedJtis,

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use serde::Serialize;
 
+use crate::documents::client::DEVICE_GRANT;
 use crate::documents::{Alg, DiscoveryEndpoints, IssuerMode, ScopeCatalogue, Tenant};
 use crate::keyring::KeyRing;
 use crate::view::Issuer;
@@ -17,6 +18,7 @@ struct Discovery<'a> {
     issuer: &'a str,
     authorization_endpoint: String,
     token_endpoint: String,
+    device_authorization_endpoint: String,
     userinfo_endpoint: String,
     jwks_uri: String,
     revocation_endpoint: String,
@@ -40,7 +42,7 @@ const REGISTRATION: &str = "create";
 struct FixedMembers {
     response_types_supported: [&'static str; 1],
     response_modes_supported: [&'static str; 2],
-    grant_types_supported: [&'static str; 3],
+    grant_types_supported: [&'static str; 4],
     subject_types_supported: [&'static str; 1],
     acr_values_supported: [&'static str; 2],
     token_endpoint_auth_methods_supported: [&'static str; 4],
@@ -66,7 +68,7 @@ struct FixedMembers {
 const FIXED_MEMBERS: FixedMembers = FixedMembers {
     response_types_supported: ["code"],
     response_modes_supported: ["query", "form_post"],
-    grant_types_supported: ["authorization_code", "refresh_token", "client_credentials"],
+    grant_types_supported: ["authorization_code", "refresh_token", "client_credentials", DEVICE_GRANT],
     subject_types_supported: ["public"],
     acr_values_supported: ["loa:1", "loa:2"],
     token_endpoint_auth_methods_supported: AUTH_METHODS,
@@ -123,6 +125,7 @@ fn render(
         issuer,
         authorization_endpoint: format!("{base}/oauth2/authorize"),
         token_endpoint: format!("{base}/oauth2/token"),
+        device_authorization_endpoint: format!("{base}/oauth2/device_authorization"),
         userinfo_endpoint: format!("{base}/userinfo"),
         jwks_uri,
         revocation_endpoint: format!("{base}/oauth2/revoke"),

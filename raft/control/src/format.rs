@@ -7,7 +7,7 @@
 
 use crate::audit::AUDIT_FORMAT;
 use crate::command::Command;
-use crate::documents::{Client, Scope, Tenant};
+use crate::documents::{Client, GrantType, MemberValue as _, Scope, Tenant};
 use crate::outcome::Reject;
 use crate::state::{Formation, ReplicatedState};
 
@@ -63,7 +63,11 @@ impl Command {
             #[cfg(feature = "next-format")]
             Command::RenameTenant { .. } => FORMAT,
             Command::TrimAudit { .. } => AUDIT_FORMAT,
-            Command::PutClient { patch, .. } => Client::patch_format(patch),
+            Command::PutClient { patch, .. } => {
+                // A list does not ask its items for their formats.
+                let grants = patch.grant_types.as_set().into_iter().flatten();
+                grants.map(GrantType::patch_format).fold(Client::patch_format(patch), u16::max)
+            }
             Command::PutTenant { patch, .. } => Tenant::patch_format(patch),
             Command::PutScopes { scopes, .. } => {
                 scopes.iter().map(Scope::format).max().unwrap_or(FIRST_FORMAT)

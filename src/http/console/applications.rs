@@ -172,7 +172,7 @@ fn editor_of<'a>(visit: &'a Visit, OpenApplication { entry, client }: &OpenAppli
         editor
             .without(&["saml"])
             .section("app_urls", &["redirect_uris", "post_logout_redirect_uris", "allowed_origins"])
-            .section("app_rights", &["scopes", "first_party"])
+            .section("app_rights", &["scopes", "grant_types", "first_party"])
             .fold("app_tokens", &["access_ttl_seconds", "refresh_ttl_seconds", "claim_sources"])
     };
     editor

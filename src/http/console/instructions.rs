@@ -2,7 +2,7 @@
 
 use hellojohn_control::ScopeName;
 use hellojohn_control::TenantEntry;
-use hellojohn_control::documents::Client;
+use hellojohn_control::documents::{Client, GrantType};
 use hellojohn_domain::applications::{
     APPLICATIONS, Application, ApplicationValues, ProviderMetadata, SAML_PRESETS, SECRET,
 };
@@ -88,7 +88,13 @@ pub(super) async fn show(visit: Visit) -> Shown {
             scopes: open.client.scopes.iter().map(ScopeName::as_str).collect(),
             provider: &provider,
         };
-        SetupInstructions::for_oidc(known, &values)
+        let mut instructions = SetupInstructions::for_oidc(known, &values);
+        if open.client.grant_types.contains(&GrantType::DeviceCode) {
+            let base = format!("{}/t/{}", visit.public_url(), open.entry.tenant.slug);
+            instructions.urls.push(("device", format!("{base}/oauth2/device_authorization")));
+            instructions.urls.push(("device_page", format!("{base}/device")));
+        }
+        instructions
     };
     open.show_tab(&visit, "setup", json!({"instructions": instructions}), None)
 }

@@ -9,6 +9,7 @@ use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::{
     AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentPrompt, Params, TenantHint,
+    device_user_code,
 };
 use hellojohn_service::{Code, Error, Result};
 use hellojohn_texts::{Language, fill, text};
@@ -121,6 +122,7 @@ impl ConsentPage {
             csrf_token => oauth.csrf_token(session.secret(), self.matter()),
             client => ask.client_name.as_str(),
             action => here.as_str(),
+            user_code => device_user_code(&self.params),
             login => self.visit.link_to("login"),
             policy => client.and_then(|client| client.policy_uri.as_deref()),
             tos => client.and_then(|client| client.tos_uri.as_deref()),

@@ -55,6 +55,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "account_sessions.html",
     "code.html",
     "consent.html",
+    "device.html",
     "forgot.html",
     "form_post.html",
     "layout.html",

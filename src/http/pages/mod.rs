@@ -9,6 +9,7 @@ mod account;
 mod consent;
 mod console_login;
 mod csrf;
+mod device;
 mod error;
 mod forgot;
 mod form_page;
@@ -58,7 +59,7 @@ use crate::server::state::AppState;
 use crate::{Auth, Plane, Surface, Verb};
 
 /// First path segments of the pages, at the root and below `/t/{slug}`.
-const AREAS: [&str; 12] = [
+const AREAS: [&str; 13] = [
     "login",
     "code",
     "saml",
@@ -66,6 +67,7 @@ const AREAS: [&str; 12] = [
     "register",
     "mfa",
     "consent",
+    "device",
     "account",
     "forgot",
     "reset",
@@ -102,6 +104,7 @@ pub fn surface() -> Surface<AppState> {
         .public(Get, tenant_paths!("/consent"), PageHandler::plain(consent::show))
         // A second answer gets a code of its own, because a code that comes twice revokes its tokens.
         .public(Post, tenant_paths!("/consent"), PageHandler::plain(consent::submit))
+        .public(Get, tenant_paths!("/device"), PageHandler::plain(device::show))
         .form_page(tenant_paths!("/oauth2/logout"), logout::get, logout::post)
         .form_page(tenant_paths!("/forgot"), forgot::show, forgot::submit)
         .form_page(tenant_paths!("/reset"), reset::show, reset::set)

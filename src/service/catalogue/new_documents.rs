@@ -86,8 +86,9 @@ pub(super) fn complete_client(patch: ClientPatch, entry: &TenantEntry) -> Client
         ClientDefaults::Compatible => {}
     }
     let is_confidential = patch.client_type.as_set() == Some(&ClientType::Confidential);
-    let has_codes =
-        patch.grant_types.as_set().is_none_or(|grants| grants.contains(&GrantType::AuthorizationCode));
+    let has_codes = patch.grant_types.as_set().is_none_or(|grants| {
+        grants.contains(&GrantType::AuthorizationCode) || grants.contains(&GrantType::DeviceCode)
+    });
     ClientPatch {
         require_pkce: if is_confidential {
             or_default(patch.require_pkce, || false)

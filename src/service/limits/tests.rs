@@ -42,7 +42,10 @@ async fn every_pool_counts_for_itself_by_its_own_settings() {
     let (acme, user) = (Slug::parse("acme").unwrap(), UserId(Uuid::from_u128(7)));
     for pool in LimitedAction::ALL {
         let limit = match pool {
-            LimitedAction::Login | LimitedAction::Register | LimitedAction::RefusalRow => 2,
+            LimitedAction::Login
+            | LimitedAction::Register
+            | LimitedAction::RefusalRow
+            | LimitedAction::Device => 2,
             LimitedAction::Forgot => 3,
             LimitedAction::Verify => 4,
             LimitedAction::MfaEnroll => 5,

@@ -8,6 +8,7 @@ use hellojohn_domain::mfa::{LOA_ONE, LOA_TWO};
 use hellojohn_domain::user::UserId;
 
 use super::claims_parameter::{LoginConditions, parse_login_conditions};
+use super::device::device_user_code;
 use super::id_token_hint::hinted_person;
 use super::{Params, scope};
 use crate::login::TenantClient;
@@ -79,8 +80,12 @@ impl AuthorizationRequest {
                 ));
             }
         }
-        if !client.grant_types.contains(&GrantType::AuthorizationCode) {
-            return Err(may_not_use("authorization_code"));
+        let (grant, name) = match device_user_code(params) {
+            Some(_) => (GrantType::DeviceCode, "device_code"),
+            None => (GrantType::AuthorizationCode, "authorization_code"),
+        };
+        if !client.grant_types.contains(&grant) {
+            return Err(may_not_use(name));
         }
         let wanted = scope::parse_known_scope(&tenant_client.entry, client, params.get("scope"))?;
         let max_age = params.get("max_age").map(|text| {
@@ -175,6 +180,8 @@ fn refuse_unsupported(params: &Params) -> Result<()> {
 /// The PKCE challenge. S256 only; the client's document says whether it may be missing.
 fn parse_challenge(params: &Params, client: &Client) -> Result<Option<[u8; 32]>> {
     match (params.get("code_challenge"), params.get("code_challenge_method")) {
+        // A device code never passes through a browser.
+        (None, None) if device_user_code(params).is_some() => Ok(None),
         (None, None) if client.require_pkce => Err(invalid_parameter(match client.client_type {
             ClientType::Public => {
                 "the parameter code_challenge is missing: switch on PKCE with the method S256 in the application"

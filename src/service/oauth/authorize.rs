@@ -23,6 +23,7 @@ use super::authorization_request::{
 };
 use super::authorize_outcome::ConsentPrompt;
 use super::current_login::CurrentLogin;
+use super::device::{allow_device, deny_device, device_user_code};
 use super::{AuthorizationResponse, AuthorizeOutcome, LoginPrompt, OAuthService, Params, TenantHint};
 use crate::access::{AccessPoint, AccessRefusal, AccessRequest, check_client};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
@@ -132,6 +133,9 @@ impl OAuthService {
         let [address, challenge, state] =
             ["redirect_uri", "code_challenge", "state"].map(|name| params.get(name).unwrap_or_default());
         let (redirect_uri, modes) = match choose_redirect_uri(&tenant_client.client, sent) {
+            _ if device_user_code(params).is_some() => {
+                (self.check_device_signature(&tenant_client, params)?, [ResponseMode::Query].as_slice())
+            }
             Ok(registered) => (registered, tenant_client.client.response_modes.as_slice()),
             Err(_) if self.is_trial(&tenant_client, address, challenge, state) => {
                 (address.to_owned(), [ResponseMode::Query].as_slice())
@@ -288,6 +292,9 @@ impl OAuthService {
             client_id: Some(client.client_id.as_str()),
         };
         if asked.consent_answer == Some(false) {
+            if let Some(user_code) = device_user_code(asked.params) {
+                Box::pin(deny_device(&mut work, user_code)).await?;
+            }
             let event = AccountEvent { outcome: AuditOutcome::Refused("denied"), ..event };
             self.0.stores.commit_with_audit(work, &[event]).await?;
             return Err(Code::AccessDenied.into());
@@ -377,6 +384,11 @@ impl OAuthService {
             created_at: now,
             expires_at: now.plus(CODE_TTL),
         };
+        if let Some(user_code) = device_user_code(asked.params) {
+            Box::pin(allow_device(&mut work, user_code, row)).await?;
+            self.0.stores.commit_with_audit(work, &[event]).await?;
+            return Ok(AuthorizeOutcome::Granted(proven.respond(Vec::new())));
+        }
         work.authorization_codes().insert(&TokenHash(code.hash()), &row).await?;
         self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(AuthorizeOutcome::Granted(proven.respond(vec![("code", code.expose().to_owned())])))

@@ -5,6 +5,7 @@
 //! error.
 
 use hellojohn_control::Timestamp;
+use hellojohn_control::documents::client::DEVICE_GRANT;
 use hellojohn_control::documents::{Client, GrantType};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::pkce::CodeChallenge;
@@ -70,7 +71,19 @@ impl OAuthService {
         if !client.grant_types.contains(&GrantType::AuthorizationCode) {
             return Err(may_not_use("authorization_code"));
         }
-        let hash = TokenHash(token.hash());
+        self.redeem_code(requester, tenant_client, params, TokenHash(token.hash()), redemption).await
+    }
+
+    /// Issues the tokens for the authorization code or device code with this hash.
+    pub(super) async fn redeem_code(
+        &self,
+        requester: &Requester,
+        tenant_client: &TenantClient,
+        params: &Params,
+        hash: TokenHash,
+        redemption: CodeRedemption,
+    ) -> Result<TokenSet> {
+        let TenantClient { entry, client, .. } = tenant_client;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         let found = work.authorization_codes().find(&hash).await?;
         let (code, _) = found.ok_or_else(|| invalid_code("unknown"))?;
@@ -216,6 +229,10 @@ fn check_parameters(
     code: &AuthorizationCode,
     params: &Params,
 ) -> std::result::Result<(), &'static str> {
+    // A device has no redirect URI, and needs no PKCE.
+    if code.challenge.is_none() && params.get("grant_type") == Some(DEVICE_GRANT) {
+        return Ok(());
+    }
     match params.get("redirect_uri") {
         Some(uri) if uri != code.redirect_uri => return Err("redirect_uri_mismatch"),
         None if code.redirect_uri_sent => return Err("redirect_uri_missing"),

@@ -1,6 +1,7 @@
 //! The token endpoint (RFC 6749 §3.2).
 
 use hellojohn_control::Slug;
+use hellojohn_control::documents::client::DEVICE_GRANT;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 
 use super::authorization_request::missing_parameter;
@@ -20,6 +21,8 @@ pub enum RequestedGrant {
     RefreshToken,
     /// RFC 6749 §4.4.
     ClientCredentials,
+    /// RFC 8628 §3.4.
+    DeviceCode,
 }
 
 impl RequestedGrant {
@@ -33,8 +36,10 @@ impl RequestedGrant {
             Some("authorization_code") => Ok(Self::AuthorizationCode),
             Some("refresh_token") => Ok(Self::RefreshToken),
             Some("client_credentials") => Ok(Self::ClientCredentials),
-            Some(_) => Err(Error::new(Code::UnsupportedGrantType)
-                .detail("grant_type must be authorization_code, refresh_token or client_credentials")),
+            Some(DEVICE_GRANT) => Ok(Self::DeviceCode),
+            Some(_) => Err(Error::new(Code::UnsupportedGrantType).detail(format!(
+                "grant_type must be authorization_code, refresh_token, client_credentials or {DEVICE_GRANT}"
+            ))),
             None => Err(missing_parameter("grant_type", "the application must send it in the form")),
         }
     }
@@ -59,6 +64,9 @@ impl OAuthService {
             RequestedGrant::ClientCredentials => self.client_credentials(&tenant_client, params),
             RequestedGrant::AuthorizationCode => {
                 Box::pin(self.exchange_code(requester, &tenant_client, params, CodeRedemption::Real)).await
+            }
+            RequestedGrant::DeviceCode => {
+                Box::pin(self.poll_device_grant(requester, &tenant_client, params)).await
             }
             RequestedGrant::RefreshToken => {
                 let token = params.secret("refresh_token").ok_or_else(|| {
@@ -90,6 +98,9 @@ pub(super) fn tenant_of_grant(params: &Params) -> Option<Slug> {
     let parsed = match RequestedGrant::parse(params.get("grant_type")).ok()? {
         RequestedGrant::AuthorizationCode => OpaqueToken::parse_of(TokenKind::Code, params.get("code")?),
         RequestedGrant::RefreshToken => OpaqueToken::parse(params.get("refresh_token")?),
+        RequestedGrant::DeviceCode => {
+            OpaqueToken::parse_of(TokenKind::DeviceCode, params.get("device_code")?)
+        }
         RequestedGrant::ClientCredentials => return None,
     };
     parsed.ok().map(|token| token.tenant().clone())

@@ -17,7 +17,7 @@ use super::{OAuthService, Params, TenantHint};
 use crate::audit::Requester;
 use crate::login::TenantClient;
 use crate::tokens::TokenSet;
-use crate::{AdminRights, AdminTask, Error, Result};
+use crate::{AdminRights, AdminTask, Code, Error, Result};
 
 /// A trial of a client by an administrator.
 #[derive(Clone, Copy)]
@@ -55,6 +55,11 @@ impl OAuthService {
     pub fn begin_trial(&self, trial: &ClientTrial<'_>) -> Result<TrialStart> {
         let tenant_client = self.tried_client(trial)?;
         if !tenant_client.client.grant_types.contains(&GrantType::AuthorizationCode) {
+            if tenant_client.client.grant_types.contains(&GrantType::DeviceCode) {
+                let detail =
+                    "this login begins at the device: start it there, with the URLs of the tab Setup";
+                return Err(Error::new(Code::UnauthorizedClient).detail(detail));
+            }
             check_enabled(&tenant_client)
                 .map_err(|_| invalid_parameter("the client is disabled, or its tenant is suspended"))?;
             return self.client_credentials(&tenant_client, &Params::default()).map(TrialStart::Tokens);

@@ -24,6 +24,9 @@ const KEEP_FAMILIES: Duration = Duration::from_secs(24 * 60 * 60);
 /// How long an expired code is kept, so that its second use is still recognised.
 const KEEP_CODES: Duration = Duration::from_secs(24 * 60 * 60);
 
+/// How long a device still learns that its request has expired.
+const KEEP_DEVICE_REQUESTS: Duration = Duration::from_secs(10 * 60);
+
 /// How long a mail that was given up can be inspected.
 const KEEP_DEAD_MAILS: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
@@ -84,7 +87,7 @@ macro_rules! delete {
 }
 
 /// All rows that expire.
-pub const SWEEPS: [Sweep; 24] = [
+pub const SWEEPS: [Sweep; 25] = [
     // Sealed successors of refresh tokens whose overlap has ended.
     sweep!("overlaps", CLEAR_OVERLAPS, Duration::ZERO, OFTEN, PORTION),
     sweep!("events", delete!("events", "tenant, seq"), Duration::ZERO),
@@ -102,6 +105,7 @@ pub const SWEEPS: [Sweep; 24] = [
     sweep!("known_devices", delete!("known_devices", "tenant, user_id, device"), Duration::ZERO),
     sweep!("browser_sessions", delete!("browser_sessions", "tenant, id"), Duration::ZERO),
     sweep!("codes", delete!("authorization_codes", "tenant, code_hash"), KEEP_CODES),
+    sweep!("device_requests", delete!("device_requests", "tenant, device_hash"), KEEP_DEVICE_REQUESTS),
     sweep!("assertions", delete!("client_assertions", "tenant, client_uuid, jti_hash"), Duration::ZERO),
     sweep!("attempts", delete!("finished_attempts", "tenant, hash"), Duration::ZERO),
     sweep!("provider_logins", delete!("provider_logins", "tenant, hash"), Duration::ZERO),

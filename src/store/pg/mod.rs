@@ -12,6 +12,7 @@ pub mod client_revocations;
 pub mod consents;
 pub mod control_audit;
 pub mod denied_jtis;
+pub mod device_requests;
 pub mod directory_entries;
 pub mod events;
 pub mod expired_rows;

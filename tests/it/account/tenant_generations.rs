@@ -21,7 +21,7 @@ use crate::harness::postgres::TestDb;
 /// Tables whose rows stay on purpose when their tenant is deleted.
 const KEPT: [&str; 3] = ["audit_events", "picture_objects", "tenant_lives"];
 /// Tables that are emptied by name. The rows of all others depend on one of these.
-const ROOTS: [&str; 20] = [
+const ROOTS: [&str; 21] = [
     "event_streams",
     "events",
     "pending_events",
@@ -33,6 +33,7 @@ const ROOTS: [&str; 20] = [
     "webhook_states",
     "sms_counters",
     "client_assertions",
+    "device_requests",
     "denied_jti",
     "finished_attempts",
     "logout_outbox",

@@ -11,13 +11,14 @@ mod served;
 mod structure;
 
 /// Pages for people, at the root and below a tenant.
-const PAGES: [&str; 11] = [
+const PAGES: [&str; 12] = [
     "docs",
     "login",
     "code",
     "register",
     "mfa",
     "consent",
+    "device",
     "account",
     "forgot",
     "verify-email",

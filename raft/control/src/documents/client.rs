@@ -25,6 +25,9 @@ pub enum ClientType {
     Confidential,
 }
 
+/// The `grant_type` of [`GrantType::DeviceCode`] in a token request (RFC 8628 §3.4).
+pub const DEVICE_GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
+
 /// Grants a client may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -35,6 +38,8 @@ pub enum GrantType {
     RefreshToken,
     /// RFC 6749 §4.4; confidential clients only.
     ClientCredentials,
+    /// RFC 8628.
+    DeviceCode,
 }
 
 /// How a client authenticates at the token endpoint (OIDC Core §9).
@@ -73,7 +78,7 @@ pub enum TokenFormat {
 
 choices! {
     ClientType { Public, Confidential }
-    GrantType { AuthorizationCode, RefreshToken, ClientCredentials }
+    GrantType { AuthorizationCode, RefreshToken, ClientCredentials, DeviceCode since ACCESS_FORMAT }
     AuthMethod { None, ClientSecretBasic, ClientSecretPost, PrivateKeyJwt }
     TokenFormat { Jwt, Paseto }
     ResponseMode { Query, FormPost }
@@ -146,7 +151,7 @@ document! {
             /// The scopes that the client may request. OpenID Connect needs `openid`.
             scopes: Vec<ScopeName> = Vec::new();
             /// The grants that the client may use. Only a confidential client may use `client_credentials`.
-            /// Default: `[authorization_code, refresh_token]`.
+            /// `device_code` is the device grant (RFC 8628). Default: `[authorization_code, refresh_token]`.
             grant_types / "grantTypes": Vec<GrantType>
                 = vec![GrantType::AuthorizationCode, GrantType::RefreshToken];
             /// How the client authenticates at the token endpoint. A public client must use `none`. A confidential

@@ -45,11 +45,19 @@ fn code(result: &Result<Outcome, Reject>) -> String {
 /// Claims that discovery lists since the first release.
 const NEW_CLAIMS: &str = r#","preferred_username","nickname""#;
 
+/// No release with a log here lists the device grant.
+fn without_device_grant(document: &str) -> String {
+    let is_old = |part: &&str| !part.starts_with(r#""device_authorization_endpoint":"#);
+    let document = document.replace(r#","urn:ietf:params:oauth:grant-type:device_code""#, "");
+    document.split(',').filter(is_old).collect::<Vec<_>>().join(",")
+}
+
 /// Without the text `added_since`.
 fn served(view: &View, added_since: &str) -> Sha256 {
     let mut hash = Sha256::new();
     let mut add = |bytes: &[u8]| {
-        let bytes = std::str::from_utf8(bytes).unwrap().replace(added_since, "").into_bytes();
+        let bytes =
+            without_device_grant(std::str::from_utf8(bytes).unwrap()).replace(added_since, "").into_bytes();
         hash.update(u64::try_from(bytes.len()).unwrap().to_be_bytes());
         hash.update(&bytes);
     };

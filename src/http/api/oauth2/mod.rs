@@ -3,6 +3,7 @@
 
 mod authorize;
 mod client_credentials;
+mod device;
 mod introspect;
 mod parameters;
 mod revoke;
@@ -25,6 +26,7 @@ pub fn surface() -> Surface<AppState> {
         .public(Get, tenant_paths!("/oauth2/authorize"), authorize::get)
         .public(Post, tenant_paths!("/oauth2/authorize"), authorize::post)
         .public(Post, tenant_paths!("/oauth2/token"), token::token)
+        .public(Post, tenant_paths!("/oauth2/device_authorization"), device::start)
         .public(Post, tenant_paths!("/oauth2/revoke"), revoke::revoke)
         .public(Post, tenant_paths!("/oauth2/introspect"), introspect::introspect)
         .public(Get, tenant_paths!("/userinfo"), userinfo::get)

@@ -178,6 +178,7 @@ components:
         issuer: {type: string, format: uri}
         authorization_endpoint: {type: string, format: uri}
         token_endpoint: {type: string, format: uri}
+        device_authorization_endpoint: {type: string, format: uri}
         userinfo_endpoint: {type: string, format: uri}
         jwks_uri: {type: string, format: uri}
         revocation_endpoint: {type: string, format: uri}
@@ -192,7 +193,7 @@ components:
         response_modes_supported: {type: array, items: {enum: [query, form_post]}}
         grant_types_supported:
           type: array
-          items: {enum: [authorization_code, refresh_token, client_credentials]}
+          items: {enum: [authorization_code, refresh_token, client_credentials, 'urn:ietf:params:oauth:grant-type:device_code']}
         subject_types_supported: {type: array, items: {const: public}}
         acr_values_supported: {type: array, items: {enum: ['loa:1', 'loa:2']}}
         token_endpoint_auth_methods_supported: {type: array, items: {$ref: '#/components/schemas/AuthMethod'}}

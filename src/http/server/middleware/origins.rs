@@ -113,6 +113,13 @@ fn leave(counts: &mut Counts, origin: &str) {
 fn is_for_applications(path: &str) -> bool {
     let below = path.strip_prefix("/t/").and_then(|rest| rest.split_once('/')).map(|(_, path)| path);
     let path = below.unwrap_or_else(|| path.trim_start_matches('/'));
-    matches!(path, "oauth2/token" | "oauth2/revoke" | "userinfo" | "v1/me" | "v1/profile")
-        || [".well-known/", "v1/auth/", "v1/me/", "v1/mfa/"].iter().any(|area| path.starts_with(area))
+    matches!(
+        path,
+        "oauth2/token"
+            | "oauth2/device_authorization"
+            | "oauth2/revoke"
+            | "userinfo"
+            | "v1/me"
+            | "v1/profile"
+    ) || [".well-known/", "v1/auth/", "v1/me/", "v1/mfa/"].iter().any(|area| path.starts_with(area))
 }

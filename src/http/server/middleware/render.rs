@@ -72,12 +72,15 @@ where
     };
     let mut response = next(request).await;
     if let Some(error) = response.extensions_mut().remove::<ApiError>() {
-        if oauth::serves_clients(asker.uri.path()) {
-            edge.refusals().report(&error);
-        } else {
-            log(error.service());
+        // A device that waits for its user is not refused.
+        if error.service().code() != Code::AuthorizationPending {
+            if oauth::serves_clients(asker.uri.path()) {
+                edge.refusals().report(&error);
+            } else {
+                log(error.service());
+            }
+            remember(&error, &asker, edge);
         }
-        remember(&error, &asker, edge);
         write(&mut response, error.service(), &asker, edge);
         // `forward` reads the code.
         response.extensions_mut().insert(error.service().code());

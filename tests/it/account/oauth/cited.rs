@@ -14,6 +14,7 @@ const DISCOVERY: &SpecifiedMembers = &[
     ("issuer", "OpenID Connect Discovery §3"),
     ("authorization_endpoint", "OpenID Connect Discovery §3"),
     ("token_endpoint", "OpenID Connect Discovery §3"),
+    ("device_authorization_endpoint", "RFC 8628 §4"),
     ("userinfo_endpoint", "OpenID Connect Discovery §3"),
     ("jwks_uri", "OpenID Connect Discovery §3"),
     ("revocation_endpoint", "RFC 8414 §2"),

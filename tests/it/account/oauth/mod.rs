@@ -8,6 +8,7 @@ mod cited;
 mod code;
 mod conformance;
 mod delegated;
+pub(super) mod device;
 mod errors;
 mod id_token;
 mod introspect;

@@ -1,5 +1,6 @@
 //! Unsupported extensions of OAuth are refused by name, so no client assumes that they work.
 
+use hellojohn_control::documents::client::DEVICE_GRANT;
 use serde_json::json;
 
 use super::super::world::{World, call};
@@ -10,16 +11,12 @@ use super::{ASK, CALLBACK, VERIFIER, encoded, oauth_error, sent, value, with};
 async fn discovery_lists_no_unsupported_extension() {
     let world = World::with_apps().await;
     let discovery = world.send(call("GET", "/.well-known/openid-configuration", None, "")).await.json();
-    for member in [
-        "dpop_signing_alg_values_supported",
-        "pushed_authorization_request_endpoint",
-        "device_authorization_endpoint",
-    ] {
+    for member in ["dpop_signing_alg_values_supported", "pushed_authorization_request_endpoint"] {
         assert_eq!(discovery.get(member), None, "{member}");
     }
-    let grants = json!(["authorization_code", "refresh_token", "client_credentials"]);
+    let grants = json!(["authorization_code", "refresh_token", "client_credentials", DEVICE_GRANT]);
     assert_eq!(discovery["grant_types_supported"], grants);
-    for path in ["/oauth2/par", "/oauth2/device_authorization", "/oauth2/device"] {
+    for path in ["/oauth2/par", "/t/acme/oauth2/par"] {
         assert_eq!(world.form(path, &[], &[("client_id", "app")]).await.status, 404, "{path}");
     }
     world.end().await;
@@ -29,7 +26,7 @@ async fn discovery_lists_no_unsupported_extension() {
 #[tokio::test]
 async fn requests_with_unsupported_extensions_are_refused() {
     let world = World::with_apps().await;
-    for grant in ["device_code", "token-exchange", "jwt-bearer"] {
+    for grant in ["token-exchange", "jwt-bearer"] {
         let grant = format!("urn:ietf:params:oauth:grant-type:{grant}");
         let answer = world.form("/oauth2/token", &[], &[("grant_type", &grant), ("client_id", "app")]).await;
         assert_eq!(oauth_error(&answer), (400, "unsupported_grant_type".to_owned()), "{grant}");

@@ -5,6 +5,7 @@
 //! browser. `generated_clients` uses the same runtimes.
 
 mod client_script;
+mod device;
 mod fixture;
 mod generated_clients;
 mod grpc;

@@ -62,6 +62,7 @@ fn groups_and_access_wait_for_the_format() {
         json!({"access": {}}),
         json!({"resource_token_format": "paseto"}),
         json!({"visible_groups": []}),
+        json!({"grant_types": ["refresh_token", "device_code"]}),
         json!({"refresh_cookie": true}),
         json!({"claim_sources": {"profile": {"teams": "groups"}}}),
     ] {

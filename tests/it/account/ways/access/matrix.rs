@@ -15,6 +15,7 @@ use super::super::authenticator::SoftPasskey;
 use super::company::{CompanyProvider, START};
 use super::{ACME, ADA};
 use crate::account::mail::Mailing;
+use crate::account::oauth::device::TestDevice;
 use crate::account::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, encoded, with};
 use crate::account::pages::PageBrowser;
 use crate::account::tenant_roles::AUDITOR;
@@ -121,6 +122,8 @@ fn password_of(method: &FirstFactor) -> &'static str {
 /// What a user holds after a login.
 struct Credentials<'a> {
     browser: PageBrowser<'a>,
+    /// One that waits for the user, and one that the user has allowed.
+    devices: [TestDevice; 2],
     code: String,
     tokens: TokenPair,
     paseto: String,
@@ -153,6 +156,13 @@ impl Matrix {
             .await;
         world
             .put_client("acme", "app", json!({"resources": [RESOURCE], "resource_token_format": "paseto"}))
+            .await;
+        world
+            .put_client(
+                "acme",
+                "app",
+                json!({"grant_types": ["authorization_code", "refresh_token", "device_code"]}),
+            )
             .await;
         let saml = json!({"entity_id": "wiki", "acs_urls": ["https://wiki.example/acs"]});
         world.put_client("acme", "wiki", json!({"saml": saml, "providers": ["password", "corp"]})).await;
@@ -211,11 +221,13 @@ impl Matrix {
         world.ask("POST", "/v1/admin/consents/upsert", &world.root(), consent).await;
         let mut browser = self.log_in(method, "").await.unwrap();
         assert!(browser.enters_console().await, "{method:?}");
+        let devices = [TestDevice::start(world, &[]).await, TestDevice::start(world, &[]).await];
+        browser.allow_device(&devices[1].user_code).await;
         let tokens = TokenPair::of(&world.redeem(&browser.code_for(SCOPE).await.unwrap(), &[]).await);
         let ask = encoded(&with(&ASK, &[("scope", SCOPE), ("resource", RESOURCE)]));
         let code = browser.open(&format!("/oauth2/authorize?{ask}")).await.sent("code").unwrap();
         let paseto = TokenPair::of(&world.redeem(&code, &[]).await).access;
-        Credentials { code: browser.code_for(SCOPE).await.unwrap(), browser, tokens, paseto }
+        Credentials { code: browser.code_for(SCOPE).await.unwrap(), browser, devices, tokens, paseto }
     }
 
     /// Whether the place accepts the user; `None` if it does not have the method.
@@ -262,6 +274,16 @@ impl Matrix {
             AccessPoint::AdminApi => world.get(ACME, access).await.status == 200,
             AccessPoint::Console => browser.is_in_console().await,
         })
+    }
+
+    /// As [`Self::accepts`] for the device grant, which passes the two places of the code flow.
+    async fn accepts_device(&self, point: AccessPoint, held: &Credentials<'_>) -> Option<bool> {
+        let ([waiting, allowed], mut browser) = (&held.devices, held.browser.clone());
+        match point {
+            AccessPoint::Authorize => Some(browser.device_question(&waiting.user_code).await.is_some()),
+            AccessPoint::CodeExchange => Some(allowed.poll(&self.mailing.world, &[]).await.status == 200),
+            _ => None,
+        }
     }
 
     async fn token_login(&self, method: &FirstFactor) -> Option<bool> {
@@ -414,6 +436,9 @@ impl Matrix {
             if is_recorded && accepted.is_some() && self.count_refusals(method).await == before {
                 wrong.push(format!("{method:?} at {point:?} with {reason:?}: not in the history"));
             }
+            if Box::pin(self.accepts_device(point, &held)).await == Some(!is_open(method, point, reason)) {
+                wrong.push(format!("{method:?} at {point:?} with {reason:?}: wrong for a device"));
+            }
             if accepted.is_some_and(|accepted| accepted != is_open(method, point, reason)) {
                 wrong.push(format!("{method:?} at {point:?} with {reason:?}: accepted is {accepted:?}"));
             }
@@ -458,9 +483,11 @@ async fn every_grant_is_in_the_access_matrix() {
             .form("/oauth2/token", &[("authorization", &server)], &[("grant_type", "client_credentials")])
             .await
     };
-    for grant_type in every!(GrantType: AuthorizationCode, RefreshToken, ClientCredentials) {
+    for grant_type in every!(GrantType: AuthorizationCode, RefreshToken, ClientCredentials, DeviceCode) {
         match grant_type {
-            GrantType::AuthorizationCode => assert!(AccessPoint::ALL.contains(&AccessPoint::CodeExchange)),
+            GrantType::AuthorizationCode | GrantType::DeviceCode => {
+                assert!(AccessPoint::ALL.contains(&AccessPoint::CodeExchange));
+            }
             GrantType::RefreshToken => assert!(AccessPoint::ALL.contains(&AccessPoint::Refresh)),
             GrantType::ClientCredentials => {
                 let reasons = [
