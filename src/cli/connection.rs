@@ -13,6 +13,7 @@ use hellojohn_crypto::secret::SecretString;
 use super::api::{AllowedHosts, ApiClient, PasswordLogin, RetryLimits};
 use super::context::{CommandContext, Variables};
 use super::error::{CommandError, ExitKind};
+use super::login_file::LoginFile;
 
 /// The address of the API without any setting.
 const DEFAULT_URL: &str = "http://localhost:8080";
@@ -48,7 +49,8 @@ pub struct ApiConnection {
     ///
     /// Without a token, the command logs in with HELLOJOHN_EMAIL and HELLOJOHN_PASSWORD. HELLOJOHN_TENANT_ID
     /// (default: local) and HELLOJOHN_CLIENT_ID (default: local-web) select the tenant and the client. For a user
-    /// with MFA, set HELLOJOHN_MFA_CODE to a TOTP code or a recovery code.
+    /// with MFA, set HELLOJOHN_MFA_CODE to a TOTP code or a recovery code. Without HELLOJOHN_EMAIL, the command uses
+    /// the session of 'hellojohn login'.
     #[arg(long, value_name = "TOKEN", value_parser = secret)]
     pub bearer: Option<SecretString>,
     /// Additional host that may receive the credentials when the command follows the leader; repeatable [env:
@@ -78,13 +80,15 @@ impl NodeAddress {
 }
 
 impl ApiConnection {
-    /// A client with credentials: the token, else a login.
+    /// A client with credentials: the token, else a login by the variables, else the stored login.
     pub async fn authorised(&self, context: &CommandContext<'_>) -> Result<ApiClient, CommandError> {
         let variables = context.variables()?;
         let api = self.anonymous(context, &variables)?;
-        let token = match self.token(&variables) {
-            Some(token) => token,
-            None => {
+        let stored = LoginFile::find(context, &api).filter(|_| variables.get(EMAIL).is_none());
+        let token = match (self.token(&variables), stored) {
+            (Some(token), _) => token,
+            (None, Some(file)) => Box::pin(file.refresh(&api)).await?,
+            (None, None) => {
                 let login = login(&variables)?;
                 api.log_in(&login).await.map_err(|error| {
                     CommandError::from(error).while_doing(format!("cannot log in as {}", login.email))
@@ -177,7 +181,7 @@ fn without_credentials(variables: &Variables) -> CommandError {
         )
     } else {
         format!(
-            "export {EMAIL} and {PASSWORD}; or, for an administrator's command, on the host of a node: \
+            "export {EMAIL} and {PASSWORD}, or run 'hellojohn login'; or, for an administrator's command, on the host of a node: \
              export {BEARER}=$(hellojohn admin mint-token)"
         )
     })

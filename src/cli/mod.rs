@@ -20,6 +20,8 @@ pub mod events;
 pub mod explain;
 pub mod healthcheck;
 pub mod keys;
+pub mod login;
+mod login_file;
 pub mod man;
 pub mod migrate;
 pub mod new;
@@ -127,6 +129,8 @@ fn dispatch(command: TopCommand, context: &mut CommandContext<'_>) -> Result<Exi
         TopCommand::Events(events) => block_on(events.run(context)),
         TopCommand::Changes(changes) => block_on(changes.run(context)),
         TopCommand::Explain(explain) => block_on(explain.run(context)),
+        TopCommand::Login(login) => block_on(login.run(context)),
+        TopCommand::Logout(logout) => block_on(logout.run(context)),
         TopCommand::Whoami(whoami) => block_on(whoami.run(context)),
         TopCommand::Cluster(cluster) => block_on(cluster.run(context)),
     }

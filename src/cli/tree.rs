@@ -18,6 +18,7 @@ use super::events::ListEvents;
 use super::explain::Explain;
 use super::healthcheck::Healthcheck;
 use super::keys::KeysCommand;
+use super::login::{LoginCommand, LogoutCommand};
 use super::man::Man;
 use super::migrate::Migrate;
 use super::new::NewService;
@@ -104,6 +105,8 @@ pub enum TopCommand {
     /// With --output json, each event is one line of JSON. The cursor to go on from is printed to standard error.
     Events(ListEvents),
     Explain(Explain),
+    Login(LoginCommand),
+    Logout(LogoutCommand),
     Whoami(Whoami),
     /// Show and change the cluster, back it up and recover it
     #[command(subcommand)]

@@ -12,6 +12,7 @@ mod answer;
 mod error;
 mod hosts;
 mod login;
+mod oauth;
 mod own_listener;
 mod transport;
 
@@ -29,6 +30,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::rng::{self, Rng};
 pub use hosts::AllowedHosts;
 pub use login::PasswordLogin;
+pub use oauth::{TokenClient, secret_in};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Method;
 use reqwest::header::HeaderValue;
@@ -81,6 +83,8 @@ pub(super) struct ApiCall<'a> {
     /// Path and query; made of parsed identifiers and of [`escaped`] texts.
     pub(super) path: &'a str,
     pub(super) body: Option<&'a Value>,
+    /// The parameters for an OAuth endpoint.
+    pub(super) form: Option<&'a [(&'a str, &'a str)]>,
     /// A body that is no JSON.
     pub(super) file: Option<&'a [u8]>,
     pub(super) condition: Condition,
@@ -274,6 +278,7 @@ fn call(method: Method, path: &str) -> ApiCall<'_> {
         method,
         path,
         body: None,
+        form: None,
         file: None,
         condition: Condition::Always,
         min_index: 0,

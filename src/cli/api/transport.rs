@@ -98,6 +98,9 @@ impl ApiClient {
         if let Some(body) = call.body {
             request = request.json(body);
         }
+        if let Some(form) = call.form {
+            request = request.form(form);
+        }
         if call.condition == Condition::Absent {
             request = request.header(IF_NONE_MATCH, HeaderValue::from_static("*"));
         }

@@ -27,6 +27,7 @@ mod instant_logout;
 mod invitations;
 mod limits;
 mod login;
+mod login_cli;
 mod logout;
 mod mail;
 mod mail_links;
