@@ -14,6 +14,7 @@ use super::api::{AllowedHosts, ApiClient, PasswordLogin, RetryLimits};
 use super::context::{CommandContext, Variables};
 use super::error::{CommandError, ExitKind};
 use super::login_file::LoginFile;
+use super::workload::log_in_as_workload;
 
 /// The address of the API without any setting.
 const DEFAULT_URL: &str = "http://localhost:8080";
@@ -22,8 +23,8 @@ const BEARER: &str = "HELLOJOHN_BEARER";
 const EMAIL: &str = "HELLOJOHN_EMAIL";
 const PASSWORD: &str = "HELLOJOHN_PASSWORD";
 pub(in crate::cli) const CODE: &str = "HELLOJOHN_MFA_CODE";
-const TENANT: &str = "HELLOJOHN_TENANT_ID";
-const CLIENT: &str = "HELLOJOHN_CLIENT_ID";
+pub(in crate::cli) const TENANT: &str = "HELLOJOHN_TENANT_ID";
+pub(in crate::cli) const CLIENT: &str = "HELLOJOHN_CLIENT_ID";
 const HOSTS: &str = "LEADER_REDIRECT_ALLOWED_HOSTS";
 const CERTIFICATE: &str = "SERVER_TLS_CERT_FILE";
 
@@ -50,7 +51,7 @@ pub struct ApiConnection {
     /// Without a token, the command logs in with HELLOJOHN_EMAIL and HELLOJOHN_PASSWORD. HELLOJOHN_TENANT_ID
     /// (default: local) and HELLOJOHN_CLIENT_ID (default: local-web) select the tenant and the client. For a user
     /// with MFA, set HELLOJOHN_MFA_CODE to a TOTP code or a recovery code. Without HELLOJOHN_EMAIL, the command uses
-    /// the session of 'hellojohn login'.
+    /// the session of 'hellojohn login'. A pipeline sets HELLOJOHN_WORKLOAD_TOKEN or HELLOJOHN_WORKLOAD_TOKEN_FILE.
     #[arg(long, value_name = "TOKEN", value_parser = secret)]
     pub bearer: Option<SecretString>,
     /// Additional host that may receive the credentials when the command follows the leader; repeatable [env:
@@ -84,8 +85,12 @@ impl ApiConnection {
     pub async fn authorised(&self, context: &CommandContext<'_>) -> Result<ApiClient, CommandError> {
         let variables = context.variables()?;
         let api = self.anonymous(context, &variables)?;
+        let given = match self.token(&variables) {
+            Some(token) => Some(token),
+            None => Box::pin(log_in_as_workload(&api, &variables)).await?,
+        };
         let stored = LoginFile::find(context, &api).filter(|_| variables.get(EMAIL).is_none());
-        let token = match (self.token(&variables), stored) {
+        let token = match (given, stored) {
             (Some(token), _) => token,
             (None, Some(file)) => Box::pin(file.refresh(&api)).await?,
             (None, None) => {

@@ -32,6 +32,7 @@ pub mod tree;
 mod user_argument;
 pub mod users;
 pub mod whoami;
+mod workload;
 
 #[cfg(test)]
 mod tests;

@@ -78,11 +78,19 @@ impl IssuerMetadata {
     }
 }
 
+/// The discovery document of a platform, which has no endpoints for logins.
+#[derive(Deserialize)]
+struct PlatformMetadata {
+    issuer: String,
+    jwks_uri: String,
+}
+
 /// The cached documents of all issuers.
 #[derive(Debug, Default)]
 pub(super) struct IssuerDocuments {
     metadata: DocumentCache<IssuerMetadata>,
     keys: DocumentCache<IssuerKeys>,
+    workload_keys: DocumentCache<IssuerKeys>,
 }
 
 /// One kind of document, by where it is.
@@ -240,9 +248,44 @@ impl ProviderClient {
         self.documents.keys.place(&metadata.jwks_uri).get(WHAT, self.clock.as_ref(), useless, fetch).await
     }
 
+    /// The keys of a platform that issues tokens to workloads. `useless` are those that the caller has tried.
+    pub async fn workload_keys(
+        &self,
+        issuer: &str,
+        useless: Option<&Arc<IssuerKeys>>,
+    ) -> ProviderResult<Arc<IssuerKeys>> {
+        let fetch = async {
+            let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
+            let metadata =
+                serde_json::from_slice::<PlatformMetadata>(&self.fetch("discovery", &url).await?).ok();
+            let is_sound = |metadata: &PlatformMetadata| {
+                metadata.issuer == issuer
+                    && (metadata.jwks_uri.starts_with("https:") || issuer.starts_with("http:"))
+            };
+            let why = "the document must name the same issuer, and a jwks_uri with https";
+            let metadata =
+                metadata.filter(is_sound).ok_or_else(|| ProviderError::invalid_answer("discovery", why))?;
+            // Kubernetes answers 406 to plain JSON.
+            let set = self
+                .fetch_as("keys", &metadata.jwks_uri, "application/jwk-set+json, application/json")
+                .await?;
+            IssuerKeys::parse(&set).ok_or_else(|| ProviderError::invalid_answer("keys", "no JWK set"))
+        };
+        self.documents.workload_keys.place(issuer).get("keys", self.clock.as_ref(), useless, fetch).await
+    }
+
     async fn fetch(&self, what: &'static str, url: &str) -> ProviderResult<Vec<u8>> {
+        self.fetch_as(what, url, "application/json").await
+    }
+
+    async fn fetch_as(
+        &self,
+        what: &'static str,
+        url: &str,
+        media_types: &'static str,
+    ) -> ProviderResult<Vec<u8>> {
         let call = self.outbound.get(url).map_err(|error| ProviderError::Call { what, error })?;
-        let answer = call.accept("application/json").send().await;
+        let answer = call.accept(media_types).send().await;
         let answer = answer.map_err(|error| ProviderError::Call { what, error })?;
         match answer.status {
             200 => Ok(answer.body),

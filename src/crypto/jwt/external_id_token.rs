@@ -8,7 +8,7 @@ use std::fmt;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::Timestamp;
-use hellojohn_control::documents::{Alg, PublicJwk};
+use hellojohn_control::documents::{Alg, ClientJwks, PublicJwk};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use subtle::ConstantTimeEq as _;
@@ -55,6 +55,8 @@ struct IssuerKey {
     kid: Option<String>,
     alg: Alg,
     jwk: PublicJwk,
+    /// A key from a PEM file has no `kid`, although the tokens name one.
+    fits_any_kid: bool,
 }
 
 /// A published key (RFC 7517 §4). Other members are ignored.
@@ -84,9 +86,22 @@ impl IssuerKeys {
         Some(Self(keys.filter_map(|key| IssuerKey::read(serde_json::from_value(key).ok()?)).collect()))
     }
 
+    /// Keys that an administrator has pasted.
+    pub fn pasted(set: &ClientJwks) -> Self {
+        let keys = set.keys.iter().map(|key| IssuerKey {
+            kid: None,
+            alg: key.fitting_alg(),
+            jwk: key.public.clone(),
+            fits_any_kid: true,
+        });
+        Self(keys.collect())
+    }
+
     /// The keys that may have signed a token; all of its algorithm if it has no `kid`.
     fn candidates(&self, alg: Alg, kid: Option<&str>) -> impl Iterator<Item = &IssuerKey> {
-        self.0.iter().filter(move |key| key.alg == alg && (kid.is_none() || key.kid.as_deref() == kid))
+        self.0.iter().filter(move |key| {
+            key.alg == alg && (kid.is_none() || key.fits_any_kid || key.kid.as_deref() == kid)
+        })
     }
 }
 
@@ -102,7 +117,7 @@ impl IssuerKey {
         let fits = jwk_members(alg, &jwk).is_some()
             && purpose.is_none_or(|purpose| purpose == "sig")
             && named.is_none_or(|named| names_algorithm(&named, alg));
-        fits.then_some(Self { kid, alg, jwk })
+        fits.then_some(Self { kid, alg, jwk, fits_any_kid: false })
     }
 }
 
@@ -141,6 +156,16 @@ pub fn verify_external_id_token(
     expect: &ExpectedIdToken<'_>,
     now: Timestamp,
 ) -> Result<Map<String, Value>, ExternalTokenError> {
+    let claims = signed_claims(token, keys)?;
+    check_claims(&claims, expect, now)?;
+    Ok(claims)
+}
+
+/// Verifies the signature. The caller must check the claims.
+pub(super) fn signed_claims(
+    token: &str,
+    keys: &IssuerKeys,
+) -> Result<Map<String, Value>, ExternalTokenError> {
     if token.len() > MAX_ID_TOKEN_BYTES {
         return Err(ExternalTokenError::Malformed);
     }
@@ -161,10 +186,7 @@ pub fn verify_external_id_token(
     if !keys.any(|members| verify_signature(alg, members, message, signature)) {
         return Err(ExternalTokenError::Signature);
     }
-    let claims: Map<String, Value> =
-        strict_json::parse(&decode(payload)?).map_err(|_| ExternalTokenError::Malformed)?;
-    check_claims(&claims, expect, now)?;
-    Ok(claims)
+    strict_json::parse(&decode(payload)?).map_err(|_| ExternalTokenError::Malformed)
 }
 
 fn check_claims(

@@ -13,6 +13,7 @@ mod logout_claims;
 mod signature_cache;
 pub(crate) mod strict_json;
 mod verify;
+mod workload;
 
 #[cfg(test)]
 mod tests;
@@ -27,6 +28,7 @@ pub use logout_claims::{LogoutClaims, logout_event};
 pub(crate) use signature_cache::SignatureCache;
 pub(crate) use verify::check_claims;
 pub use verify::{ExpectedClaims, TokenError, UnverifiedToken, keys_of};
+pub use workload::{ExpectedWorkload, WorkloadError, is_workload_token};
 
 /// Longest token that is accepted or signed, in bytes.
 pub const MAX_TOKEN_BYTES: usize = 8 * 1024;

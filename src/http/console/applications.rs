@@ -58,7 +58,7 @@ impl<'a> ApplicationSummary<'a> {
             enabled: client.enabled,
             allowed: client.access.as_ref().map(|access| access.allow.as_slice()),
             administers: administers(client),
-            has_secret: !client.secrets.is_empty(),
+            has_secret: !client.secrets.is_empty() && client.workload.is_none(),
             old_secret_expires_at: client.secrets.iter().find_map(|secret| secret.expires_at),
         }
     }
@@ -145,14 +145,17 @@ pub(super) async fn edit(visit: Visit) -> Shown {
 
 fn editor_of<'a>(visit: &'a Visit, OpenApplication { entry, client }: &OpenApplication) -> Editor<'a> {
     let scopes = entry.scopes.scopes.iter().map(|scope| (scope.name.to_string(), scope.name.to_string()));
+    let issuers = entry.tenant.settings.workload_issuers.keys().map(|name| (name.clone(), name.clone()));
     let editor = Editor::new(visit, &CLIENT)
         .choices("scopes", scopes)
+        .choices("workload.issuer", issuers)
         .choices("providers", method_choices(visit, entry))
         .section("app_general", &["name", "enabled"]);
     if is_service(client) {
         return editor
             .without(&["saml"])
             .section("app_rights", &["scopes", "resources", "admin_role"])
+            .fold("app_workload", &["workload.issuer", "workload.subject", "workload"])
             .rest();
     }
     let editor = if client.saml.is_some() {
@@ -188,7 +191,7 @@ pub(super) async fn activity(visit: Visit) -> Shown {
     open.show_tab(&visit, "activity", json!({"events": events}), None)
 }
 
-/// Whether the patch disables the client, or the client can administer before or after it.
+/// Whether the patch disables the client or binds a workload, or the client can administer before or after it.
 pub(super) fn changes_access(visit: &VisitParts, patch: &Value) -> bool {
     let view = visit.app().catalogue.plane().view();
     let client = visit.tenant().ok().and_then(|slug| view.tenant(&slug)?.clients.get(visit.id.as_str()));
@@ -196,4 +199,5 @@ pub(super) fn changes_access(visit: &VisitParts, patch: &Value) -> bool {
         || !patch["admin_role"].is_null()
         || patch["scopes"].as_array().is_some_and(|scopes| scopes.contains(&json!(ADMIN_SCOPE)))
         || patch["enabled"] == false
+        || !patch["workload"].is_null()
 }

@@ -68,6 +68,7 @@ fn editor_of(visit: &Visit) -> Editor<'_> {
         .fold("settings_issuer", ISSUER)
         .only_if(&ISSUER[1..], "settings.issuerMode", &["path"])
         .fold("settings_saml", &["settings.saml.keys", "settings.saml"])
+        .fold("settings_workloads", &["settings.workloadIssuers"])
         .fold("settings_database", &["settings.userStore"])
         .fold("settings_budgets", &["settings.budgets"])
         .rest();

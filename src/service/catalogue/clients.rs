@@ -3,9 +3,7 @@
 use std::sync::Arc;
 
 use hellojohn_cluster::{AppliedWrite, ProposeError};
-use hellojohn_control::documents::{
-    AuthMethod, Client, ClientPatch, ClientType, NewClientSecret, SecretHash,
-};
+use hellojohn_control::documents::{Client, ClientPatch, ClientType, NewClientSecret, SecretHash};
 use hellojohn_control::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
 use hellojohn_control::{
     ClientId, Command, Outcome, Reject, Sealed, Slug, TenantEntry, is_application_origin, is_below_localhost,
@@ -241,12 +239,12 @@ impl CatalogueService {
     ) -> Result<StoredClient> {
         context.principal.rights.check_tenant(slug)?;
         let known = self.tenant(slug).ok().and_then(|entry| entry.clients.get(client_id).cloned());
-        let signs = |client: &Arc<Client>| client.token_endpoint_auth_method == AuthMethod::PrivateKeyJwt;
+        let signs = |client: &Arc<Client>| client.token_endpoint_auth_method.uses_jwt();
         if !self.was_done(context) && known.as_ref().is_some_and(signs) {
             return Err(Error::invalid_field(
                 "token_endpoint_auth_method",
                 "signing_client",
-                "a client that signs with its own key has no secret",
+                "a client that signs with its own key, or is a workload, has no secret",
             ));
         }
         if let Some(secret) = &brought {
@@ -329,7 +327,7 @@ impl CatalogueService {
             // It got another one in the meantime.
             return Err(another_secret());
         }
-        let has_use = client.token_endpoint_auth_method != AuthMethod::PrivateKeyJwt;
+        let has_use = !client.token_endpoint_auth_method.uses_jwt();
         let secret = match (&written.secret, &context.idempotency) {
             // A client that authenticates with a key has no use for a secret.
             _ if !secret_taken || !has_use => None,

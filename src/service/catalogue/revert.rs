@@ -125,7 +125,7 @@ impl CatalogueService {
             }
             RevertedDocument::Client(name) => {
                 let patch = read(with_former(json!({}), members))?;
-                Ok(self.put_client(context, slug, &name, patch, None, stores).await?.index)
+                Ok(Box::pin(self.put_client(context, slug, &name, patch, None, stores)).await?.index)
             }
             RevertedDocument::Scopes => {
                 let scopes = former_scopes(with_former(present.into_json(), members))?;

@@ -3,7 +3,7 @@
 //! An assertion can be used once, at any node. Used ones are kept in the tenant's user database. If that is down,
 //! these clients are refused and can try again; clients with a secret still get in.
 
-use hellojohn_crypto::jwt::{AssertionError, ClientAssertion};
+use hellojohn_crypto::jwt::{AssertionError, ClientAssertion, is_workload_token};
 use hellojohn_crypto::secret::SecretString;
 
 use super::client_authentication::invalid_client;
@@ -12,12 +12,20 @@ use crate::login::TenantClient;
 use crate::{Code, Error, Result};
 
 impl PresentedClient {
-    /// Reads the client's name from its assertion. The request may repeat the name.
+    /// Reads the client's name from its assertion. The request may repeat the name. A workload's token has none.
     ///
     /// # Errors
     /// `invalid_client` if the text is not an assertion, or is another client's than `named`.
     pub fn from_assertion(assertion: &SecretString, named: Option<&str>) -> Result<Self> {
-        let client_id = ClientAssertion::parse(assertion.expose()).map_err(refusal)?.client_id().to_owned();
+        let client_id = match ClientAssertion::parse(assertion.expose()) {
+            Ok(own) => own.client_id().to_owned(),
+            Err(_) if is_workload_token(assertion.expose()) => {
+                let detail =
+                    "iss and sub of the assertion differ: send client_id with the token of a workload";
+                named.ok_or_else(|| Error::new(Code::InvalidClient).detail(detail))?.to_owned()
+            }
+            Err(error) => return Err(refusal(error)),
+        };
         if named.is_some_and(|named| named != client_id) {
             return Err(Error::new(Code::InvalidClient)
                 .detail("client_assertion and client_id name two clients: correct the application"));
@@ -37,6 +45,9 @@ impl OAuthService {
         assertion: &SecretString,
     ) -> Result<()> {
         let TenantClient { view, entry, client } = tenant_client;
+        if let Some(workload) = &client.workload {
+            return Box::pin(self.check_workload(tenant_client, workload, assertion.expose())).await;
+        }
         let keys = client.jwks.as_ref().ok_or_else(|| invalid_client("it has no keys"))?;
         let assertion = ClientAssertion::parse(assertion.expose()).map_err(refusal)?;
         if assertion.client_id() != client.client_id.as_str() {

@@ -80,7 +80,7 @@ impl OAuthService {
                 return if is_public { Ok(()) } else { Err(invalid_client("it has shown nothing")) };
             }
             ClientProof::Basic(secret) | ClientProof::Post(secret) => secret,
-            // Only clients of this method have keys.
+            // Only clients that may show a JWT have keys or a workload.
             ClientProof::Assertion(assertion) => return self.use_assertion(tenant_client, assertion).await,
         };
         if !self.has_secret(client, secret) {
@@ -89,6 +89,7 @@ impl OAuthService {
         match client.token_endpoint_auth_method {
             // Many applications can send the secret in one way only, and few people know in which.
             AuthMethod::ClientSecretBasic | AuthMethod::ClientSecretPost => Ok(()),
+            AuthMethod::WorkloadJwt => Err(invalid_client("a workload has no secret")),
             // The secret was right, so the client may know why it is refused.
             AuthMethod::PrivateKeyJwt | AuthMethod::None => {
                 Err(Error::new(Code::InvalidClient).detail(REGISTERED_FOR_KEYS))

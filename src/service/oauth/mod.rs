@@ -27,6 +27,7 @@ mod tenant_lookup;
 mod token_request;
 mod trial;
 mod userinfo;
+mod workload;
 
 use std::sync::Arc;
 

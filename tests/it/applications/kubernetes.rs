@@ -1,7 +1,8 @@
-//! kube-apiserver: people by their address, and groups that role bindings name.
+//! kube-apiserver: people by their address, and groups that role bindings name. Its service accounts as our workloads.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hellojohn_crypto::public_key_pem::read_public_key;
 use reqwest::Method;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -82,6 +83,57 @@ async fn kubernetes_knows_people_and_their_groups() {
     let bindings = format!("{url}/apis/rbac.authorization.k8s.io/v1/clusterrolebindings");
     assert_eq!(node.ask(Method::POST, &bindings, Some("root"), Some(&binding)).await.0, 201);
     node.answers(&secrets, Some(&token)).await;
+    Box::pin(check_service_accounts(&node, &url)).await;
+}
+
+/// The token of a service account gets an access token. One of another account, audience or cluster does not.
+async fn check_service_accounts(node: &ProviderNode, cluster: &str) {
+    let (_, keys) = node.ask(Method::GET, &format!("{cluster}/openid/v1/jwks"), Some("root"), None).await;
+    // Another cluster has the same issuer URL, and only its keys differ.
+    let other_pem = std::fs::read_to_string(node.file("certs/ca.pem")).unwrap();
+    let other_keys = json!({"keys": [read_public_key(&other_pem).unwrap()]});
+    for (name, keys) in [("ours", keys), ("other", other_keys)] {
+        let (issuers, file) =
+            (json!({name: {"url": "https://kubernetes", "jwks": keys}}), node.file("issuer.json"));
+        std::fs::write(&file, json!({"settings": {"workloadIssuers": issuers}}).to_string()).unwrap();
+        node.administer(&["tenants", "put", "acme", "--file", file.to_str().unwrap()]);
+        let workload = json!({"issuer": name, "subject": "system:serviceaccount:shop:orders"});
+        let line = format!(
+            "clients put {name} --tenant acme --type confidential --grant-type client_credentials --workload {workload}"
+        );
+        node.administer(&line.split(' ').collect::<Vec<_>>());
+    }
+    let create = async |path: &str, body: Value| {
+        let url = format!("{cluster}/api/v1/namespaces{path}");
+        let (status, answer) = node.ask(Method::POST, &url, Some("root"), Some(&body)).await;
+        assert_eq!(status, 201, "{answer}");
+        answer
+    };
+    for (path, name) in [("", "shop"), ("/shop/serviceaccounts", "orders"), ("/shop/serviceaccounts", "mail")]
+    {
+        create(path, json!({"metadata": {"name": name}})).await;
+    }
+    let us = node.issuer.as_str();
+    for (client, account, audience, expected) in [
+        ("ours", "orders", us, "access_token"),
+        ("ours", "mail", us, "claim sub"),
+        ("ours", "orders", "https://kubernetes", "audience"),
+        ("other", "orders", us, "has not proven who it is"),
+    ] {
+        let issued = create(
+            &format!("/shop/serviceaccounts/{account}/token"),
+            json!({"spec": {"audiences": [audience]}}),
+        )
+        .await;
+        let form = [
+            ("grant_type", "client_credentials"),
+            ("client_id", client),
+            ("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"),
+            ("client_assertion", issued["status"]["token"].as_str().unwrap()),
+        ];
+        let answer = node.post_form(&format!("{us}/oauth2/token"), &form).await.to_string();
+        assert!(answer.contains(expected), "{client} {account} {audience}: {answer}");
+    }
 }
 
 /// What kubelogin does.

@@ -24,12 +24,13 @@ const STAMPS: [&str; 9] = [
     "deleted_groups",
 ];
 /// Settings whose members are independent of each other, so that the first one to be set is a member like the others.
-const GROUPS: [&str; 9] = [
+const GROUPS: [&str; 10] = [
     "tokens",
     "passwordPolicy",
     "branding",
     "socialProviders",
     "directories",
+    "workloadIssuers",
     "scimSources",
     "webhooks",
     "setupLinks",

@@ -9,6 +9,7 @@ use super::claim_source::check_claims;
 use super::declare::document;
 use super::saml::SamlApplication;
 use super::value::{TextRule, choices};
+use super::workloads::Workload;
 use super::{Alg, ClaimSource, ClientAccess, ClientJwks, Patch, Scope, SecretHash, TenantRole};
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, OIDC_FORMAT};
 use crate::validate::{DocumentError, DocumentErrors};
@@ -54,6 +55,15 @@ pub enum AuthMethod {
     ClientSecretPost,
     /// Signed assertion (RFC 7523).
     PrivateKeyJwt,
+    /// A token of the platform on which the client runs.
+    WorkloadJwt,
+}
+
+impl AuthMethod {
+    /// Whether the client shows a JWT in place of a secret.
+    pub fn uses_jwt(self) -> bool {
+        matches!(self, Self::PrivateKeyJwt | Self::WorkloadJwt)
+    }
 }
 
 /// How an authorization response may reach the client (OAuth 2.0 Multiple Response Types §2.1, Form Post Response Mode).
@@ -79,7 +89,7 @@ pub enum TokenFormat {
 choices! {
     ClientType { Public, Confidential }
     GrantType { AuthorizationCode, RefreshToken, ClientCredentials, DeviceCode since ACCESS_FORMAT }
-    AuthMethod { None, ClientSecretBasic, ClientSecretPost, PrivateKeyJwt }
+    AuthMethod { None, ClientSecretBasic, ClientSecretPost, PrivateKeyJwt, WorkloadJwt since ACCESS_FORMAT }
     TokenFormat { Jwt, Paseto }
     ResponseMode { Query, FormPost }
 }
@@ -175,6 +185,9 @@ document! {
             /// The public keys of a client that authenticates with `private_key_jwt`. That method requires this field.
             /// Other methods do not allow it.
             jwks: Option<ClientJwks> = None, since OIDC_FORMAT;
+            /// The pod or pipeline that authenticates as this client, with a token of its platform. Setting it selects the
+            /// method `workload_jwt`. A change ends the client's own tokens.
+            workload: Option<Workload> = None, since ACCESS_FORMAT;
             /// The algorithm that signs the client's access tokens. Default: EdDSA if the tenant's `signingAlgs`
             /// include it, otherwise the first of them.
             access_token_signed_response_alg / "accessTokenSignedResponseAlg": Option<Alg>
@@ -297,6 +310,9 @@ impl Client {
         }
         let is_another_type = client.client_type != self.client_type;
         match patch.token_endpoint_auth_method {
+            Patch::Keep if patch.workload.as_set().is_some() => {
+                client.token_endpoint_auth_method = AuthMethod::WorkloadJwt;
+            }
             Patch::Keep if !is_another_type => {}
             Patch::Keep | Patch::Clear => {
                 client.token_endpoint_auth_method = default_auth_method(client.client_type);
@@ -306,6 +322,13 @@ impl Client {
         if patch.jwks.is_keep() && client.token_endpoint_auth_method != AuthMethod::PrivateKeyJwt {
             // The keys have no effect any more.
             client.jwks = None;
+        }
+        if patch.workload.is_keep() && client.token_endpoint_auth_method != AuthMethod::WorkloadJwt {
+            client.workload = None;
+        }
+        if client.workload != self.workload {
+            // The machine then makes a new secret, which ends the tokens of whoever was this client before.
+            client.secrets.clear();
         }
         client.response_modes.sort_unstable();
         client.claim_sources.retain(|_, sources| !sources.is_empty());
@@ -333,6 +356,18 @@ impl Client {
         self.check_members("", errors);
         if self.jwks.is_some() && self.token_endpoint_auth_method != AuthMethod::PrivateKeyJwt {
             errors.add("jwks", "invalid_value", "is for token_endpoint_auth_method private_key_jwt alone");
+        }
+        match (&self.workload, self.token_endpoint_auth_method == AuthMethod::WorkloadJwt) {
+            (Some(workload), true) if self.client_type == ClientType::Confidential => {
+                workload.check_rules(errors);
+            }
+            (Some(_), _) => {
+                errors.add("workload", "invalid_value", "needs a confidential client with workload_jwt");
+            }
+            (None, true) => {
+                errors.add("workload", "required", "set it, or choose another token_endpoint_auth_method");
+            }
+            (None, false) => {}
         }
         if self.response_modes.is_empty() {
             errors.add("response_modes", "required", "must name at least one of query and form_post");

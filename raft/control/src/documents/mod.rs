@@ -25,6 +25,7 @@ pub mod tenant;
 mod tenant_role;
 mod value;
 mod webhooks;
+mod workloads;
 
 pub use budgets::Budgets;
 pub use claim_source::{ClaimSource, UnknownClaimSource};
@@ -57,3 +58,4 @@ pub use tenant::{SecretField, Tenant, TenantPatch, TenantStatus};
 pub use tenant_role::TenantRole;
 pub use value::{MemberValue, ShowMembers, ShownObject, TextRule};
 pub use webhooks::{Webhook, WebhookKind};
+pub use workloads::{Workload, WorkloadIssuer, WorkloadIssuerPatch, WorkloadPatch};

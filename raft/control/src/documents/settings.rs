@@ -10,6 +10,7 @@ use super::mail::TenantSmtp;
 use super::social::{SocialProvider, check_name};
 use super::value::{TextRule, choices};
 use super::webhooks::Webhook;
+use super::workloads::WorkloadIssuer;
 use super::{
     Alg, Directory, EventSettings, Group, LoginRules, PasskeySettings, Patch, SamlSettings, ScimSource,
     SecretField, SetupLink, SmsSettings,
@@ -173,6 +174,8 @@ object! {
         /// The links with which companies set up their own single sign-on (SSO), by name. The company's identity
         /// provider and SCIM source get the name of the link. Set an entry to `null` to revoke it.
         setup_links / "setupLinks": BTreeMap<String, SetupLink> = BTreeMap::new(), since APPLICATIONS_FORMAT;
+        /// The platforms whose tokens can authenticate a client's `workload`, by name. Set an entry to `null` to remove it.
+        workload_issuers / "workloadIssuers": BTreeMap<String, WorkloadIssuer> = BTreeMap::new(), since ACCESS_FORMAT;
         /// The tenant's SAML keys. Set `{}` to generate the first key. Adding a SAML identity provider also generates
         /// it.
         saml: Option<SamlSettings> = None, since APPLICATIONS_FORMAT;
@@ -278,6 +281,9 @@ impl TenantSettings {
         }
         for name in self.scim_sources.keys() {
             check_name(name, &format!("settings.scimSources.{name}"), errors);
+        }
+        for name in self.workload_issuers.keys() {
+            check_name(name, &format!("settings.workloadIssuers.{name}"), errors);
         }
         for (name, link) in &self.setup_links {
             let field = format!("settings.setupLinks.{name}");

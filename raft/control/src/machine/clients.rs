@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use uuid::Uuid;
 
+use super::workloads::check_workload_issuer;
 use super::{Machine, check, invalid, limit};
 use crate::documents::{Client, ClientPatch, ClientSecret, ClientType, NewClientSecret};
 use crate::envelope::Precondition;
@@ -41,6 +42,7 @@ impl Machine {
         };
         let mut client = base.merged(patch, self.state.format()).map_err(invalid)?;
         check_scopes(&client, &entry)?;
+        check_workload_issuer(&client, &entry.tenant)?;
         let secret_taken = client.client_type == ClientType::Confidential && client.secrets.is_empty();
         if secret_taken {
             client.secrets.push(new_secret(new.secret, at));

@@ -4,6 +4,7 @@ mod clients;
 mod cluster;
 mod keys;
 mod tenants;
+mod workloads;
 
 use std::sync::Arc;
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use super::keys::check_new_key;
+use super::workloads::check_removed_issuers;
 use super::{Machine, check, invalid, limit};
 use crate::command::ScopesMode;
 use crate::documents::{Alg, IssuerMode, NewKey, Scope, ScopeCatalogue, Tenant, TenantPatch};
@@ -45,6 +46,9 @@ impl Machine {
         }
         if let Some(entry) = existing.as_ref().filter(|_| tenant.deleted_groups != base.deleted_groups) {
             check_deleted_groups(entry, &tenant)?;
+        }
+        if let Some(entry) = &existing {
+            check_removed_issuers(entry, &tenant)?;
         }
         let old_keys = existing.as_ref().map_or_else(KeyRing::default, |entry| entry.keys.clone());
         let (keys, keys_changed) = add_needed_keys(&old_keys, &tenant, new_keys, at)?;

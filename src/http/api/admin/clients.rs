@@ -86,7 +86,7 @@ pub(super) async fn put(
     JsonBody(body): JsonBody<Object>,
 ) -> ApiResult<AdminAnswer<ShownClient>> {
     let (patch, secret) = body::client(body, &client_id)?;
-    Ok(shown(catalogue.put_client(&context, &slug, &client_id, patch, secret, &stores).await?))
+    Ok(shown(Box::pin(catalogue.put_client(&context, &slug, &client_id, patch, secret, &stores)).await?))
 }
 
 #[derive(Debug, Deserialize)]

@@ -184,8 +184,8 @@ components:
     ClientJwks:
       type: object
       description: >-
-        Public keys (RFC 7517) of a client that authenticates with `private_key_jwt`. That method requires them. Other methods
-        do not allow them.
+        Public keys (RFC 7517) of a client that authenticates with `private_key_jwt`, or of a workload issuer. A client
+        with that method requires them. Other methods do not allow them.
       required: [keys]
       additionalProperties: false
       example: {keys: [{kty: OKP, crv: Ed25519, kid: key-1, x: 11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo}]}

@@ -29,7 +29,7 @@ const GOOGLE: &str = "google";
 /// The identity providers, and what logins there need.
 #[derive(Debug)]
 pub struct SocialLogins {
-    pub(super) client: ProviderClient,
+    pub(crate) client: ProviderClient,
     /// Encrypts the state of a login for the `state` parameter.
     pub(crate) state_sealer: StateSealer,
     /// How long a login code is valid.

@@ -17,18 +17,18 @@ use super::{ASK, CALLBACK, FORM, VERIFIER, basic, encoded, oauth_error, with};
 use crate::harness::sweeps::swept;
 
 const TOKEN: &str = "/oauth2/token";
-const KIND: (&str, &str) =
+pub(super) const KIND: (&str, &str) =
     ("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer");
-const OWN: (&str, &str) = ("grant_type", "client_credentials");
+pub(super) const OWN: (&str, &str) = ("grant_type", "client_credentials");
 
 /// A client with its own keys, which signs as client libraries do.
-struct AssertionSigner {
+pub(super) struct AssertionSigner {
     handle: std::sync::Arc<SigningKeyHandle>,
-    public: Value,
+    pub(super) public: Value,
 }
 
 impl AssertionSigner {
-    fn new(world: &World, alg: Alg) -> Self {
+    pub(super) fn new(world: &World, alg: Alg) -> Self {
         let key = generate_key(&OsRng, &world.signing, None, alg).unwrap();
         let mut public = json!(key.public_jwk);
         public["kid"] = json!(key.kid);
@@ -48,7 +48,7 @@ impl AssertionSigner {
         Self { handle, public }
     }
 
-    fn signed(&self, claims: &Value) -> String {
+    pub(super) fn signed(&self, claims: &Value) -> String {
         self.handle.sign(TokenType::Id, claims).unwrap()
     }
 }

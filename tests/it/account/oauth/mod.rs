@@ -22,6 +22,7 @@ mod rotation;
 mod token;
 mod unsupported;
 mod userinfo;
+pub(super) mod workload;
 
 use std::time::Duration;
 

@@ -63,6 +63,8 @@ fn groups_and_access_wait_for_the_format() {
         json!({"resource_token_format": "paseto"}),
         json!({"visible_groups": []}),
         json!({"grant_types": ["refresh_token", "device_code"]}),
+        json!({"workload": {}}),
+        json!({"token_endpoint_auth_method": "workload_jwt"}),
         json!({"refresh_cookie": true}),
         json!({"claim_sources": {"profile": {"teams": "groups"}}}),
     ] {

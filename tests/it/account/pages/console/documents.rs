@@ -87,6 +87,15 @@ fn special(path: &str, is_client: bool, world: &World) -> Vec<(&'static str, Str
         "settings.passkeys.rpId" => pairs(&[("settings.passkeys.rpId", "id.example")]),
         "settings.userStore.dsn" => pairs(&[("settings.userStore.dsn", &world.db.dsn())]),
         "jwks" => pairs(&[("jwks.pem", &certificate), ("token_endpoint_auth_method", "private_key_jwt")]),
+        "settings.workloadIssuers" => pairs(&[
+            ("settings.workloadIssuers.0.key", "cluster"),
+            ("settings.workloadIssuers.1.key", "new"),
+            ("settings.workloadIssuers.1.value.url", "https://new.example"),
+            ("settings.workloadIssuers.1.value.jwks.pem", &certificate),
+        ]),
+        "workload.issuer" | "workload.subject" | "workload.claims" => {
+            pairs(&[("workload.issuer", "cluster"), ("workload.subject", "pod")])
+        }
         "claim_sources" => pairs(&[("claim_sources.0.key", "email")]),
         "client_type" => pairs(&[("client_type", "public"), ("grant_types", "authorization_code")]),
         "subjectMember" => pairs(&[("kind", "oauth2"), ("issuer", "")]),
@@ -134,6 +143,12 @@ async fn every_declared_member_can_be_seen_and_changed() {
     let application = json!({"saml": {"entity_id": "old", "acs_urls": ["https://old.example"]}});
     let client =
         json!({"client_type": "confidential", "grant_types": ["client_credentials"], "providers": []});
+    world
+        .put_tenant(
+            "acme",
+            json!({"settings": {"workloadIssuers": {"cluster": {"url": "https://old.example"}}}}),
+        )
+        .await;
     let mut missed = Vec::new();
     for (members, page, api, pointer) in [
         (members(Client::describe), "/tenants/acme/applications/app", "/clients/app", ""),

@@ -16,6 +16,7 @@ use super::company::{CompanyProvider, START};
 use super::{ACME, ADA};
 use crate::account::mail::Mailing;
 use crate::account::oauth::device::TestDevice;
+use crate::account::oauth::workload::TestPipeline;
 use crate::account::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, encoded, with};
 use crate::account::pages::PageBrowser;
 use crate::account::tenant_roles::AUDITOR;
@@ -478,7 +479,11 @@ async fn every_grant_is_in_the_access_matrix() {
     let world = World::with_apps().await;
     world.put_client("acme", "server", json!({"admin_role": AUDITOR})).await;
     let server = basic("server", &world.secret("acme", "server").await);
-    let grant = async || {
+    let pipeline = TestPipeline::bind(&world).await;
+    let grant = async |client: &str| {
+        if client == "robot" {
+            return pipeline.grant(&world, &json!({})).await;
+        }
         world
             .form("/oauth2/token", &[("authorization", &server)], &[("grant_type", "client_credentials")])
             .await
@@ -490,18 +495,27 @@ async fn every_grant_is_in_the_access_matrix() {
             }
             GrantType::RefreshToken => assert!(AccessPoint::ALL.contains(&AccessPoint::Refresh)),
             GrantType::ClientCredentials => {
-                let reasons = [
-                    ("", json!({"status": "suspended"}), json!({"status": "active"})),
-                    ("/clients/server", json!({"enabled": false}), json!({"enabled": true})),
-                ];
-                for (below, close, open) in reasons {
+                // With a secret, and as a workload.
+                let reasons = ["server", "robot"].map(|client| {
+                    [
+                        (client, String::new(), json!({"status": "suspended"}), json!({"status": "active"})),
+                        (
+                            client,
+                            format!("/clients/{client}"),
+                            json!({"enabled": false}),
+                            json!({"enabled": true}),
+                        ),
+                    ]
+                });
+                for (client, below, close, open) in reasons.into_iter().flatten() {
                     world.clock.advance(Duration::from_secs(1));
                     let (token, path) =
-                        (text_of(&grant().await.json(), "access_token"), format!("{ACME}{below}"));
+                        (text_of(&grant(client).await.json(), "access_token"), format!("{ACME}{below}"));
                     assert_eq!(world.get(ACME, &token).await.status, 200);
                     world.ask("PUT", &path, &world.root(), close).await;
                     assert!(
-                        grant().await.status.is_client_error() && world.get(ACME, &token).await.status == 401,
+                        grant(client).await.status.is_client_error()
+                            && world.get(ACME, &token).await.status == 401,
                         "{path}"
                     );
                     world.ask("PUT", &path, &world.root(), open).await;
