@@ -111,6 +111,8 @@ pub struct NodeSettings {
     /// Issuer that rendered documents name.
     pub issuer: Issuer,
     pub fingerprints: KeyFingerprints,
+    /// Of the secondary master keys, while the keys are changed. A key that stays has its one fingerprint here too.
+    pub secondary_fingerprints: Option<KeyFingerprints>,
     pub timers: RaftTimers,
     /// Entries between snapshots (`RAFT_SNAPSHOT_EVERY`).
     pub snapshot_every: u64,

@@ -89,7 +89,7 @@ pub async fn assemble(config: Arc<Config>, process: &ProcessHandles) -> Result<A
     let node = process.raft.spawn(Node::start(settings)).await??;
     let plane = ControlPlane::new(node.clone(), Arc::clone(&clock));
 
-    let marker = OAuthService::marker(config.keys.secretbox_master_key.expose())?;
+    let marker = OAuthService::marker(&config.keys.secretbox_keys())?;
     let services = Services::new(ServiceInputs {
         config,
         plane: plane.clone(),
@@ -164,7 +164,11 @@ pub(super) fn dsn(config: &Config) -> Result<Option<Dsn>, BootError> {
 }
 
 pub(crate) fn sealers(config: &Config) -> Result<(Arc<Sealer>, Arc<Sealer>), BootError> {
-    let signing = Sealer::signing(config.keys.signing_master_key.expose())?;
-    let base64 = Zeroizing::new(STANDARD.encode(config.keys.secretbox_master_key.expose()));
-    Ok((Arc::new(signing), Arc::new(Sealer::secretbox(&base64)?)))
+    let keys = &config.keys;
+    let secondary = keys.secondary_signing_master_key.as_ref().map(|key| Sealer::signing(key.expose()));
+    let signing = Sealer::signing(keys.signing_master_key.expose())?.with_secondary(secondary.transpose()?);
+    let sealer_of = |key: &[u8; 32]| Sealer::secretbox(Zeroizing::new(STANDARD.encode(key)).as_str());
+    let (primary, secondary) = keys.secretbox_keys();
+    let secretbox = sealer_of(&primary)?.with_secondary(secondary.as_deref().map(sealer_of).transpose()?);
+    Ok((Arc::new(signing), Arc::new(secretbox)))
 }

@@ -30,8 +30,10 @@ pub fn load_config(inputs: &Inputs) -> Result<Loaded, ConfigErrors> {
 /// cannot be read.
 fn with_derived_key(given: &Config) -> Option<Config> {
     let known = stored_fingerprints(&given.control_plane.fs_root.join("raft")).ok()??.secretbox;
-    let is_known =
-        |config: &Config| sealers(config).is_ok_and(|(_, secretbox)| secretbox.fingerprint() == known);
+    let is_known = |config: &Config| {
+        sealers(config)
+            .is_ok_and(|(_, secretbox)| secretbox.key_ids().iter().any(|id| known.starts_with(id.as_str())))
+    };
     let mut derived = given.clone();
     derived.keys.secretbox_master_key = given.keys.derived_secretbox_key()?;
     (is_known(&derived) && !is_known(given)).then_some(derived)

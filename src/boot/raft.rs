@@ -40,6 +40,10 @@ pub(super) async fn settings(
         root: config.control_plane.fs_root.clone(),
         issuer: issuer(config),
         fingerprints: KeyFingerprints { signing: signing.fingerprint(), secretbox: secretbox.fingerprint() },
+        secondary_fingerprints: signing.secondary().or(secretbox.secondary()).map(|_| KeyFingerprints {
+            signing: signing.secondary().unwrap_or(signing).fingerprint(),
+            secretbox: secretbox.secondary().unwrap_or(secretbox).fingerprint(),
+        }),
         timers: RaftTimers {
             heartbeat: cluster.timers.heartbeat,
             election_min: cluster.timers.election_min,

@@ -140,7 +140,7 @@ impl Services {
         let limits = RateLimiter::new(&config, Arc::clone(&clock))?;
         let mails = MailWriter::new(MailSettings::new(&config), sealing.clone(), Arc::clone(&rng));
         let outbound = OutboundClient::new(AllowedAddresses::new(&config));
-        let keyed = SubjectHasher::new(config.keys.secretbox_master_key.expose())?;
+        let keyed = SubjectHasher::new(&config.keys.secretbox_keys())?;
         let sms = SmsSender {
             sealing: sealing.clone(),
             keyed: keyed.clone(),
@@ -329,7 +329,7 @@ impl Services {
         let own_ui = config.console.dir.as_ref().and(config.console.public_url.as_ref());
         let allowed = config.server.cors_allowed_origins.iter().chain(own_ui).cloned().collect();
         let origins = Arc::new(Origins::new(allowed, config.server.ui_public_origin.clone()));
-        let tickets = ConsoleTickets::new(config.keys.secretbox_master_key.expose(), Arc::clone(&rng))?;
+        let tickets = ConsoleTickets::new(&config.keys.secretbox_keys(), Arc::clone(&rng))?;
         let explain = ExplainService {
             oauth: oauth.clone(),
             authenticator: authenticator.clone(),

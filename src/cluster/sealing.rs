@@ -58,9 +58,15 @@ impl Sealing {
         own < other
     }
 
-    /// The id of `SECRETBOX_MASTER_KEY`, as in sealed values.
-    pub fn secretbox_id(&self) -> &str {
-        self.secretbox.key_id()
+    /// The ids of `SECRETBOX_MASTER_KEY` and of its secondary key, as in sealed values.
+    pub fn secretbox_ids(&self) -> Vec<String> {
+        self.secretbox.key_ids()
+    }
+
+    /// The ids of this node's secondary master keys.
+    pub fn secondary_ids(&self) -> Vec<String> {
+        let sealers = self.signing.secondary().into_iter().chain(self.secretbox.secondary());
+        sealers.map(|sealer| sealer.key_id().to_owned()).collect()
     }
 
     /// Whether the active signing key was sealed with another master key. Then other nodes could not open keys of this

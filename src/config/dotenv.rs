@@ -4,7 +4,7 @@
 //! sign belongs in single quotes. A value without quotes around it keeps its blanks, backslashes and quotation marks, as it
 //! does for Docker. Only `\$` is an escape there.
 //!
-//! Version 0.1 read such marks as a shell does. Master keys keep that reading, because they can never change. The disk is not
+//! Version 0.1 read such marks as a shell does. Master keys keep that reading, because another key opens nothing. The disk is not
 //! asked: a new cluster member and a restore need the same key on an empty one.
 
 use std::collections::BTreeMap;

@@ -30,13 +30,29 @@ section! {
         /// with `openssl rand -base64 32`.
         secretbox_master_key: SecretKey = Derived("keys.signing_master_key on a single node; a cluster needs one", derived_key),
             env ["SECRETBOX_MASTER_KEY"], Secret, secretbox_key;
+        /// A second key that only decrypts signing keys. Set it while you change `SIGNING_MASTER_KEY`.
+        secondary_signing_master_key: Option<Secret> = Unset("the node has one signing master key"),
+            env ["SECONDARY_SIGNING_MASTER_KEY"], Secret, signing_key;
+        /// A second key that only decrypts the other secrets. Set it while you change `SECRETBOX_MASTER_KEY`.
+        secondary_secretbox_master_key: Option<SecretKey> = Unset("derived if keys.secretbox_master_key is derived, else none"),
+            env ["SECONDARY_SECRETBOX_MASTER_KEY"], Secret, secretbox_key;
     }
 }
 
 impl KeysConfig {
     /// The second master key of a single node that is given none.
     pub fn derived_secretbox_key(&self) -> Option<SecretKey> {
-        secretbox_key(&RawValue::Text(derive_from(self.signing_master_key.expose())?)).ok()
+        secretbox_key_of(&self.signing_master_key)
+    }
+
+    /// The primary secretbox key, and the secondary one if there is one. A derived key changes with the signing master key.
+    pub fn secretbox_keys(&self) -> (Zeroizing<[u8; 32]>, Option<Zeroizing<[u8; 32]>>) {
+        let primary = self.secretbox_master_key.expose();
+        let secondary = self.secondary_secretbox_master_key.clone().or_else(|| {
+            let is_derived = self.derived_secretbox_key()?.expose() == primary;
+            secretbox_key_of(self.secondary_signing_master_key.as_ref().filter(|_| is_derived)?)
+        });
+        (Zeroizing::new(*primary), secondary.map(|key| Zeroizing::new(*key.expose())))
     }
 
     pub(super) fn validate(&self, embedded: bool, intake: &mut SectionReader<'_>) {
@@ -55,6 +71,10 @@ impl KeysConfig {
             intake.warn("keys.secretbox_master_key", weak);
         }
     }
+}
+
+fn secretbox_key_of(signing: &Secret) -> Option<SecretKey> {
+    secretbox_key(&RawValue::Text(derive_from(signing.expose())?)).ok()
 }
 
 fn derived_key(resolved: &Resolved) -> Option<String> {

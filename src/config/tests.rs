@@ -541,6 +541,17 @@ fn variables_of_older_systems_get_a_warning_that_names_ours() {
 
 /// What `openssl dgst -sha256 -hmac` gives. Stored secrets depend on it.
 #[test]
+fn a_derived_master_key_changes_with_the_signing_master_key() {
+    let mut keys =
+        loaded(&[("SECONDARY_SIGNING_MASTER_KEY", "the new signing master key, 32 bytes")]).config.keys;
+    assert!(keys.secretbox_keys().1.is_none(), "the given key stays");
+    keys.secretbox_master_key = keys.derived_secretbox_key().unwrap();
+    let secondary = keys.secretbox_keys().1.unwrap();
+    keys.signing_master_key = keys.secondary_signing_master_key.take().unwrap();
+    assert_eq!(keys.derived_secretbox_key().unwrap().expose(), &*secondary);
+}
+
+#[test]
 fn a_single_node_derives_its_second_master_key_and_a_cluster_does_not() {
     let mut alone = inputs(&[("SIGNING_MASTER_KEY", "0123456789abcdef0123456789abcdef")]);
     alone.env.remove("SECRETBOX_MASTER_KEY");

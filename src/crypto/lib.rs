@@ -9,6 +9,7 @@ pub mod cookie_tokens;
 pub mod hash_pool;
 pub mod jwt;
 pub mod keys;
+pub mod master_keys;
 mod mixed_oaep;
 pub mod opaque_token;
 pub mod paseto;

@@ -86,18 +86,34 @@ impl RecoveryCode {
 
     /// The hash that the database stores for this account.
     pub fn hash(&self, keyed: &SubjectHasher, tenant: &Slug, user: UserId) -> [u8; 32] {
-        let mut hash = Sha256::new();
-        hash.update(LABEL);
-        // A slug holds no zero byte and the rest has a fixed length, so no two inputs share their bytes.
-        hash.update(tenant.as_str());
-        hash.update([0]);
-        hash.update(user.0.as_bytes());
         match &self.0 {
-            CodeValue::Letters(bytes) => hash.update(bytes.as_slice()),
-            CodeValue::Digits(digits) => hash.update(keyed.hash(&[LABEL, digits.as_bytes()])),
+            CodeValue::Letters(bytes) => hash_for_account(tenant, user, bytes.as_slice()),
+            CodeValue::Digits(digits) => {
+                hash_for_account(tenant, user, &keyed.hash(&[LABEL, digits.as_bytes()]))
+            }
         }
-        hash.finalize().into()
     }
+
+    /// The hashes that the database may have stored: one for each key of `keyed`, if the hash needs a key.
+    pub fn hashes(&self, keyed: &SubjectHasher, tenant: &Slug, user: UserId) -> Vec<[u8; 32]> {
+        let CodeValue::Digits(digits) = &self.0 else { return vec![self.hash(keyed, tenant, user)] };
+        keyed
+            .hashes(&[LABEL, digits.as_bytes()])
+            .iter()
+            .map(|code| hash_for_account(tenant, user, code))
+            .collect()
+    }
+}
+
+fn hash_for_account(tenant: &Slug, user: UserId, code: &[u8]) -> [u8; 32] {
+    let mut hash = Sha256::new();
+    hash.update(LABEL);
+    // A slug holds no zero byte and the rest has a fixed length, so no two inputs share their bytes.
+    hash.update(tenant.as_str());
+    hash.update([0]);
+    hash.update(user.0.as_bytes());
+    hash.update(code);
+    hash.finalize().into()
 }
 
 impl FromStr for RecoveryCode {

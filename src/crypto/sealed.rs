@@ -175,11 +175,12 @@ pub enum OpenError {
     Damaged,
 }
 
-/// Seals and opens values under one master key.
+/// Seals values under one master key. Opens them, and those of a secondary key.
 pub struct Sealer {
     cipher: Aes256Gcm,
     fingerprint: String,
     setting: &'static str,
+    secondary: Option<Box<Sealer>>,
 }
 
 impl Sealer {
@@ -208,7 +209,33 @@ impl Sealer {
         let key = aead::derive(master_key, format!("hellojohn/GCMV1/{domain}/key").as_bytes())?;
         let print = aead::derive(master_key, format!("hellojohn/GCMV1/{domain}/fingerprint").as_bytes())?;
         let fingerprint = print.iter().map(|byte| format!("{byte:02x}")).collect();
-        Ok(Self { cipher: aead::cipher(&key), fingerprint, setting })
+        Ok(Self { cipher: aead::cipher(&key), fingerprint, setting, secondary: None })
+    }
+
+    /// Also opens what `secondary` sealed. The same key twice counts as one.
+    #[must_use]
+    pub fn with_secondary(mut self, secondary: Option<Self>) -> Self {
+        self.secondary = secondary.filter(|other| other.fingerprint != self.fingerprint).map(Box::new);
+        self
+    }
+
+    /// The sealer of the secondary key.
+    pub fn secondary(&self) -> Option<&Self> {
+        self.secondary.as_deref()
+    }
+
+    fn both(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(self.secondary())
+    }
+
+    /// The ids of the keys that open values, the primary one first.
+    pub fn key_ids(&self) -> Vec<String> {
+        self.both().map(|sealer| sealer.key_id().to_owned()).collect()
+    }
+
+    /// Whether the primary or the secondary key has this id.
+    pub fn has_key(&self, id: &str) -> bool {
+        self.both().any(|sealer| sealer.key_id() == id)
     }
 
     /// The id of the master key, as it stands in sealed values: 16 hex digits.
@@ -243,9 +270,9 @@ impl Sealer {
         Ok(format!("{prefix}:{}:{}", self.key_id(), URL_SAFE_NO_PAD.encode(blob)))
     }
 
-    /// Whether a value names this master key. Does not open it.
+    /// Whether a value names the primary or the secondary key. Does not open it.
     pub fn is_sealed_with_this_key(&self, value: &Sealed) -> bool {
-        value.as_str().split(':').nth(1) == Some(self.key_id())
+        self.has_key(value.key_id())
     }
 
     /// Opens a value that was sealed for `aad`.
@@ -265,15 +292,15 @@ impl Sealer {
         if layout != prefix {
             return Err(OpenError::Damaged);
         }
-        if key_id != self.key_id() {
+        let Some(sealer) = self.both().find(|sealer| sealer.key_id() == key_id) else {
             return Err(OpenError::OtherMasterKey {
                 sealed_with: key_id.to_owned(),
                 ours: self.key_id().to_owned(),
                 setting: self.setting,
             });
-        }
+        };
         let blob = URL_SAFE_NO_PAD.decode(blob).map_err(|_| OpenError::Damaged)?;
-        aead::decrypt(&self.cipher, aad, &blob).ok_or(OpenError::Damaged)
+        aead::decrypt(&sealer.cipher, aad, &blob).ok_or(OpenError::Damaged)
     }
 }
 

@@ -12,6 +12,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_domain::rng::Rng;
 
 use super::aead::{self, CipherFailure};
+use super::master_keys::{DerivedKeys, MasterKeys};
 use super::secret::SecretBytes;
 
 /// Longest text that is opened, in characters.
@@ -19,15 +20,15 @@ pub const MAX_SEALED_STATE: usize = 12 * 1024;
 
 /// Seals and opens state for one purpose.
 #[derive(Clone)]
-pub struct StateSealer(Aes256Gcm);
+pub struct StateSealer(DerivedKeys<Aes256Gcm>);
 
 impl StateSealer {
-    /// Derives the key for the purpose `label` from `master_key`.
+    /// Derives the key for the purpose `label` from each master key.
     ///
     /// # Errors
     /// Never for a key of a sane length.
-    pub fn new(master_key: &[u8], label: &[u8]) -> Result<Self, CipherFailure> {
-        Ok(Self(aead::cipher(&*aead::derive(master_key, label)?)))
+    pub fn new(master_keys: &impl MasterKeys, label: &[u8]) -> Result<Self, CipherFailure> {
+        DerivedKeys::new(master_keys, label, |key| Ok(aead::cipher(key))).map(Self)
     }
 
     /// Seals `content` for the context `about`.
@@ -35,13 +36,13 @@ impl StateSealer {
     /// # Errors
     /// Never for a content of a sane length.
     pub fn seal(&self, rng: &dyn Rng, about: &[&str], content: &[u8]) -> Result<String, CipherFailure> {
-        Ok(URL_SAFE_NO_PAD.encode(aead::encrypt(rng, &self.0, &joined(about), content)?))
+        Ok(URL_SAFE_NO_PAD.encode(aead::encrypt(rng, &self.0.primary, &joined(about), content)?))
     }
 
     /// The content, if it was sealed for the same context.
     pub fn open(&self, about: &[&str], ticket: &str) -> Option<SecretBytes> {
         let sealed = (ticket.len() <= MAX_SEALED_STATE).then(|| URL_SAFE_NO_PAD.decode(ticket).ok())??;
-        aead::decrypt(&self.0, &joined(about), &sealed)
+        self.0.both().find_map(|cipher| aead::decrypt(cipher, &joined(about), &sealed))
     }
 }
 

@@ -13,7 +13,7 @@ use sha2::Sha256;
 use subtle::ConstantTimeEq as _;
 
 use super::CipherFailure;
-use super::aead::derive;
+use super::master_keys::{DerivedKeys, MasterKeys};
 
 /// Bytes of the time, in milliseconds.
 const TIME: usize = 8;
@@ -22,16 +22,18 @@ const PROOF: usize = 16;
 
 /// Signs and verifies timestamps for one purpose.
 #[derive(Clone)]
-pub struct TimestampSigner(Hmac<Sha256>);
+pub struct TimestampSigner(DerivedKeys<Hmac<Sha256>>);
 
 impl TimestampSigner {
-    /// Derives the key for the purpose `label` from `master_key`.
+    /// Derives the key for the purpose `label` from each master key.
     ///
     /// # Errors
     /// Never for a key of a sane length.
-    pub fn new(master_key: &[u8], label: &[u8]) -> Result<Self, CipherFailure> {
-        let key = derive(master_key, label)?;
-        Hmac::new_from_slice(key.as_slice()).map(Self).map_err(|_| CipherFailure)
+    pub fn new(master_keys: &impl MasterKeys, label: &[u8]) -> Result<Self, CipherFailure> {
+        DerivedKeys::new(master_keys, label, |key| {
+            Hmac::<Sha256>::new_from_slice(key).map_err(|_| CipherFailure)
+        })
+        .map(Self)
     }
 
     /// Signs the time `at` for the subject `thing`.
@@ -39,7 +41,7 @@ impl TimestampSigner {
         let time = at.millis().to_be_bytes();
         let mut bytes = [0; TIME + PROOF];
         bytes[..TIME].copy_from_slice(&time);
-        bytes[TIME..].copy_from_slice(&self.proof(time, thing));
+        bytes[TIME..].copy_from_slice(&Self::proof(&self.0.primary, time, thing));
         URL_SAFE_NO_PAD.encode(bytes)
     }
 
@@ -48,12 +50,13 @@ impl TimestampSigner {
         // Longer texts cannot be valid, so they are not decoded.
         let bytes = (mark.len() <= 2 * (TIME + PROOF)).then(|| URL_SAFE_NO_PAD.decode(mark).ok())??;
         let (time, proof) = bytes.split_first_chunk::<TIME>()?;
-        let right = self.proof(*time, thing).as_slice().ct_eq(proof);
-        bool::from(right).then(|| Timestamp::from_millis(i64::from_be_bytes(*time)))
+        let right =
+            self.0.both().any(|mac| bool::from(Self::proof(mac, *time, thing).as_slice().ct_eq(proof)));
+        right.then(|| Timestamp::from_millis(i64::from_be_bytes(*time)))
     }
 
-    fn proof(&self, time: [u8; TIME], thing: &[u8]) -> [u8; PROOF] {
-        let mut mac = self.0.clone();
+    fn proof(mac: &Hmac<Sha256>, time: [u8; TIME], thing: &[u8]) -> [u8; PROOF] {
+        let mut mac = mac.clone();
         mac.update(&time);
         mac.update(thing);
         let whole: [u8; 32] = mac.finalize().into_bytes().into();

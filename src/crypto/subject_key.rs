@@ -11,7 +11,7 @@ use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 
 use super::CipherFailure;
-use super::aead::derive;
+use super::master_keys::{DerivedKeys, MasterKeys};
 
 const LABEL: &[u8] = b"hellojohn/counter-subject/v1";
 
@@ -20,21 +20,32 @@ pub type SubjectKey = [u8; 16];
 
 /// Computes pseudonyms.
 #[derive(Clone)]
-pub struct SubjectHasher(Hmac<Sha256>);
+pub struct SubjectHasher(DerivedKeys<Hmac<Sha256>>);
 
 impl SubjectHasher {
-    /// Uses a key derived from `master_key`.
+    /// Uses a key derived from each master key.
     ///
     /// # Errors
     /// Never for a key of a valid length.
-    pub fn new(master_key: &[u8]) -> Result<Self, CipherFailure> {
-        let key = derive(master_key, LABEL)?;
-        Hmac::new_from_slice(key.as_slice()).map(Self).map_err(|_| CipherFailure)
+    pub fn new(master_keys: &impl MasterKeys) -> Result<Self, CipherFailure> {
+        DerivedKeys::new(master_keys, LABEL, |key| {
+            Hmac::<Sha256>::new_from_slice(key).map_err(|_| CipherFailure)
+        })
+        .map(Self)
     }
 
     /// The pseudonym of a subject with these parts. `("ab", "c")` and `("a", "bc")` differ.
     pub fn hash(&self, parts: &[&[u8]]) -> SubjectKey {
-        let mut mac = self.0.clone();
+        Self::hash_with(&self.0.primary, parts)
+    }
+
+    /// The pseudonym under each master key, to check one that another node may have computed.
+    pub fn hashes(&self, parts: &[&[u8]]) -> Vec<SubjectKey> {
+        self.0.both().map(|mac| Self::hash_with(mac, parts)).collect()
+    }
+
+    fn hash_with(mac: &Hmac<Sha256>, parts: &[&[u8]]) -> SubjectKey {
+        let mut mac = mac.clone();
         for part in parts {
             mac.update(&u64::try_from(part.len()).unwrap_or(u64::MAX).to_le_bytes());
             mac.update(part);

@@ -57,11 +57,6 @@ impl SealedTotpSecret {
     pub fn as_str(&self) -> &str {
         &self.0
     }
-
-    /// The id of the master key that sealed it.
-    pub fn key_id(&self) -> &str {
-        self.0.split(':').nth(1).unwrap_or_default()
-    }
 }
 
 impl fmt::Debug for SealedTotpSecret {

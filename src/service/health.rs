@@ -254,6 +254,11 @@ impl HealthService {
         }
     }
 
+    /// How many secondary master keys this node has.
+    pub fn secondary_master_keys(&self) -> u8 {
+        u8::try_from(self.0.sealing.secondary_ids().len()).unwrap_or(u8::MAX)
+    }
+
     /// Whose secrets were sealed with another master key than this node has. `None` if that cannot be found out now.
     async fn foreign_secrets(&self, database_works: bool) -> Option<Option<&'static str>> {
         let HealthServiceParts { plane, pools, sealing, .. } = self.0.as_ref();
@@ -268,7 +273,8 @@ impl HealthService {
         if !database_works {
             return None;
         }
-        let asked = database.is_sealed_with_another_key(sealing.secretbox_id());
+        let key_ids = sealing.secretbox_ids();
+        let asked = database.is_sealed_with_another_key(&key_ids);
         let other = timeout(DATABASE_DEADLINE, asked).await.ok()?.ok()?;
         Some(other.then_some("the second factors of people"))
     }

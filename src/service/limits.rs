@@ -166,7 +166,7 @@ impl RateLimiter {
         Ok(Self(Some(Arc::new(RateLimiterParts {
             rate: config.rate.clone(),
             clock,
-            names: SubjectHasher::new(config.keys.secretbox_master_key.expose())?,
+            names: SubjectHasher::new(&config.keys.secretbox_keys())?,
             global: MemoryCounters::new(global_places),
             pools: MemoryCounters::new(POOL_PLACES),
             redis,

@@ -34,6 +34,11 @@ impl Sealed {
         }
     }
 
+    /// The id of the master key that sealed it.
+    pub fn key_id(&self) -> &str {
+        self.0.split(':').nth(1).unwrap_or_default()
+    }
+
     /// The textual form, as in files and in the log.
     pub fn as_str(&self) -> &str {
         &self.0

@@ -21,24 +21,38 @@ struct StoredFingerprints {
     fingerprints: KeyFingerprints,
 }
 
-/// Checks the master keys of a starting node against the fingerprints on this disk. Returns whether there are any.
-/// Blocks on the disk.
+/// Checks the master keys of a starting node against the fingerprints on this disk. Returns whether they are those of
+/// its primary keys `own`. Blocks on the disk.
 ///
 /// # Errors
-/// [`IdentityError::OtherMasterKey`] when they are not those of `own`; [`IdentityError::Invalid`],
+/// [`IdentityError::OtherMasterKey`] when they are neither those of `own` nor of `secondary`; [`IdentityError::Invalid`],
 /// [`IdentityError::UnknownVersion`], [`IdentityError::Io`].
-pub(crate) fn check(raft_dir: &Path, own: &KeyFingerprints) -> Result<bool, IdentityError> {
+pub(crate) fn check(
+    raft_dir: &Path,
+    own: &KeyFingerprints,
+    secondary: Option<&KeyFingerprints>,
+) -> Result<bool, IdentityError> {
     super::store::store_anew(&raft_dir.join(MASTER_KEYS_FILE))?;
+    compare(raft_dir, own, secondary)
+}
+
+/// As [`check`], without any write.
+pub(crate) fn compare(
+    raft_dir: &Path,
+    own: &KeyFingerprints,
+    secondary: Option<&KeyFingerprints>,
+) -> Result<bool, IdentityError> {
     let Some(kept) = stored_fingerprints(raft_dir)? else { return Ok(false) };
+    let secondary = secondary.unwrap_or(own);
     let settings = [
-        ("SIGNING_MASTER_KEY", kept.signing == own.signing),
-        ("SECRETBOX_MASTER_KEY", kept.secretbox == own.secretbox),
+        ("SIGNING_MASTER_KEY", kept.signing == own.signing || kept.signing == secondary.signing),
+        ("SECRETBOX_MASTER_KEY", kept.secretbox == own.secretbox || kept.secretbox == secondary.secretbox),
     ];
     match settings.into_iter().find(|(_, same)| !same) {
         Some((setting, _)) => {
             Err(IdentityError::OtherMasterKey { path: raft_dir.join(MASTER_KEYS_FILE), setting })
         }
-        None => Ok(true),
+        None => Ok(kept == *own),
     }
 }
 

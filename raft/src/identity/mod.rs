@@ -65,7 +65,7 @@ pub enum IdentityError {
     /// The secrets on this disk are sealed with another master key than the node's.
     #[error(
         "identity: {} says that this node's {setting} was another one until now: nobody would open what it seals. \
-         Give it back the one that it had; see docs/operations.md, \"Errors at start\"",
+         Give it back the one that it had, as SECONDARY_{setting} if you are changing it; see docs/operations.md, \"Errors at start\"",
         path.display()
     )]
     OtherMasterKey { path: PathBuf, setting: &'static str },

@@ -46,7 +46,7 @@ fn identity_and_master_keys_are_rewritten_before_they_are_read() {
     // Keep them open, so that their inodes are not reused.
     let before = [MARKER_FILE, MASTER_KEYS_FILE].map(|name| fs::File::open(dir.path().join(name)).unwrap());
     open(dir.path(), "n1").unwrap();
-    assert!(master_keys::check(dir.path(), &own).unwrap());
+    assert!(master_keys::check(dir.path(), &own, None).unwrap());
     for (name, before) in [MARKER_FILE, MASTER_KEYS_FILE].iter().zip(before) {
         let now = fs::metadata(dir.path().join(name)).unwrap();
         assert_ne!(now.ino(), before.metadata().unwrap().ino(), "{name}");
@@ -237,18 +237,28 @@ fn fingerprints(signing: &str, secretbox: &str) -> KeyFingerprints {
 fn a_disk_is_for_the_master_keys_that_were_noted_and_says_which_one_is_another() {
     let dir = tempfile::tempdir().unwrap();
     let own = fingerprints("s", "b");
-    assert!(!master_keys::check(dir.path(), &own).unwrap(), "nothing is noted yet");
+    assert!(!master_keys::check(dir.path(), &own, None).unwrap(), "nothing is noted yet");
     master_keys::store(dir.path(), &own).unwrap();
-    assert!(master_keys::check(dir.path(), &own).unwrap());
+    assert!(master_keys::check(dir.path(), &own, None).unwrap());
     for (other, setting) in
         [(fingerprints("x", "b"), "SIGNING_MASTER_KEY"), (fingerprints("s", "x"), "SECRETBOX_MASTER_KEY")]
     {
-        let error = master_keys::check(dir.path(), &other).unwrap_err().to_string();
+        let error = master_keys::check(dir.path(), &other, None).unwrap_err().to_string();
         assert!(error.contains(setting) && error.contains(MASTER_KEYS_FILE), "{error}");
     }
 }
 
 /// Released nodes must be able to read the file.
+#[test]
+fn a_disk_takes_a_new_master_key_only_beside_its_own() {
+    let dir = tempfile::tempdir().unwrap();
+    let (old, new) = (fingerprints("s", "b"), fingerprints("s2", "b2"));
+    master_keys::store(dir.path(), &old).unwrap();
+    assert!(master_keys::check(dir.path(), &old, Some(&new)).unwrap());
+    assert!(!master_keys::check(dir.path(), &new, Some(&old)).unwrap(), "the new keys are not noted yet");
+    assert!(master_keys::check(dir.path(), &new, Some(&fingerprints("s", "b2"))).is_err());
+}
+
 #[test]
 fn text_of_the_master_keys_of_version_1_is_pinned() {
     let dir = tempfile::tempdir().unwrap();
@@ -257,7 +267,7 @@ fn text_of_the_master_keys_of_version_1_is_pinned() {
     let written = r#"{"format_version":1,"fingerprints":{"signing":"s","secretbox":"b"}}"#;
     fs::write(dir.path().join(MASTER_KEYS_FILE), written).unwrap();
     assert!(
-        master_keys::check(dir.path(), &fingerprints("s", "b")).unwrap(),
+        master_keys::check(dir.path(), &fingerprints("s", "b"), None).unwrap(),
         "what version 1 wrote stays readable"
     );
     insta::assert_snapshot!(text, @r#"
@@ -284,7 +294,7 @@ fn a_file_of_master_keys_that_makes_no_sense_is_refused_with_the_reason() {
     for (text, reason) in cases {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join(MASTER_KEYS_FILE), text).unwrap();
-        let error = master_keys::check(dir.path(), &fingerprints("s", "b")).unwrap_err().to_string();
+        let error = master_keys::check(dir.path(), &fingerprints("s", "b"), None).unwrap_err().to_string();
         assert!(error.contains(reason) && error.contains(MASTER_KEYS_FILE), "{reason}: {error}");
     }
 }

@@ -73,6 +73,7 @@ pub(crate) struct OpenDisk {
 async fn open_disk(settings: &NodeSettings) -> Result<OpenDisk, NodeStartError> {
     let (name, root) = (settings.name.clone(), settings.root.clone());
     let (fingerprints, now) = (settings.fingerprints.clone(), settings.now.now());
+    let secondary = settings.secondary_fingerprints.clone();
     tokio::task::spawn_blocking(move || {
         let raft_dir = root.join("raft");
         durable::create_dir_all_durably(&raft_dir)?;
@@ -80,7 +81,7 @@ async fn open_disk(settings: &NodeSettings) -> Result<OpenDisk, NodeStartError> 
         let identity = IdentityStore::load_or_create(&raft_dir, &name)?;
         let format_known_since = recorded.unwrap_or(now);
         format_age::write(&raft_dir, format_known_since);
-        let master_keys_recorded = master_keys::check(&raft_dir, &fingerprints)?;
+        let master_keys_recorded = master_keys::check(&raft_dir, &fingerprints, secondary.as_ref())?;
         let state = LifecycleState::of(identity.identity()).map_err(NodeStartError::Storage)?;
         let orphaned = state == LifecycleState::Pristine && has_foreign_files(&root)?;
         Ok(OpenDisk { raft_dir, identity, state, orphaned, master_keys_recorded, format_known_since })

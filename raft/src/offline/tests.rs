@@ -355,7 +355,10 @@ async fn a_recovered_disk_keeps_what_is_not_known_to_be_committed() {
     let done = recovered(&CLUSTER.to_string(), true).unwrap();
     assert_eq!(done.aside.file_name().unwrap(), "raft.before-recover-2027-01-15T08-00-00.000Z");
     assert_eq!(bytes(&done.aside).values().collect::<Vec<_>>(), before.values().collect::<Vec<_>>());
-    assert!(master_keys::check(&data.join("raft"), &fingerprints).unwrap(), "it is for the same master keys");
+    assert!(
+        master_keys::check(&data.join("raft"), &fingerprints, None).unwrap(),
+        "it is for the same master keys"
+    );
     let disk = place.read().unwrap();
     let archive = disk.archive(now()).unwrap();
     assert_eq!((archive.index(), slugs(&archive)), (5, vec!["t2", "t3", "t4", "t5"]));

@@ -41,8 +41,7 @@ impl ConsoleLink {
         }
         let base = BaseUrl::of_listener(addr, config.server.tls().is_some())
             .map_err(|invalid| CommandError::usage(invalid.reason))?;
-        let tickets =
-            ConsoleTickets::new(config.keys.secretbox_master_key.expose(), Arc::clone(&context.rng));
+        let tickets = ConsoleTickets::new(&config.keys.secretbox_keys(), Arc::clone(&context.rng));
         let tickets = tickets.map_err(|error| CommandError::failed(error.to_string()))?;
         let token = tickets.link(&node_name(&config), &self.sub, context.clock.now());
         let token = token.map_err(|error| CommandError::failed(error.public_text()))?;

@@ -3,20 +3,19 @@
 //! Reads the signing keys that the node wrote to this host. No other command mints a token unless its help says so.
 
 use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
 use hellojohn_config::value::duration;
 use hellojohn_config::{Config, yaml};
 use hellojohn_control::documents::{Alg, KeySet, KeyState, SigningKey};
-use hellojohn_crypto::sealed::Sealer;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::rng::Rng;
 use hellojohn_service::break_glass::{self, BreakGlassRequest, mint_break_glass};
 use serde_json::json;
 
+use crate::boot::assemble::sealers;
 use crate::cli::context::CommandContext;
 use crate::cli::document;
 use crate::cli::error::{CommandError, ExitKind};
@@ -69,12 +68,11 @@ pub fn mint(
     clock: &dyn Clock,
     rng: &dyn Rng,
 ) -> Result<SecretString, CommandError> {
-    let sealer = Sealer::signing(config.keys.signing_master_key.expose())
-        .map_err(|error| CommandError::usage(error.to_string()))?;
+    let (sealer, _) = sealers(config).map_err(|error| CommandError::usage(error.to_string()))?;
     let directory = config.control_plane.fs_root.join("keys").join(KeySet::Global.as_str());
     let key = signing_key(&directory)?;
     let wanted = BreakGlassRequest { issuer: config.jwt.issuer.as_str(), subject, life, now: clock.now() };
-    mint_break_glass(Arc::new(sealer), &key, rng, &wanted).map_err(|error| {
+    mint_break_glass(sealer, &key, rng, &wanted).map_err(|error| {
         let text = error.to_string();
         let exit = match error {
             break_glass::MintError::Life | break_glass::MintError::Subject => ExitKind::Usage,
@@ -132,6 +130,7 @@ mod tests {
     use hellojohn_control::documents::{Alg, NewKey};
     use hellojohn_crypto::jwt::{ExpectedClaims, UnverifiedToken, keys_of};
     use hellojohn_crypto::keys::generate_key;
+    use hellojohn_crypto::sealed::Sealer;
     use hellojohn_domain::clock::ManualClock;
     use hellojohn_domain::rng::OsRng;
 

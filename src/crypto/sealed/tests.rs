@@ -27,6 +27,17 @@ fn opens_what_it_sealed() {
 }
 
 #[test]
+fn a_secondary_key_opens_and_never_seals() {
+    let old = || Sealer::signing(MASTER).unwrap();
+    let both = Sealer::signing("a new master key of thirty-two bytes").unwrap().with_secondary(Some(old()));
+    let acme = slug("acme");
+    let aad = dsn(&acme, "dsn");
+    assert_eq!(both.open(&aad, &old().seal(&OsRng, &aad, b"x").unwrap()).unwrap().expose(), b"x");
+    assert!(old().open(&aad, &both.seal(&OsRng, &aad, b"x").unwrap()).is_err());
+    assert!(old().with_secondary(Some(old())).secondary().is_none());
+}
+
+#[test]
 fn the_same_secret_never_seals_to_the_same_text() {
     let sealer = Sealer::signing(MASTER).unwrap();
     let acme = slug("acme");

@@ -201,11 +201,17 @@ impl CatalogueService {
     /// # Errors
     /// When the disk cannot be written.
     pub async fn keep_master_keys(&self, stores: &UserStores) -> Result<()> {
-        if self.plane.node().master_keys_recorded() || !self.sealing.sealed_all_of(&self.plane.view()) {
+        if self.plane.node().master_keys_recorded() {
+            return Ok(());
+        }
+        if !self.sealing.secondary_ids().is_empty() {
+            return Ok(());
+        }
+        if !self.sealing.sealed_all_of(&self.plane.view()) {
             return Ok(());
         }
         if let Some(global) = stores.pools().global()
-            && global.is_sealed_with_another_key(self.sealing.secretbox_id()).await.unwrap_or(true)
+            && global.is_sealed_with_another_key(&self.sealing.secretbox_ids()).await.unwrap_or(true)
         {
             return Ok(());
         }

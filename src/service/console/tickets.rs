@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::CipherFailure;
+use hellojohn_crypto::master_keys::MasterKeys;
 use hellojohn_crypto::sealed_state::StateSealer;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::rng::{
@@ -88,8 +89,8 @@ impl ConsoleTickets {
     ///
     /// # Errors
     /// Never for a master key of a sane length.
-    pub fn new(master_key: &[u8], rng: Arc<dyn Rng>) -> std::result::Result<Self, CipherFailure> {
-        Ok(Self { sealer: StateSealer::new(master_key, b"hellojohn/console/v1")?, rng })
+    pub fn new(master_keys: &impl MasterKeys, rng: Arc<dyn Rng>) -> std::result::Result<Self, CipherFailure> {
+        Ok(Self { sealer: StateSealer::new(master_keys, b"hellojohn/console/v1")?, rng })
     }
 
     /// The token of a console link, which works once at `node`. `subject` names its user in the audit.

@@ -95,16 +95,19 @@ impl SentCodes {
         of: CodeUse<'_>,
         typed: &str,
     ) -> Result<Option<String>> {
-        Ok(work
-            .sent_codes()
-            .use_up((of.user, of.purpose), &self.code_hash(of, typed), self.clock.now())
-            .await?)
+        let hashes = hash_code(of, typed, |parts| self.keyed.hashes(parts));
+        Ok(work.sent_codes().use_up((of.user, of.purpose), &hashes, self.clock.now()).await?)
     }
 
-    fn code_hash(&self, of: CodeUse<'_>, typed: &str) -> [u8; 16] {
-        let code: String = code_characters(typed).map(|c| c.to_ascii_uppercase()).collect();
-        self.keyed.hash(&[of.purpose.as_str().as_bytes(), of.user.0.as_bytes(), of.within, code.as_bytes()])
+    fn code_hash(&self, of: CodeUse<'_>, code: &str) -> [u8; 16] {
+        hash_code(of, code, |parts| self.keyed.hash(parts))
     }
+}
+
+/// Calls `hash` with the code, however it was typed, and with its use.
+fn hash_code<T>(of: CodeUse<'_>, typed: &str, hash: impl FnOnce(&[&[u8]]) -> T) -> T {
+    let code: String = code_characters(typed).map(|c| c.to_ascii_uppercase()).collect();
+    hash(&[of.purpose.as_str().as_bytes(), of.user.0.as_bytes(), of.within, code.as_bytes()])
 }
 
 /// The answer to a request for a code while the last one is new.

@@ -38,6 +38,7 @@ pub use device::{DeviceCodes, device_user_code};
 use hellojohn_cluster::ControlPlane;
 use hellojohn_config::Config;
 use hellojohn_crypto::CipherFailure;
+use hellojohn_crypto::master_keys::MasterKeys;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::signed_timestamp::TimestampSigner;
 use hellojohn_domain::clock::Clock;
@@ -120,7 +121,7 @@ impl OAuthService {
     ///
     /// # Errors
     /// Never for a key of a valid length.
-    pub fn marker(secretbox_master_key: &[u8]) -> Result<TimestampSigner, CipherFailure> {
-        TimestampSigner::new(secretbox_master_key, b"hellojohn/authorization-request/v1")
+    pub fn marker(master_keys: &impl MasterKeys) -> Result<TimestampSigner, CipherFailure> {
+        TimestampSigner::new(master_keys, b"hellojohn/authorization-request/v1")
     }
 }

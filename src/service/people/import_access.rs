@@ -132,7 +132,7 @@ impl PeopleService {
         let now = self.0.clock.now();
         work.roles().join_groups(&in_default_groups, &tenant.default_groups(), now).await?;
         work.imports().grant(&grants, now).await?;
-        work.imports().add_totp(&factors, now).await?;
+        work.imports().add_totp(&factors, &self.0.sealing.secretbox_ids(), now).await?;
         let registered: Vec<_> =
             new.iter().filter(|(_, access)| access.self_registered).map(|(user, _)| user.0).collect();
         Ok(work.imports().note_self_registered(&registered).await?)

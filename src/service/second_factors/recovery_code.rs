@@ -56,11 +56,13 @@ impl SecondFactor for RecoveryCodeKind {
     ) -> Result<Option<FactorVerdict>> {
         let FactorAccount { parts, work, tenant, user, .. } = account;
         let SecondFactorProof::Recovery(code) = proof else { return Ok(None) };
-        if !work.recovery_codes().use_up(user.id, &code.hash(&parts.keyed, &tenant.slug, user.id)).await? {
-            return Ok(Some(Err("wrong_recovery_code")));
+        let hashes = code.hashes(&parts.keyed, &tenant.slug, user.id);
+        for hash in hashes {
+            if work.recovery_codes().use_up(user.id, &hash).await? {
+                return Ok(Some(Ok(())));
+            }
         }
-
-        Ok(Some(Ok(())))
+        Ok(Some(Err("wrong_recovery_code")))
     }
 
     async fn remove(work: &mut UnitOfWork, user: UserId) -> Result<()> {

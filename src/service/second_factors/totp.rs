@@ -50,7 +50,8 @@ impl SecondFactor for TotpKind {
             replaces: account.totp.as_ref().map(|active| active.id),
             expires_at: parts.clock.now().plus(ENROLMENT_TTL),
         };
-        account.work.totp().enrol(user.id, &enrolment).await?;
+        let key_ids = parts.sealer.key_ids();
+        account.work.totp().enrol(user.id, &enrolment, &key_ids).await?;
         Ok(NewTotpSecret {
             secret_base32: secret.base32(),
             otpauth_url: secret.otpauth_url(&tenant.name, user.label()),

@@ -144,19 +144,22 @@ impl Imports<'_> {
         .map(drop)
     }
 
-    /// Gives active TOTP secrets to accounts that this unit of work has added.
+    /// Gives active TOTP secrets to accounts that this unit of work has added. `key_ids` are this node's master keys.
     ///
     /// # Errors
     /// `Unavailable` (`OtherMasterKey`) if the secrets in this database were encrypted with another master key.
     pub async fn add_totp(
         &mut self,
         factors: &[(UserId, FactorId, SealedTotpSecret)],
+        key_ids: &[String],
         now: Timestamp,
     ) -> Result<(), StoreError> {
         const NAME: &str = "imports.check_key";
-        let Some((_, _, first)) = factors.first() else { return Ok(()) };
+        if factors.is_empty() {
+            return Ok(());
+        }
         let (connection, _, call) = self.0.call(NAME)?;
-        if call.run(is_sealed_with_another_key(connection, first.key_id())).await? {
+        if call.run(is_sealed_with_another_key(connection, key_ids)).await? {
             return Err(StoreError::unavailable(Outage::OtherMasterKey, NAME, "the secrets are not kept"));
         }
         let (users, ids): (Vec<Uuid>, Vec<Uuid>) = factors.iter().map(|(user, id, _)| (user.0, id.0)).unzip();

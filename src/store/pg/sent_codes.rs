@@ -21,8 +21,8 @@ const ISSUE: &str = "INSERT INTO sent_codes AS c (tenant, user_id, purpose, code
 
 // One statement, so that parallel guesses all count and a code works once.
 const USE: &str = "WITH wrong AS (UPDATE sent_codes SET wrong_codes = wrong_codes + 1 \
-        WHERE tenant = $1 AND user_id = $2 AND purpose = $3 AND code_hash <> $4) \
-    DELETE FROM sent_codes WHERE tenant = $1 AND user_id = $2 AND purpose = $3 AND code_hash = $4 \
+        WHERE tenant = $1 AND user_id = $2 AND purpose = $3 AND code_hash <> ALL($4)) \
+    DELETE FROM sent_codes WHERE tenant = $1 AND user_id = $2 AND purpose = $3 AND code_hash = ANY($4) \
         AND expires_at > $5 AND wrong_codes < $6 RETURNING recipient";
 
 const DELETE: &str = "DELETE FROM sent_codes WHERE tenant = $1 AND user_id = $2";
@@ -47,19 +47,20 @@ impl SentCodeRows<'_> {
         Ok(done?.rows_affected() == 1)
     }
 
-    /// Removes the code and returns where it went. Counts a wrong one.
+    /// Removes the code if it has one of these hashes, and returns where it went. Counts a wrong one.
     pub async fn use_up(
         &mut self,
         (user, purpose): (UserId, CodePurpose),
-        hash: &[u8],
+        hashes: &[[u8; 16]],
         now: Timestamp,
     ) -> Result<Option<String>, StoreError> {
+        let hashes: Vec<&[u8]> = hashes.iter().map(<[u8; 16]>::as_slice).collect();
         let (name, most) = (purpose.as_str(), i64::from(purpose.max_wrong()));
         statement!(
             self.0,
             "sent_codes.use_up",
             query_scalar(USE),
-            [user.0, name, hash, to_db(now), most],
+            [user.0, name, hashes, to_db(now), most],
             fetch_optional
         )
     }

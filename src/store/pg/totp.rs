@@ -128,15 +128,20 @@ impl Totp<'_> {
         self.of_user("totp.delete", DELETE, user).await
     }
 
-    /// Stores a new secret until its first code. Replaces one that waits.
+    /// Stores a new secret until its first code. Replaces one that waits. `key_ids` are this node's master keys.
     ///
     /// # Errors
     /// `Unavailable` (`OtherMasterKey`) if the secrets in this database were sealed with another master key, because
     /// other nodes could not open this one.
-    pub async fn enrol(&mut self, user: UserId, enrolment: &TotpEnrolment) -> Result<(), StoreError> {
+    pub async fn enrol(
+        &mut self,
+        user: UserId,
+        enrolment: &TotpEnrolment,
+        key_ids: &[String],
+    ) -> Result<(), StoreError> {
         const NAME: &str = "totp.enrol";
         let (connection, _, call) = self.0.call(NAME)?;
-        if call.run(is_sealed_with_another_key(connection, enrolment.secret.key_id())).await? {
+        if call.run(is_sealed_with_another_key(connection, key_ids)).await? {
             return Err(StoreError::unavailable(Outage::OtherMasterKey, NAME, "the secret is not kept"));
         }
         let (connection, tenant, call) = self.0.call(NAME)?;

@@ -310,6 +310,7 @@ fn node_settings(root: &std::path::Path, clock: &Arc<ManualClock>) -> NodeSettin
         root: root.to_owned(),
         issuer: Issuer::new(ISSUER),
         fingerprints: KeyFingerprints { signing: "s".to_owned(), secretbox: "b".to_owned() },
+        secondary_fingerprints: None,
         timers: RaftTimers {
             heartbeat: Duration::from_millis(50),
             election_min: Duration::from_millis(150),

@@ -129,16 +129,20 @@ async fn a_second_factor_is_kept_under_the_master_key_of_the_others_alone() {
             expires_at: after(Duration::from_secs(600)),
         };
         let mut work = database.begin_in(&tenant("acme"), &life()).await?;
-        work.totp().enrol(user, &enrolment).await?;
+        work.totp().enrol(user, &enrolment, &[key.to_owned()]).await?;
         work.commit().await
     };
-    assert!(!database.is_sealed_with_another_key("other").await.unwrap(), "nothing is sealed yet");
+    assert!(
+        !database.is_sealed_with_another_key(&["other".to_owned()]).await.unwrap(),
+        "nothing is sealed yet"
+    );
     enrol(ann.id, "ours").await.unwrap();
     let factor = "INSERT INTO totp_factors (tenant, user_id, id, secret, last_step, created_at) \
         SELECT tenant, user_id, id, secret, 0, now() FROM totp_enrolments";
     sqlx::raw_sql(factor).execute(&mut db.connection().await).await.unwrap();
-    assert!(database.is_sealed_with_another_key("other").await.unwrap());
-    assert!(!database.is_sealed_with_another_key("ours").await.unwrap());
+    assert!(database.is_sealed_with_another_key(&["other".to_owned()]).await.unwrap());
+    assert!(!database.is_sealed_with_another_key(&["ours".to_owned()]).await.unwrap());
+    assert!(!database.is_sealed_with_another_key(&["other", "ours"].map(str::to_owned)).await.unwrap());
     assert_eq!(enrol(ben.id, "other").await.unwrap_err().reason(), Some(Outage::OtherMasterKey));
     enrol(ben.id, "ours").await.unwrap();
 }

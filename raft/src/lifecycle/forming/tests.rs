@@ -35,6 +35,7 @@ async fn start_founder(root: &Path) -> Node {
         root: root.to_owned(),
         issuer: Issuer::new("http://localhost:8080"),
         fingerprints: KeyFingerprints { signing: "s".to_owned(), secretbox: "b".to_owned() },
+        secondary_fingerprints: None,
         timers: RaftTimers {
             heartbeat: Duration::from_millis(50),
             election_min: Duration::from_millis(300),

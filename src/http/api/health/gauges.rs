@@ -20,6 +20,7 @@ pub async fn publish(health: &HealthService, build: &BuildInfo) {
     }
     metrics::gauge!("hellojohn_keystore_failed")
         .set(flag(report.failing.iter().any(|failure| failure.code == "keystore_failed")));
+    metrics::gauge!("hellojohn_secondary_master_keys").set(f64::from(health.secondary_master_keys()));
     if let Some(written) = health.format() {
         metrics::gauge!("hellojohn_raft_format").set(f64::from(written));
     }

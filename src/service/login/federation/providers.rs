@@ -109,10 +109,9 @@ impl SocialLogins {
             tenants: social.google_allowed_tenants.clone(),
             clients: social.google_allowed_clients.clone(),
         });
-        let key = config.keys.secretbox_master_key.expose();
         Ok(Self {
             client: ProviderClient::new(outbound, clock),
-            state_sealer: StateSealer::new(key, b"hellojohn/login-at-provider/v1")?,
+            state_sealer: StateSealer::new(&config.keys.secretbox_keys(), b"hellojohn/login-at-provider/v1")?,
             sealing,
             google,
             public_url: config.server.public_url.as_str().to_owned(),
