@@ -130,6 +130,8 @@ pub const JOBS: &[Job] = jobs! {
     "saml metadata", minutes(5), minutes(10), None, |node| node.login_service.saml().refresh_metadata();
     // Removes deleted pictures from the bucket. The leader's duty.
     "pictures", minutes(1), minutes(10), None, |node| node.catalogue.clean_bucket(&node.stores, &node.pictures);
+    // Reads the time of the last good backup, for its metric and the console.
+    "last backup", secs(30), secs(30), None, |node| node.catalogue.look_up_last_backup(&node.stores);
     // Lets roles follow the groups of SCIM sources.
     "scim", secs(20), minutes(10), None, |node| node.people.follow_scim_groups();
     // Drops what this process derived from an older view: opened keys and connection pools of tenants.

@@ -6,6 +6,7 @@ use axum::http::Method;
 use futures::future::join_all;
 use hellojohn_cluster::{Handover, MemberStatus};
 use hellojohn_control::Timestamp;
+use hellojohn_service::catalogue::LastBackup;
 use hellojohn_service::console::{LeaderChange, Minute};
 use serde::{Deserialize as _, Serialize};
 use serde_json::json;
@@ -21,6 +22,7 @@ struct ClusterPage {
     at: Timestamp,
     works: [(&'static str, bool); 3],
     has_no_spare_voter: bool,
+    last_backup: Option<LastBackup>,
     nodes: Vec<NodeCard>,
     charts: [HourChart; 3],
     /// The nodes whose figures the charts lack.
@@ -89,6 +91,7 @@ async fn ask_nodes(visit: &Visit) -> Result<ClusterPage, ApiProblem> {
             ("keys", answers.values().any(ReportedReadiness::serves_keys)),
         ],
         has_no_spare_voter,
+        last_backup: app.catalogue.last_backup(),
         nodes: nodes.collect(),
         charts: charts(reports.iter().flatten().flat_map(|report| &report.minutes), now),
         silent_nodes: names.iter().filter(|name| !answers.contains_key(name.as_str())).cloned().collect(),

@@ -14,6 +14,7 @@ mod format;
 mod gate;
 mod groups;
 mod keys;
+mod last_backup;
 mod login_settings;
 mod members;
 pub(super) mod new_documents;
@@ -33,7 +34,7 @@ mod tenants;
 mod token_revocation;
 mod webhook_settings;
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 pub use archive::SavedArchive;
@@ -45,6 +46,7 @@ use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::documents::ClientDefaults;
 use hellojohn_control::{Command, Idempotency, Outcome, Sealed, Slug, TenantEntry};
 pub use keys::{ActivationTime, FinishedRotation, RotationOptions};
+pub use last_backup::LastBackup;
 pub use members::MemberChange;
 pub use revert::RevertObstacle;
 pub use tenants::TenantInput;
@@ -98,6 +100,7 @@ pub struct CatalogueService {
     waiting: Arc<Semaphore>,
     /// One archive is made or sent at a time.
     archives: Arc<Semaphore>,
+    last_backup: Arc<Mutex<Option<LastBackup>>>,
 }
 
 /// Most attempts of a tenant's admin to write a document that others change between the check and the write.
@@ -127,6 +130,7 @@ impl CatalogueService {
             settled_by: Arc::default(),
             waiting: Arc::new(Semaphore::new(MAX_WAITING_READS)),
             archives: Arc::new(Semaphore::new(1)),
+            last_backup: Arc::default(),
         }
     }
 

@@ -4,6 +4,7 @@ mod account_evidence;
 pub mod audit;
 mod audit_scan;
 pub mod authorization_codes;
+pub mod backups;
 pub(crate) mod batched_query;
 pub mod browser_sessions;
 pub mod bulk_export;

@@ -1,0 +1,70 @@
+//! The record of backups, in the global database.
+
+use hellojohn_control::Timestamp;
+use sqlx::Row as _;
+use sqlx::postgres::PgRow;
+
+use super::rows::{DomainRow, moment, optional_moment, read_row, to_db};
+use crate::{Database, StoreError};
+
+const INSERT: &str = "INSERT INTO backups (made_at, place, key_ids, is_complete) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
+const DELETE: &str = "DELETE FROM backups WHERE place = ANY($1)";
+const ALL: &str = "SELECT made_at, place, key_ids, is_complete FROM backups ORDER BY made_at DESC";
+const LAST: &str = "SELECT max(made_at) AS made_at FROM backups WHERE is_complete";
+
+/// An archive that `hellojohn backup` wrote.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BackupRecord {
+    /// When the backup began.
+    pub made_at: Timestamp,
+    /// The path or `s3://` URL of the archive.
+    pub place: String,
+    /// The ids of all master keys that the command held.
+    pub key_ids: Vec<String>,
+    /// False if a tenant's database could not be reached.
+    pub is_complete: bool,
+}
+
+impl DomainRow for BackupRecord {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self {
+            made_at: moment(row, "made_at")?,
+            place: row.try_get("place")?,
+            key_ids: row.try_get("key_ids")?,
+            is_complete: row.try_get("is_complete")?,
+        })
+    }
+}
+
+impl Database {
+    /// Adds a backup to the record, and removes those at the places in `deleted`.
+    pub async fn record_backup(&self, record: &BackupRecord, deleted: &[String]) -> Result<(), StoreError> {
+        self.run("backups.record", async |connection| {
+            sqlx::query(INSERT)
+                .bind(to_db(record.made_at))
+                .bind(record.place.as_str())
+                .bind(record.key_ids.as_slice())
+                .bind(record.is_complete)
+                .execute(&mut *connection)
+                .await?;
+            sqlx::query(DELETE).bind(deleted).execute(connection).await.map(drop)
+        })
+        .await
+    }
+
+    /// The newest comes first.
+    pub async fn backups(&self) -> Result<Vec<BackupRecord>, StoreError> {
+        self.run("backups.list", async |connection| {
+            sqlx::query(ALL).try_map(read_row::<BackupRecord>).fetch_all(connection).await
+        })
+        .await
+    }
+
+    /// When the last complete backup began.
+    pub async fn last_backup(&self) -> Result<Option<Timestamp>, StoreError> {
+        self.run("backups.last", async |connection| {
+            optional_moment(&sqlx::query(LAST).fetch_one(connection).await?, "made_at")
+        })
+        .await
+    }
+}
