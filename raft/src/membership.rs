@@ -11,6 +11,7 @@
 mod admission;
 pub(crate) mod format_age;
 pub(crate) mod format_raise;
+mod master_key_change;
 mod node_list;
 mod operator_checks;
 mod pending_changes;

@@ -18,6 +18,7 @@ ONLY_IN_ALL=(
   cluster::mixed_releases::
   # Faults that take long, or need strace or loop mounts.
   cluster::crash_points:: cluster::dead_database:: cluster::killed_commands:: cluster::snapshot_transfer::
+  cluster::master_keys::both_
   cluster::stalled_disks:: cluster::syncs:: failed_write:: node_snapshots:: power_cut:: syscalls::
 )
 

@@ -12,6 +12,7 @@ use super::api::ApiClient;
 use super::connection::ApiConnection;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
+use super::reseal::ResealSecrets;
 use super::terminal::{cell, pairs, table};
 
 #[derive(Debug, Subcommand)]
@@ -49,6 +50,15 @@ pub enum KeysCommand {
     #[command(after_long_help = "Examples:
   hellojohn keys retire-due --retire-after 168h")]
     RetireDue(RetireDue),
+    /// Encrypt all stored secrets with new master keys
+    ///
+    /// Every node must run with the new keys as SIGNING_MASTER_KEY and SECRETBOX_MASTER_KEY, and with the old keys as
+    /// SECONDARY_SIGNING_MASTER_KEY and SECONDARY_SECRETBOX_MASTER_KEY. See docs/master-keys.md for the steps.
+    ///
+    /// The command covers the control plane and all user databases. If it is interrupted, run it again.
+    #[command(after_long_help = "Examples:
+  hellojohn keys reseal")]
+    Reseal(ResealSecrets),
 }
 
 #[derive(Debug, Args)]
@@ -143,6 +153,7 @@ impl KeysCommand {
                 let api = connection.authorised(context).await?;
                 list(&api, tenant.as_ref(), context).await
             }
+            KeysCommand::Reseal(reseal) => reseal.run(context).await,
             KeysCommand::RetireDue(RetireDue { keys, .. }) => {
                 let api = keys.connection.authorised(context).await?;
                 context

@@ -25,6 +25,7 @@ mod login_file;
 pub mod man;
 pub mod migrate;
 pub mod new;
+pub mod reseal;
 pub mod seed;
 pub mod serve;
 pub mod terminal;

@@ -6,6 +6,7 @@
 mod control_plane;
 pub mod host_tenant;
 pub mod offline;
+mod resealing;
 mod sealing;
 
 pub use control_plane::{AppliedWrite, ControlPlane, WriteOrigin};

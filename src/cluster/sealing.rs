@@ -25,9 +25,9 @@ pub enum SealFailure {
 /// The master keys, and the random source for new secrets.
 #[derive(Debug, Clone)]
 pub struct Sealing {
-    signing: Arc<Sealer>,
-    secretbox: Arc<Sealer>,
-    rng: Arc<dyn Rng>,
+    pub(crate) signing: Arc<Sealer>,
+    pub(crate) secretbox: Arc<Sealer>,
+    pub(crate) rng: Arc<dyn Rng>,
 }
 
 const DSN_FIELD: &str = "dsn";
@@ -194,7 +194,7 @@ impl Sealing {
 }
 
 /// Purpose and field of the associated data of a secret.
-fn purpose_and_field(which: SecretField<'_>) -> (Purpose, &str) {
+pub(crate) fn purpose_and_field(which: SecretField<'_>) -> (Purpose, &str) {
     match which {
         SecretField::UserStoreDsn => (Purpose::UserStoreDsn, DSN_FIELD),
         SecretField::SmtpPassword => (Purpose::SmtpPassword, "password"),

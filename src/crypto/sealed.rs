@@ -29,6 +29,7 @@ use super::aead::{self, CipherFailure};
 use super::secret::SecretBytes;
 
 mod mfa;
+mod reseal;
 
 const PREFIX: &str = "GCMV1";
 const AAD_DOMAIN: &[u8] = b"hellojohn/GCMV1";
@@ -42,10 +43,14 @@ pub const SECRETBOX_MASTER_KEY_BYTES: usize = 32;
 pub const MAX_PLAINTEXT_BYTES: usize = 8 * 1024;
 
 /// What a sealed value is for; part of the associated data.
+///
+/// `keys reseal` must reach every value that is stored; see docs/contributing.md, "Store a secret".
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Purpose {
     /// Private half of a signing key; the field is its kid.
     SigningKey,
+    /// The key that hashed recovery codes under a former master key; the field is the id of that master key.
+    RecoveryCodeKey,
     /// DSN of a tenant's own user store.
     UserStoreDsn,
     /// Password of a tenant's mail server.
@@ -77,6 +82,7 @@ impl Purpose {
     fn as_str(self) -> &'static str {
         match self {
             Purpose::SigningKey => "signing-key",
+            Purpose::RecoveryCodeKey => "recovery-code-key",
             Purpose::UserStoreDsn => "user-store-dsn",
             Purpose::SmtpPassword => "smtp-password",
             Purpose::ProviderSecret => "provider-secret",
@@ -180,6 +186,8 @@ pub struct Sealer {
     cipher: Aes256Gcm,
     fingerprint: String,
     setting: &'static str,
+    /// The key of recovery codes, which must outlive this master key.
+    recovery_key: Zeroizing<[u8; 32]>,
     secondary: Option<Box<Sealer>>,
 }
 
@@ -209,7 +217,8 @@ impl Sealer {
         let key = aead::derive(master_key, format!("hellojohn/GCMV1/{domain}/key").as_bytes())?;
         let print = aead::derive(master_key, format!("hellojohn/GCMV1/{domain}/fingerprint").as_bytes())?;
         let fingerprint = print.iter().map(|byte| format!("{byte:02x}")).collect();
-        Ok(Self { cipher: aead::cipher(&key), fingerprint, setting, secondary: None })
+        let recovery_key = aead::derive(master_key, super::subject_key::LABEL)?;
+        Ok(Self { cipher: aead::cipher(&key), fingerprint, setting, recovery_key, secondary: None })
     }
 
     /// Also opens what `secondary` sealed. The same key twice counts as one.

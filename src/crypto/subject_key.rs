@@ -13,7 +13,7 @@ use sha2::Sha256;
 use super::CipherFailure;
 use super::master_keys::{DerivedKeys, MasterKeys};
 
-const LABEL: &[u8] = b"hellojohn/counter-subject/v1";
+pub(crate) const LABEL: &[u8] = b"hellojohn/counter-subject/v1";
 
 /// A pseudonym.
 pub type SubjectKey = [u8; 16];
@@ -32,6 +32,11 @@ impl SubjectHasher {
             Hmac::<Sha256>::new_from_slice(key).map_err(|_| CipherFailure)
         })
         .map(Self)
+    }
+
+    /// Uses a key that was derived before.
+    pub(crate) fn of_derived_key(key: &[u8]) -> Option<Self> {
+        Some(Self(DerivedKeys { primary: Hmac::<Sha256>::new_from_slice(key).ok()?, secondary: None }))
     }
 
     /// The pseudonym of a subject with these parts. `("ab", "c")` and `("a", "bc")` differ.

@@ -227,6 +227,8 @@ codes! {
     ClusterNotFormed = "cluster_not_formed", 4005, 503, 503 "temporarily_unavailable", "The cluster has not formed yet";
     /// The members cannot be changed now. The detail says what is missing.
     MemberNotReady = "member_not_ready", 4006, 409, 400 "invalid_request", "The members cannot be changed like this now";
+    /// The master keys of the nodes do not allow a reseal. The detail says what is missing.
+    MasterKeysNotReady = "master_keys_not_ready", 4030, 409, 400 "invalid_request", "The secrets cannot be encrypted again now";
     /// The member leads the cluster and must hand over before it is removed.
     MemberLeads = "member_leads", 4007, 409, 400 "invalid_request", "The member leads the cluster";
     /// Without the member the cluster would have no voter, or no quorum.

@@ -8,12 +8,11 @@ use uuid::Uuid;
 
 use crate::documents::{ClientPatch, KeySet, NewClientSecret, NewKey, Scope, TenantPatch};
 use crate::state::Formation;
-use crate::{ClientId, Kid, Slug};
+use crate::{ClientId, FinishedReseal, Kid, ResealedValue, Slug};
 
 /// An intent to change the control plane.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
-#[expect(clippy::large_enum_variant, reason = "commands are few and short-lived")]
 pub enum Command {
     /// The first entry of a cluster: its id and the Raft ids of its founders.
     FormCluster {
@@ -156,6 +155,16 @@ pub enum Command {
         /// The keys.
         keys: Vec<KeyRef>,
     },
+    /// Replaces secrets by the same ones under another master key. Skips those that have changed in the meantime.
+    Reseal {
+        /// The secrets.
+        values: Vec<ResealedValue>,
+    },
+    /// Notes that no stored secret needs the former master keys any more.
+    FinishReseal {
+        /// The master keys from now on.
+        reseal: FinishedReseal,
+    },
 }
 
 /// A key in a set.
@@ -202,6 +211,8 @@ impl Command {
             Command::RotateKeys { .. } => "keys.rotate",
             Command::ActivateKey { .. } => "keys.activate",
             Command::RetireKeys { .. } => "keys.retire",
+            Command::Reseal { .. } => "keys.reseal",
+            Command::FinishReseal { .. } => "keys.reseal.finish",
         }
     }
 
@@ -228,6 +239,8 @@ impl Command {
             | Command::RaiseFormat { .. }
             | Command::TrimAudit { .. }
             | Command::EnsureGlobalKeys { .. }
+            | Command::Reseal { .. }
+            | Command::FinishReseal { .. }
             | Command::RetireKeys { .. } => None,
         }
     }
@@ -253,6 +266,8 @@ impl Command {
             | Command::DeleteTenant { .. }
             | Command::PutScopes { .. }
             | Command::EnsureGlobalKeys { .. }
+            | Command::Reseal { .. }
+            | Command::FinishReseal { .. }
             | Command::RetireKeys { .. } => None,
         }
     }

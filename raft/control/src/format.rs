@@ -68,6 +68,7 @@ impl Command {
                 let grants = patch.grant_types.as_set().into_iter().flatten();
                 grants.map(GrantType::patch_format).fold(Client::patch_format(patch), u16::max)
             }
+            Command::Reseal { .. } | Command::FinishReseal { .. } => ACCESS_FORMAT,
             Command::PutTenant { patch, .. } => Tenant::patch_format(patch),
             Command::PutScopes { scopes, .. } => {
                 scopes.iter().map(Scope::format).max().unwrap_or(FIRST_FORMAT)

@@ -109,6 +109,16 @@ impl RememberedRequests {
         }
     }
 
+    /// Lets `change` edit each request, except its id.
+    pub(crate) fn change_all(&mut self, mut change: impl FnMut(&mut RememberedRequest)) {
+        for (place, mut entry) in self.entries.clone() {
+            self.bytes = self.bytes.saturating_sub(size(&entry));
+            change(Arc::make_mut(&mut entry));
+            self.bytes = self.bytes.saturating_add(size(&entry));
+            self.entries.insert(place, entry);
+        }
+    }
+
     fn forget(&mut self, place: u64) {
         if let Some(entry) = self.entries.remove(&place) {
             self.bytes = self.bytes.saturating_sub(size(&entry));

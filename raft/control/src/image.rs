@@ -13,6 +13,7 @@ use crate::documents::{Client, ScopeCatalogue, SigningKey, Tenant};
 use crate::format::{FORMAT, is_known};
 use crate::idempotency::{self, RememberedRequests};
 use crate::keyring::KeyRing;
+use crate::master_keys::FinishedReseal;
 use crate::state::{Formation, GlobalKeys, ReplicatedState, TenantEntry};
 use crate::view::Issuer;
 
@@ -38,6 +39,9 @@ pub struct Image {
     /// The records of control-plane writes.
     #[serde(default, skip_serializing_if = "AuditImage::is_empty")]
     pub audit: AuditImage,
+    /// The last change of the master keys.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reseal: Option<Arc<FinishedReseal>>,
 }
 
 /// A tenant with its clients, scopes and keys.
@@ -83,8 +87,16 @@ impl Image {
     }
 
     pub(crate) fn of(state: &ReplicatedState) -> Self {
-        let ReplicatedState { formation, global, tenants, hosts: _, deleted_revisions, requests, audit } =
-            state;
+        let ReplicatedState {
+            formation,
+            global,
+            tenants,
+            hosts: _,
+            deleted_revisions,
+            requests,
+            audit,
+            reseal,
+        } = state;
         Self {
             v: state.format(),
             formation: formation.clone(),
@@ -110,13 +122,23 @@ impl Image {
             revision_floor: deleted_revisions.floor(),
             idempotency: requests.entries().cloned().collect(),
             audit: audit.image(),
+            reseal: reseal.clone(),
         }
     }
 
     /// The state, with what readers get rendered for that issuer.
     pub(crate) fn into_state(self, issuer: &Issuer) -> Result<ReplicatedState, ImageError> {
-        let Image { v, formation, global_keys, tenants, tombstones, revision_floor, idempotency, audit } =
-            self;
+        let Image {
+            v,
+            formation,
+            global_keys,
+            tenants,
+            tombstones,
+            revision_floor,
+            idempotency,
+            audit,
+            reseal,
+        } = self;
         let found = formation.as_deref().map_or(v, |formation| formation.format.max(v));
         if !(is_known(v) && is_known(found)) {
             return Err(ImageError::UnknownVersion { found });
@@ -130,6 +152,7 @@ impl Image {
             requests: RememberedRequests::new(idempotency)
                 .ok_or_else(|| ImageError::Duplicate("an idempotency key".to_owned()))?,
             audit: AuditQueue::new(audit)?,
+            reseal,
         };
         for TenantImage { tenant, clients, scopes, keys } in tenants {
             let slug = tenant.slug.clone();

@@ -75,6 +75,8 @@ pub enum Outcome {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         secret: Option<Sealed>,
     },
+    /// The secrets are sealed as asked.
+    Resealed,
     /// The keys are as asked.
     Keys {
         /// The key that the command was about, where it was about one.

@@ -34,6 +34,11 @@ impl Sealed {
         }
     }
 
+    /// Stands for a secret that is set, where nothing opens it.
+    pub(crate) fn erased() -> Self {
+        Self("GCMV1:erased:0".into())
+    }
+
     /// The id of the master key that sealed it.
     pub fn key_id(&self) -> &str {
         self.0.split(':').nth(1).unwrap_or_default()

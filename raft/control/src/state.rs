@@ -16,7 +16,7 @@ use crate::format::APPLICATIONS_FORMAT;
 use crate::idempotency::RememberedRequests;
 use crate::keyring::KeyRing;
 use crate::view::Issuer;
-use crate::{ClientId, Slug, discovery};
+use crate::{ClientId, FinishedReseal, Slug, discovery};
 
 /// The cluster: its id, members and format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -223,6 +223,8 @@ pub struct ReplicatedState {
     pub(crate) requests: RememberedRequests,
     /// The records of control-plane writes.
     pub(crate) audit: AuditQueue,
+    /// The last change of the master keys.
+    pub(crate) reseal: Option<Arc<FinishedReseal>>,
 }
 
 impl ReplicatedState {
@@ -245,6 +247,7 @@ impl ReplicatedState {
             deleted_revisions: DeletedRevisions::default(),
             requests: RememberedRequests::default(),
             audit: AuditQueue::default(),
+            reseal: None,
         }
     }
 

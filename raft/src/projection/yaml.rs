@@ -39,12 +39,13 @@ pub(super) fn is_earlier(document: &ProjectedDocument, bytes: &[u8]) -> bool {
         }
         ProjectedDocument::Client(_, now) => canonical::<Client>(bytes)
             .is_some_and(|then| then.client_id == now.client_id && then.revision < now.revision),
-        // A key has no revision. Only its state and dates change.
+        // A key has no revision. Only its state, its dates and its master key change.
         ProjectedDocument::Key(_, now) => canonical::<SigningKey>(bytes).is_some_and(|then| {
             then.kid == now.kid
                 && then.alg == now.alg
                 && then.public_jwk == now.public_jwk
-                && then.private_key == now.private_key
+                && (then.private_key == now.private_key
+                    || then.private_key.key_id() != now.private_key.key_id())
                 && then.created_at == now.created_at
         }),
     }

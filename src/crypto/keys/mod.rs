@@ -82,6 +82,7 @@ pub(super) fn open_key(
     }
 }
 
-fn sealed_field<'a>(tenant: Option<&'a Slug>, kid: &'a Kid) -> Aad<'a> {
+/// What the private half of a signing key is sealed for.
+pub fn sealed_field<'a>(tenant: Option<&'a Slug>, kid: &'a Kid) -> Aad<'a> {
     Aad { purpose: Purpose::SigningKey, tenant, field: kid.as_str() }
 }

@@ -334,6 +334,8 @@ impl CatalogueService {
             (Some(sealed), Some(asked)) if context.was_replayed() => {
                 Some(self.sealing.open_answer(slug, &asked.key, sealed).map_err(Error::internal)?)
             }
+            // A reseal has erased the secret of the first answer, and the client did not take the new one.
+            (None, _) if written.replayed => None,
             _ => secret.shown,
         };
         Ok(StoredClient { client, created, secret, index: written.index })

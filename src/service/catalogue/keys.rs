@@ -205,6 +205,10 @@ impl CatalogueService {
             return Ok(());
         }
         if !self.sealing.secondary_ids().is_empty() {
+            // Until then the disk names the former keys, so the node does not start without them.
+            if self.sealing.is_resealed(&self.plane.view()) {
+                self.plane.node().record_new_master_keys().await.map_err(Error::internal)?;
+            }
             return Ok(());
         }
         if !self.sealing.sealed_all_of(&self.plane.view()) {

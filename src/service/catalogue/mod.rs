@@ -23,6 +23,7 @@ mod pasted_settings;
 mod picture_cleanup;
 mod public_url;
 mod removed_sources;
+mod reseal;
 mod revert;
 mod saml_settings;
 mod scopes;
@@ -48,6 +49,7 @@ use hellojohn_control::{Command, Idempotency, Outcome, Sealed, Slug, TenantEntry
 pub use keys::{ActivationTime, FinishedRotation, RotationOptions};
 pub use last_backup::LastBackup;
 pub use members::MemberChange;
+pub use reseal::{OlderBackup, ResealRequest, ResealStep};
 pub use revert::RevertObstacle;
 pub use tenants::TenantInput;
 pub use token_revocation::{DeletedDocument, TokenCleanup};

@@ -56,7 +56,12 @@ impl SecondFactor for RecoveryCodeKind {
     ) -> Result<Option<FactorVerdict>> {
         let FactorAccount { parts, work, tenant, user, .. } = account;
         let SecondFactorProof::Recovery(code) = proof else { return Ok(None) };
-        let hashes = code.hashes(&parts.keyed, &tenant.slug, user.id);
+        let mut hashes = code.hashes(&parts.keyed, &tenant.slug, user.id);
+        if let Some(reseal) = parts.plane.view().finished_reseal() {
+            let former = parts.sealer.open_recovery_keys(&reseal.recovery_keys);
+            hashes.extend(former.iter().map(|keyed| code.hash(keyed, &tenant.slug, user.id)));
+            hashes.dedup();
+        }
         for hash in hashes {
             if work.recovery_codes().use_up(user.id, &hash).await? {
                 return Ok(Some(Ok(())));

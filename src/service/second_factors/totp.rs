@@ -117,6 +117,11 @@ impl TotpKind {
             work.totp().count_wrong(user.id, enrolment.id).await?;
             return Ok(Err("wrong_code"));
         };
-        Ok(Ok((enrolment, step)))
+        // A copy could bring a former master key into a row that a running reseal has passed.
+        let secret = parts
+            .sealer
+            .seal_totp(parts.rng.as_ref(), &tenant.slug, user.id, &secret)
+            .map_err(Error::internal)?;
+        Ok(Ok((TotpEnrolment { secret, ..enrolment }, step)))
     }
 }

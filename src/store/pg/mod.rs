@@ -45,6 +45,7 @@ mod rows;
 pub mod saml;
 pub mod scan;
 pub mod scim;
+pub mod sealed_columns;
 pub mod sent_codes;
 pub mod sessions;
 mod single_statement;

@@ -32,6 +32,7 @@ const REFUSED: [(&str, &str); 25] = [
     ("getChange", "change_not_found"),
     ("changeGroupMembers", "user_not_found"),
     ("revertChange", "change_not_found"),
+    ("resealSecrets", "master_keys_not_ready"),
     ("stepDown", "no_successor"),
     ("addMember", "member_not_ready"),
     ("promoteMember", "member_not_found"),

@@ -21,6 +21,7 @@ mod killed_commands;
 mod leadership;
 mod linearizable;
 mod lost_disks;
+mod master_keys;
 mod members;
 mod migrate_command;
 mod mixed_releases;

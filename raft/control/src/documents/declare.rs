@@ -305,6 +305,24 @@ macro_rules! object {
                 })
             }
 
+            fn find_secrets<'a>(
+                &'a self,
+                (): (),
+                name: &'a str,
+                found: &mut impl Extend<($crate::documents::SecretField<'a>, &'a $crate::Sealed)>,
+            ) {
+                $( <$ty as $crate::documents::value::MemberValue>::find_secrets(
+                    &self.$field,
+                    $crate::documents::declare::document!(@or_unit $($rule)?),
+                    name,
+                    found,
+                ); )*
+            }
+
+            fn change_secrets(&mut self, f: &mut impl FnMut(&mut $crate::Sealed)) {
+                $( <$ty as $crate::documents::value::MemberValue>::change_secrets(&mut self.$field, f); )*
+            }
+
             fn patch_format(patch: &$patch) -> u16 {
                 Self::patch_format(patch)
             }

@@ -63,11 +63,3 @@ object! {
         scope: Option<String> [TextRule::Short("https://outlook.office365.com/.default")] = None;
     }
 }
-
-impl TenantSmtp {
-    pub(super) fn secrets(&self) -> impl Iterator<Item = &Sealed> {
-        let of_oauth =
-            self.oauth.iter().flat_map(|oauth| oauth.client_secret.iter().chain(&oauth.refresh_token));
-        self.password.iter().chain(of_oauth)
-    }
-}

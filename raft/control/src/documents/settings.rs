@@ -193,24 +193,14 @@ object! {
 impl TenantSettings {
     /// All secrets in it, which are sealed with `SECRETBOX_MASTER_KEY`.
     pub fn secrets(&self) -> impl Iterator<Item = &Sealed> {
-        let dsn = self.user_store.as_ref().and_then(|store| store.dsn.as_ref());
-        let smtp = self.smtp.iter().flat_map(TenantSmtp::secrets);
-        let social = self.social_providers.values().filter_map(|provider| provider.client_secret.as_ref());
-        let sms = self.sms.iter().flat_map(|sms| &sms.secret);
-        let directories = self.directories.values().flat_map(|directory| &directory.bind_password);
-        let scim = self.scim_sources.values().flat_map(|source| &source.token);
-        let webhooks = self.webhooks.values().flat_map(Webhook::secrets).map(|(_, secret)| secret);
-        let saml = self.saml.iter().flat_map(|saml| saml.keys.values()).flat_map(|key| &key.private_key);
-        let links = self.setup_links.values().flat_map(|link| &link.token);
-        dsn.into_iter()
-            .chain(smtp)
-            .chain(social)
-            .chain(sms)
-            .chain(directories)
-            .chain(scim)
-            .chain(webhooks)
-            .chain(saml)
-            .chain(links)
+        self.secrets_with_fields().into_iter().map(|(_, secret)| secret)
+    }
+
+    /// The same, each with its field. The list follows from the declarations, so it cannot miss a new secret.
+    pub fn secrets_with_fields(&self) -> Vec<(SecretField<'_>, &Sealed)> {
+        let mut found = Vec::new();
+        super::MemberValue::find_secrets(self, (), "", &mut found);
+        found
     }
 
     /// The budgets that are set, or the defaults.

@@ -42,6 +42,18 @@ pub trait MemberValue: Clone + PartialEq {
         f: &mut impl FnMut(SecretField<'_>, S) -> Result<T, E>,
     ) -> Result<Self::Patch<T>, E>;
 
+    /// Adds the secrets in the value to `found`. `name` is as in [`Self::map_secrets`].
+    fn find_secrets<'a>(
+        &'a self,
+        _rule: Self::Rule,
+        _name: &'a str,
+        _found: &mut impl Extend<(SecretField<'a>, &'a Sealed)>,
+    ) {
+    }
+
+    /// Lets `f` change each secret in the value.
+    fn change_secrets(&mut self, _f: &mut impl FnMut(&mut Sealed)) {}
+
     /// The lowest format that can carry the patch.
     fn patch_format(_patch: &Self::Patch<Sealed>) -> u16 {
         FIRST_FORMAT
@@ -284,6 +296,23 @@ impl<T: MemberValue> MemberValue for Option<T> {
         T::map_secrets(patch, rule, name, f)
     }
 
+    fn find_secrets<'a>(
+        &'a self,
+        rule: T::Rule,
+        name: &'a str,
+        found: &mut impl Extend<(SecretField<'a>, &'a Sealed)>,
+    ) {
+        if let Some(value) = self {
+            value.find_secrets(rule, name, found);
+        }
+    }
+
+    fn change_secrets(&mut self, f: &mut impl FnMut(&mut Sealed)) {
+        if let Some(value) = self {
+            value.change_secrets(f);
+        }
+    }
+
     fn patch_format(patch: &Self::Patch<Sealed>) -> u16 {
         T::patch_format(patch)
     }
@@ -344,6 +373,23 @@ impl<T: MemberValue> MemberValue for BTreeMap<String, T> {
         patch.into_iter().map(map).collect()
     }
 
+    fn find_secrets<'a>(
+        &'a self,
+        rule: T::Rule,
+        _: &'a str,
+        found: &mut impl Extend<(SecretField<'a>, &'a Sealed)>,
+    ) {
+        for (name, value) in self {
+            value.find_secrets(rule.clone(), name, found);
+        }
+    }
+
+    fn change_secrets(&mut self, f: &mut impl FnMut(&mut Sealed)) {
+        for value in self.values_mut() {
+            value.change_secrets(f);
+        }
+    }
+
     fn patch_format(patch: &Self::Patch<Sealed>) -> u16 {
         patch.values().filter_map(Patch::as_set).map(T::patch_format).max().unwrap_or(FIRST_FORMAT)
     }
@@ -393,6 +439,19 @@ impl MemberValue for Sealed {
         f: &mut impl FnMut(SecretField<'_>, S) -> Result<T, E>,
     ) -> Result<T, E> {
         f(which(name), patch)
+    }
+
+    fn find_secrets<'a>(
+        &'a self,
+        (which, _): Self::Rule,
+        name: &'a str,
+        found: &mut impl Extend<(SecretField<'a>, &'a Sealed)>,
+    ) {
+        found.extend([(which(name), self)]);
+    }
+
+    fn change_secrets(&mut self, f: &mut impl FnMut(&mut Sealed)) {
+        f(self);
     }
 
     fn check(&self, _: Self::Rule, _: &str, _: &mut DocumentErrors) {}

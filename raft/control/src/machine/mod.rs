@@ -3,6 +3,7 @@
 mod clients;
 mod cluster;
 mod keys;
+mod reseal;
 mod tenants;
 mod workloads;
 
@@ -168,6 +169,8 @@ impl Machine {
             }
             Command::ActivateKey { set, kid } => self.activate_key(set, kid, at),
             Command::RetireKeys { keys } => self.retire_keys(keys, at),
+            Command::Reseal { values } => self.reseal(values, at),
+            Command::FinishReseal { reseal } => Ok(self.finish_reseal(reseal)),
         }
     }
 

@@ -10,6 +10,7 @@ mod key_rotation;
 mod keys;
 mod oidc;
 mod preconditions;
+mod reseal;
 mod scopes;
 mod support;
 mod tenants;

@@ -43,6 +43,8 @@ goldens! {
     RemoveMember in "15-remove_member.json",
     RaiseFormat in "17-raise_format.json",
     TrimAudit in "18-trim_audit.json",
+    Reseal in "28-reseal.json",
+    FinishReseal in "28-reseal.json",
 }
 
 fn pretty(value: &impl serde::Serialize) -> String {

@@ -20,6 +20,7 @@ mod keys;
 mod next_format;
 mod ping;
 pub mod rbac;
+mod reseal;
 mod scopes;
 pub(crate) mod shown;
 mod snapshot;
@@ -88,6 +89,7 @@ pub fn surface() -> Surface<AppState> {
         .route(Post, "/v1/admin/cluster/members", Control, Admin, cluster::add)
         .route(Post, "/v1/admin/cluster/members/{id}/promote", Control, Admin, cluster::promote)
         .route(Delete, "/v1/admin/cluster/members/{id}", Control, Admin, cluster::remove)
+        .route(Post, "/v1/admin/keys/reseal", Control, Admin, reseal::step)
         .route(Post, "/v1/admin/cluster/format/raise", Control, Admin, cluster::raise_format)
         .route(Post, "/v1/admin/cluster/step-down", Control, Admin, cluster::step_down)
         .route(Post, "/v1/admin/cluster/snapshot", User, Admin, snapshot::save)

@@ -11,6 +11,34 @@ paths:
       responses:
         200: {$ref: '#/components/responses/Keys'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/keys/reseal:
+    post:
+      operationId: resealSecrets
+      summary: Encrypt the stored secrets with the primary master keys
+      tags: [keys]
+      description: >-
+        One request works for about a second. Repeat it with `next_cursor` as `cursor`, until that is `null`. Every request can be
+        repeated. All cluster members must run with the same primary master keys, and the leader needs the former keys as secondary keys.
+      security: [{administrator: []}]
+      x-gated: true
+      x-codes: [master_keys_not_ready, upgrade_pending, tenant_db_error]
+      parameters:
+        - {$ref: '#/components/parameters/LeaderRedirect'}
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ResealRequest'}
+      responses:
+        200:
+          description: What this request did.
+          headers:
+            X-Applied-Index: {$ref: '#/components/headers/AppliedIndex'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ResealStep'}
+        307: {$ref: '#/components/responses/ToLeader'}
+        409: {$ref: '#/components/responses/Conflict'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/keys/rotate:
     post:
       operationId: rotateGlobalKeys
@@ -89,6 +117,28 @@ components:
         application/json:
           schema: {$ref: '#/components/schemas/RotatedKey'}
   schemas:
+    ResealRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        cursor: {type: string, example: WyJhIl0, description: The `next_cursor` of the previous response.}
+        skip_unreadable: {type: boolean, default: false, description: Whether to leave values that no master key decrypts.}
+    ResealStep:
+      type: object
+      required: [resealed, unreadable, next_cursor, backups]
+      properties:
+        resealed: {type: integer, minimum: 0, description: The number of values that were encrypted again.}
+        unreadable: {type: integer, minimum: 0, description: The number of values that were left.}
+        next_cursor: {type: [string, 'null'], description: '`null` when the reseal is finished.'}
+        backups:
+          type: array
+          description: In the last response, the recorded backups that need a secondary key.
+          items:
+            type: object
+            required: [made_at, place]
+            properties:
+              made_at: {type: string, format: date-time}
+              place: {type: string}
     KeyState:
       enum: [next, active, retiring, retired]
       description: '`next`: published, not yet used for signing. `retiring`: still published. `retired`: no longer published.'

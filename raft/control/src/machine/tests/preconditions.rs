@@ -113,6 +113,8 @@ fn commands_on_client() -> impl Iterator<Item = Command> {
         | Command::EnsureGlobalKeys { .. }
         | Command::RotateKeys { .. }
         | Command::ActivateKey { .. }
+        | Command::Reseal { .. }
+        | Command::FinishReseal { .. }
         | Command::RetireKeys { .. } => false,
     })
 }
