@@ -82,8 +82,14 @@ pub struct HealthReport {
 }
 
 /// The state of the schema, set by the start-up task.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Schema(ArcSwapOption<String>);
+
+impl Default for Schema {
+    fn default() -> Self {
+        Self(ArcSwapOption::new(Some(Arc::new("its schema is being checked or migrated".to_owned()))))
+    }
+}
 
 impl Schema {
     /// Sets what is wrong with the schema; `None` when nothing is.
@@ -115,6 +121,7 @@ struct DatabaseCheck {
     at: Instant,
     database: Check,
     reason: Option<Outage>,
+    awaits_schema: bool,
     /// When the master key was last compared, and whose secrets were sealed with another one.
     secrets: Option<(Instant, Option<&'static str>)>,
 }
@@ -230,18 +237,22 @@ impl HealthService {
             return recent;
         }
         let before = self.0.looked.load_full().and_then(|looked| looked.secrets);
+        let awaits_schema = self.0.schema.0.load().is_some();
         let (database, reason) = self.database().await;
         let secrets = match before {
             Some((at, _)) if at.elapsed() < SECRETS_FRESH => before,
             _ => self.foreign_secrets(reason.is_none()).await.map(|whose| (Instant::now(), whose)).or(before),
         };
-        let looked = Arc::new(DatabaseCheck { at: Instant::now(), database, reason, secrets });
+        let looked = Arc::new(DatabaseCheck { at: Instant::now(), database, reason, awaits_schema, secrets });
         self.0.looked.store(Some(Arc::clone(&looked)));
         looked
     }
 
     fn recent(&self) -> Option<Arc<DatabaseCheck>> {
-        self.0.looked.load_full().filter(|looked| looked.at.elapsed() < DATABASE_FRESH)
+        let looked = self.0.looked.load_full().filter(|looked| looked.at.elapsed() < DATABASE_FRESH)?;
+        // A node is ready as soon as its schema is.
+        let is_outdated = looked.awaits_schema && self.0.schema.0.load().is_none();
+        (!is_outdated).then_some(looked)
     }
 
     async fn database(&self) -> (Check, Option<Outage>) {

@@ -264,7 +264,7 @@ fn build_services(
 ) -> Services {
     let config = config(choice);
     let templates = Templates::load(config.email.templates_dir.as_deref()).unwrap();
-    Services::new(ServiceInputs {
+    let services = Services::new(ServiceInputs {
         config: Arc::new(config),
         plane: plane.clone(),
         pools,
@@ -279,7 +279,10 @@ fn build_services(
         rng: Arc::new(OsRng),
         process: &process_handles(),
     })
-    .unwrap()
+    .unwrap();
+    // Only a process has the task that checks it.
+    services.schema.set(None);
+    services
 }
 
 fn router_of(services: &Services) -> Router {

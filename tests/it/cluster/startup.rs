@@ -139,6 +139,21 @@ async fn ready_says(node: &SingleNode, process: &NodeProcess, status: u16, part:
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_is_not_ready_while_it_migrates() {
+    let db = TestDb::empty().await;
+    let mut other_run = db.connection().await;
+    sqlx::migrate::Migrate::lock(&mut other_run).await.unwrap();
+    let node = SingleNode::new().with("STORAGE_DSN", &db.dsn()).with("FLAGS_MIGRATE", "1");
+    let process = node.start();
+    // With its keys, the node lacks only the schema.
+    ready_says(&node, &process, 503, r#""keystore":"ok""#).await;
+    ready_says(&node, &process, 503, "db_unavailable").await;
+    sqlx::migrate::Migrate::unlock(&mut other_run).await.unwrap();
+    ready_says(&node, &process, 200, "ready").await;
+    assert_eq!(db.database().migration_state().await.unwrap(), hellojohn_store::MigrationState::Current);
+}
+
 async fn until_there(file: &std::path::Path, process: &NodeProcess) {
     let deadline = std::time::Instant::now() + PATIENCE;
     while !file.exists() {

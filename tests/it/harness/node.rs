@@ -168,6 +168,8 @@ impl TestNode {
         let process = process_handles();
         let stop = process.stop.clone();
         let assembled = assemble(Arc::new(config(root.path(), extra)), &process).await.unwrap();
+        // Only a process has the task that checks it.
+        assembled.services.schema.set(None);
         let gate = Arc::new(assembled.services.state.catalogue.clone());
         let router = router(&assembled, gate);
         let node = Self { assembled, stop, router, _root: root };
