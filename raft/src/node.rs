@@ -277,6 +277,7 @@ impl Node {
             },
             certificate_ends: self.certificate_ends(),
             caught_up: false,
+            awaits_comparison: false,
             is_outvoted: difference.is_some_and(|difference| difference.is_outvoted),
             fs_degraded: projection.fs_degraded.clone(),
         };
@@ -335,6 +336,7 @@ impl Node {
             peers,
         };
         status.caught_up = running.is_ready();
+        status.awaits_comparison = self.shared.state_check.is_held();
     }
 
     fn peer_statuses(&self, matched: &BTreeMap<String, u64>) -> Vec<PeerStatus> {

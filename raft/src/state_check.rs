@@ -31,7 +31,9 @@ use crate::raft_instance::RaftInstance;
 use crate::status::name_of;
 use crate::types::{LogId, Metrics};
 
-/// Time until the first comparison, after a node has started to serve.
+/// Longest time for which a node with a used disk stays out of service to be compared.
+const HOLD: Duration = Duration::from_secs(5);
+/// Time until the next comparison, after a node has started to serve.
 const FIRST: Duration = Duration::from_secs(1);
 /// Time between two comparisons.
 const LOOK: Duration = Duration::from_secs(5);
@@ -93,6 +95,8 @@ pub(crate) struct StateCheck {
     difference: ArcSwapOption<StateDifference>,
     /// When and at which entry a leader's log last contradicted the applied entries.
     contradicted: Mutex<Option<(Instant, u64)>>,
+    /// Until when this node waits for its first comparison.
+    held_until: Mutex<Option<Instant>>,
     due: Notify,
 }
 
@@ -100,6 +104,28 @@ impl StateCheck {
     /// The difference to other members, if there is one.
     pub(crate) fn difference(&self) -> Option<Arc<StateDifference>> {
         self.difference.load_full()
+    }
+
+    /// Keeps this node out of service until its state is compared, at most for [`HOLD`].
+    pub(crate) fn hold(&self) {
+        *self.held_until.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now() + HOLD);
+        self.due.notify_one();
+    }
+
+    pub(crate) fn is_held(&self) -> bool {
+        self.held_until.lock().unwrap_or_else(PoisonError::into_inner).is_some_and(|end| Instant::now() < end)
+    }
+
+    fn release(&self) {
+        *self.held_until.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    }
+
+    /// Waits this long, or until a comparison is requested.
+    async fn rest(&self, longest: Duration) {
+        tokio::select! {
+            () = sleep(longest) => {}
+            () = self.due.notified() => {}
+        }
     }
 
     fn contradicted(&self) -> Option<u64> {
@@ -196,25 +222,31 @@ pub(crate) async fn compare_until_outvoted(node: &Node, running: &RaftInstance, 
     metrics::counter!(DIFFERENCES).increment(0);
     let mut comparison = StateComparison { shared: &node.shared, clients: HashMap::new() };
     while !running.is_ready() {
-        sleep(REST).await;
+        check.rest(REST).await;
     }
     check.forget();
+    let last_on_disk = running.metrics().last_log_index.unwrap_or(0);
     let mut rest = FIRST;
     loop {
-        tokio::select! {
-            () = sleep(rest) => {}
-            () = check.due.notified() => {}
+        let is_held = check.is_held();
+        if !is_held {
+            check.rest(rest).await;
         }
         let helps = renewed.is_none_or(|at| at.elapsed() >= AGAIN);
         if let Some(found) = comparison.compare(running, helps).await {
-            if found.difference.is_some() || found.is_same {
+            if found.difference.is_some() || found.same_at.is_some() {
                 check.conclude(found.difference);
             }
             if found.is_outvoted && helps {
                 give_up_leadership(node).await;
                 return;
             }
-            rest = LOOK.max(found.hashing * SHARE);
+            if !is_held {
+                rest = LOOK.max(found.hashing * SHARE);
+            } else if found.lacks_majority || found.same_at >= Some(last_on_disk) {
+                // An older state proves nothing about the last entries that this disk brought along.
+                check.release();
+            }
         }
         sleep(REST).await;
     }
@@ -232,8 +264,10 @@ async fn give_up_leadership(node: &Node) {
 /// The result of one comparison.
 struct ComparisonResult {
     difference: Option<StateDifference>,
-    /// Whether a majority of the voters has the same state as this node.
-    is_same: bool,
+    /// The index at which a majority of the voters has the same state as this node.
+    same_at: Option<u64>,
+    /// Whether too few voters of this release answer for a verdict on the state.
+    lacks_majority: bool,
     /// Whether a majority has another state.
     is_outvoted: bool,
     /// How long this node needed to hash its own state.
@@ -262,7 +296,11 @@ impl StateComparison<'_> {
 
         let own = self.shared.views.recent_states();
         let mut held = self.ask(&StateQuestion::default(), ANSWER).await;
+        // A silent member must not delay the next questions, too.
+        self.clients.retain(|id, _| held.contains_key(id));
         held.insert(metrics.id, describe(&own, &StateQuestion::default()).await);
+        let comparable =
+            held.iter().filter(|(id, said)| voters.contains(*id) && said.format == FORMAT).count();
         let mut verdicts = (StateVerdict::Unknown, StateVerdict::Unknown);
         let (mut question, mut hashing) = (StateQuestion::default(), Duration::ZERO);
         for next in questions(&held) {
@@ -289,7 +327,8 @@ impl StateComparison<'_> {
         let difference = explain(&metrics, &question, &verdicts, helps);
         Some(ComparisonResult {
             difference: difference.or_else(|| contradicted.map(contradiction)),
-            is_same: verdicts.1 == StateVerdict::Agrees,
+            same_at: question.state.filter(|_| verdicts.1 == StateVerdict::Agrees),
+            lacks_majority: comparable <= voters.len() / 2,
             is_outvoted: matches!(verdicts, (StateVerdict::Outvoted(_), _) | (_, StateVerdict::Outvoted(_))),
             hashing,
         })

@@ -109,6 +109,9 @@ pub struct NodeStatus {
     /// Whether the node has applied everything that its disk knew to be committed at the start.
     #[serde(skip)]
     pub caught_up: bool,
+    /// Whether the node waits for the first comparison of its state with that of the others.
+    #[serde(skip)]
+    pub awaits_comparison: bool,
     /// Whether a majority of the members contradicts this node's state.
     #[serde(skip)]
     pub is_outvoted: bool,

@@ -316,6 +316,9 @@ fn cluster_failures(cluster: &NodeStatus, view: &View) -> Vec<ReadinessFailure> 
     } else if !cluster.caught_up {
         let detail = "has not yet applied what was committed when it started".to_owned();
         failing.push(ReadinessFailure { code: "catching_up", detail });
+    } else if cluster.awaits_comparison {
+        let detail = "has not yet compared its state with that of the other nodes".to_owned();
+        failing.push(ReadinessFailure { code: "catching_up", detail });
     }
     if view.global_keys().is_empty() {
         let detail = "the leader has not made the global signing keys yet".to_owned();

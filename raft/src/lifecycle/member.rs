@@ -40,6 +40,13 @@ pub(super) async fn become_member(
         }
         ParticipationOrigin::Joiner { .. } => catch_up(shared, running, participation).await?,
     }
+    // Founders and joiners have just got their state from the cluster.
+    if matches!(
+        (&participation.how, &shared.settings.mode),
+        (ParticipationOrigin::Member, NodeMode::Embedded(_))
+    ) {
+        shared.state_check.hold();
+    }
     running.mark_ready();
     shared.become_member(participation.cluster_id, participation.raft_id).await?;
     shared.set_waiting_reason(None);

@@ -135,6 +135,22 @@ async fn a_node_whose_log_contradicts_the_leader_starts_over() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_with_another_state_does_not_serve_before_it_is_compared() {
+    let mut cluster = two_restored("n1").await;
+    let began = std::time::Instant::now();
+    cluster.start("n3").await;
+    let decided = |status: &NodeStatus| status.is_outvoted || (status.caught_up && !status.awaits_comparison);
+    let status = cluster.wait_for("n3", "a verdict or service", decided).await;
+    // On a stalled machine the peers miss their time to answer, or the node is repaired unobserved.
+    let has_given_up = began.elapsed() >= Duration::from_secs(2);
+    assert!(status.is_outvoted || has_given_up || cluster.tenants("n3").contains("new-b"), "{status:?}");
+    cluster
+        .wait_for("n3", "its repair", |status| is_whole(status) && cluster.tenants("n3").contains("new-b"))
+        .await;
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_with_another_state_hands_over_and_starts_over() {
     let mut cluster = two_restored("n1").await;
     // Without n2 there is no majority to decide, so there is time to make n3 the leader.

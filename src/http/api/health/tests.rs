@@ -48,6 +48,7 @@ fn status() -> NodeStatus {
         },
         certificate_ends: None,
         caught_up: true,
+        awaits_comparison: false,
         is_outvoted: false,
         fs_degraded: None,
     }
