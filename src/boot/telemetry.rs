@@ -7,8 +7,8 @@ use std::io::IsTerminal as _;
 
 use hellojohn_config::observability::LogLevel;
 use hellojohn_config::{LogFormat, ObservabilityConfig};
-use tracing::Subscriber;
-use tracing_subscriber::filter::LevelFilter;
+use tracing::{Metadata, Subscriber};
+use tracing_subscriber::filter::{FilterExt as _, LevelFilter, filter_fn};
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::registry::LookupSpan;
@@ -61,6 +61,11 @@ where
     let openraft = if quiet { "" } else { "openraft=warn," };
     let filter = EnvFilter::try_new(format!("{AUDIT}=info,{openraft}{}", with_crate_names(level)))
         .unwrap_or_else(|_| EnvFilter::new("info"));
+    let wants_retries = level.as_str().contains("openraft");
+    // Without a hint, the level of the other filter would no longer switch off events before they are built.
+    let retries = filter_fn(move |event| wants_retries || !is_raft_retry(event))
+        .with_max_level_hint(LevelFilter::TRACE);
+    let filter = filter.and(retries);
     let lines: Box<dyn Layer<Registry> + Send + Sync> = match format {
         LogFormat::Json => tracing_subscriber::fmt::layer()
             .json()
@@ -72,6 +77,18 @@ where
         LogFormat::Text => tracing_subscriber::fmt::layer().with_ansi(ansi).with_writer(writer).boxed(),
     };
     tracing_subscriber::registry().with(lines.with_filter(filter))
+}
+
+/// openraft logs each failed call to a peer. Our network logs when a peer's state changes.
+fn is_raft_retry(event: &Metadata<'_>) -> bool {
+    match event.target() {
+        "openraft::replication"
+        | "openraft::network::snapshot_transport"
+        | "openraft::engine::handler::replication_handler" => true,
+        // Votes and linearizable reads. The core's other errors, those of storage too, name no peer.
+        "openraft::core::raft_core" => event.fields().field("target").is_some(),
+        _ => false,
+    }
 }
 
 /// A filter of version 0.1 keeps its meaning. That version was one crate, so its targets began with `hellojohn::`.

@@ -28,6 +28,7 @@ mod expiry;
 mod frame;
 mod hedged_calls;
 mod hello;
+mod logged_reasons;
 mod metrics;
 pub mod raft_network;
 mod retry_timer;

@@ -156,8 +156,17 @@ impl PeerLink {
         Res: DeserializeOwned,
         E: Error + DeserializeOwned,
     {
-        if answer.is_ok() {
-            self.contacts.heard(self.connections.append.name());
+        let (peer, failures) = (self.connections.append.name(), &self.connections.failures);
+        if let Err(error) = &answer {
+            let reason = error.to_string();
+            if failures.note(&reason) {
+                tracing::warn!(peer, reason, "a peer is unavailable");
+            }
+        } else {
+            self.contacts.heard(peer);
+            if failures.clear() {
+                tracing::info!(peer, "a peer is available again");
+            }
         }
         let decoded = answer.and_then(|answer| {
             serde_json::from_slice::<Result<Res, RaftError<u64, E>>>(&answer)

@@ -13,6 +13,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::hello::LocalNode;
+use super::logged_reasons::LoggedReasons;
 use super::metrics::count_refused_connection;
 use super::rpc::PeerHandler;
 use super::session::{self, SessionShared};
@@ -106,6 +107,7 @@ impl PeerServer {
             handler,
             limits,
             admitted: Arc::new(Semaphore::new(limits.max_connections)),
+            refusals: LoggedReasons::default(),
             stop: stop.clone(),
         };
         let accepting = tokio::spawn(accept(listener, Arc::new(host), abort.clone()));

@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::frame::{Frame, FrameError, HELLO_LIMIT, MAX_FRAME, ReadTimes, Tag, read_frame, write_frame};
 use super::hello::{Hello, LocalNode, PeerRefusal};
+use super::logged_reasons::LoggedReasons;
 use super::metrics::count_refused_connection;
 use super::rpc::{PeerHandler, RpcFailure, RpcKind};
 use super::server::ServerLimits;
@@ -28,6 +29,7 @@ pub(super) struct SessionShared {
     pub(super) limits: ServerLimits,
     /// Limits the number of admitted peers. Connections that are not admitted yet do not count.
     pub(super) admitted: Arc<Semaphore>,
+    pub(super) refusals: LoggedReasons,
     pub(super) stop: CancellationToken,
 }
 
@@ -55,7 +57,11 @@ pub(super) async fn serve(host: Arc<SessionShared>, tcp: TcpStream, handshaking:
         }
         Ok(Err(reason)) => {
             count_refused_connection("handshake");
-            tracing::warn!(from, reason, "peer connection refused");
+            if host.refusals.note(&reason) {
+                tracing::warn!(from, reason, "peer connection refused");
+            } else {
+                tracing::debug!(from, reason, "peer connection refused");
+            }
             return;
         }
         Err(_elapsed) => {

@@ -10,6 +10,7 @@ mod blacklist;
 mod certificates;
 mod crash_points;
 mod dead_database;
+mod dead_peer;
 mod files;
 mod follower_writes;
 mod forward;

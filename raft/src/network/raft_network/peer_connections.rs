@@ -7,6 +7,7 @@ use tokio::sync::watch;
 
 use super::super::client::PeerClient;
 use super::super::hedged_calls::HedgedClient;
+use super::super::logged_reasons::LoggedReasons;
 use super::early_append::FollowerProgress;
 
 /// The connections to one peer. Each kind of request has its own, so that a snapshot chunk never delays a
@@ -17,6 +18,8 @@ pub(super) struct PeerConnections {
     pub(super) append: HedgedClient,
     pub(super) vote: PeerClient,
     pub(super) snapshot: PeerClient,
+    /// Why calls have failed since the peer's last answer.
+    pub(super) failures: LoggedReasons,
     /// What this node, as leader, knows about the peer's log, and its appends in progress.
     pub(super) progress: watch::Sender<FollowerProgress>,
     /// Index of the last entry that the peer has acknowledged under this vote. A follower never removes such
@@ -26,7 +29,14 @@ pub(super) struct PeerConnections {
 
 impl PeerConnections {
     pub(super) fn new(append: HedgedClient, vote: PeerClient, snapshot: PeerClient) -> Self {
-        Self { append, vote, snapshot, progress: watch::Sender::default(), acknowledged: Mutex::default() }
+        Self {
+            append,
+            vote,
+            snapshot,
+            failures: LoggedReasons::default(),
+            progress: watch::Sender::default(),
+            acknowledged: Mutex::default(),
+        }
     }
 
     /// Index of the last entry that the peer has acknowledged under this vote.
