@@ -258,6 +258,7 @@ impl Node {
             cluster_id: cluster_id.as_ref().map(Uuid::to_string),
             waiting: if member { None } else { waiting.or_else(|| Some("starting".to_owned())) },
             other_cluster: None,
+            cut_off: None,
             state_differs: difference.as_ref().map(|difference| difference.detail.clone()),
             fs: FsStatus {
                 projected_index: projection.projected_index.unwrap_or(0),
@@ -287,6 +288,10 @@ impl Node {
         // Reported only without a quorum: with one, it is the other nodes that are in the wrong cluster.
         if !status.raft.quorum_ok {
             status.other_cluster = self.shared.local.majority_elsewhere(settings.names().len());
+            let expired = status.certificate_ends.filter(|ends| *ends < settings.now.now());
+            status.cut_off = expired.map(|ends| {
+                format!("its peer certificate or the CA expired at {ends}; renew RAFT_TLS_CERT_FILE")
+            });
         }
         status
     }

@@ -98,6 +98,9 @@ pub struct NodeStatus {
     /// members of another cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub other_cluster: Option<String>,
+    /// Why the peers refuse this node, if it has no quorum and knows the cause.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cut_off: Option<String>,
     /// How the states of the members differ.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state_differs: Option<String>,

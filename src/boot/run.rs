@@ -279,6 +279,7 @@ fn start_jobs(process: &ProcessHandles, life: &Lifecycle, assembled: &Assembled)
     let (login_service, origins) = (state.login_service.clone(), Arc::clone(&assembled.services.origins));
     let parts = Arc::new(JobParts {
         plane: assembled.plane.clone(),
+        quorum: Arc::clone(&assembled.services.quorum),
         catalogue: state.catalogue.clone(),
         login_service: login_service.clone(),
         people: state.people.clone(),

@@ -48,6 +48,7 @@ use hellojohn_service::own_account::{OwnAccountParts, OwnAccountService};
 use hellojohn_service::passkey_ceremonies::PasskeyCeremonies;
 use hellojohn_service::people::{PeopleParts, PeopleService};
 use hellojohn_service::pictures::PictureService;
+use hellojohn_service::quorum_watch::QuorumWatch;
 use hellojohn_service::second_factors::{FactorParts, SecondFactors};
 use hellojohn_service::sessions::{SessionParts, Sessions};
 use hellojohn_service::tokens::{TokenIssuer, TokenLifetimes};
@@ -104,6 +105,8 @@ pub struct Services {
     pub limits: RateLimiter,
     /// The state of the global database's schema.
     pub schema: Arc<Schema>,
+    /// Whether the node is in contact with a quorum.
+    pub quorum: Arc<QuorumWatch>,
     /// The outboxes of mails.
     pub mails: MailOutbox,
     /// The outboxes of text messages.
@@ -305,17 +308,19 @@ impl Services {
         let sms = Outbox::new(stores.clone(), sms);
         let logouts = Outbox::new(stores.clone(), LogoutSender { tokens, outbound });
 
-        let schema = Arc::new(Schema::default());
+        let quorum =
+            Arc::new(QuorumWatch::new(plane.clone(), Arc::clone(&pools), config.cluster.max_staleness));
         let leaving = process.leaving.clone();
         let health = HealthService::new(
             plane.clone(),
             pools,
             keys,
             limits.clone(),
-            Arc::clone(&schema),
+            Arc::clone(&quorum),
             sealing,
             leaving,
         );
+        let schema = health.schema();
         let edge_settings = EdgeSettings::from_config(&config);
         let redirects = edge_settings.redirects.clone();
         let health = HealthState::new(HealthParts {
@@ -387,7 +392,19 @@ impl Services {
             clock,
             rng,
         });
-        Ok(Self { state, edge, console_edge, origins, redirects, limits, schema, mails, sms, logouts })
+        Ok(Self {
+            state,
+            edge,
+            console_edge,
+            origins,
+            redirects,
+            limits,
+            schema,
+            quorum,
+            mails,
+            sms,
+            logouts,
+        })
     }
 }
 

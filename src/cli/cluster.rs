@@ -252,10 +252,11 @@ impl NodeReadiness {
 fn failing(body: &Value) -> String {
     let details = body.get("failing").and_then(Value::as_array).into_iter().flatten();
     let mut notes: Vec<String> = details.map(|failing| cell(failing, "/detail")).collect();
-    // A node whose state differs stays in service unless the majority says that it is the wrong one.
-    let differs = cell(body, "/cluster/state_differs");
-    if !differs.is_empty() && !notes.contains(&differs) {
-        notes.push(differs);
+    // With these faults, a node stays in service unless a majority works without it.
+    for fault in [cell(body, "/cluster/state_differs"), cell(body, "/cluster/cut_off")] {
+        if !fault.is_empty() && !notes.contains(&fault) {
+            notes.push(fault);
+        }
     }
     if body.get("fs_degraded") == Some(&Value::Bool(true)) {
         notes.push("files cannot be written (fs_degraded)".to_owned());
@@ -312,6 +313,7 @@ mod tests {
         assert_eq!(failing(&differs), "no majority agrees");
         let outvoted = json!({"failing": [{"detail": "one"}], "cluster": {"state_differs": "one"}});
         assert_eq!(failing(&outvoted), "one");
+        assert_eq!(failing(&json!({"status": "ready", "cluster": {"cut_off": "expired"}})), "expired");
         let gone =
             NodeReadiness { url, name: Some("node2".into()), answer: Err("connection refused".into()) };
         assert_eq!(gone.row().join("|"), "node2|http://localhost:8081|unreachable|||||||connection refused");

@@ -21,6 +21,7 @@ use hellojohn_service::limits::RateLimiter;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::people::PeopleService;
 use hellojohn_service::pictures::PictureService;
+use hellojohn_service::quorum_watch::QuorumWatch;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::webhooks::WebhookService;
 use metrics_exporter_prometheus::PrometheusHandle;
@@ -30,6 +31,7 @@ use tokio_util::sync::CancellationToken;
 /// The parts of a node that jobs use.
 pub struct JobParts {
     pub plane: ControlPlane,
+    pub quorum: Arc<QuorumWatch>,
     /// Tenants, clients and keys.
     pub catalogue: CatalogueService,
     /// Logins.
@@ -97,6 +99,9 @@ pub const JOBS: &[Job] = jobs! {
     "keys", secs(1), secs(30), View, |node| tend_keys(node);
     // Adds, promotes and removes members where they follow CLUSTER_NODES. The leader's duty.
     "members", secs(1), secs(30), None, |node| node.catalogue.follow_node_list();
+    // Note when this node last heard a leader, and tell nodes with an expired certificate that the others have a quorum.
+    "quorum", secs(1), secs(5), None, |node| done(async { node.quorum.observe(); });
+    "quorum sign", secs(2), secs(3), None, |node| node.quorum.exchange_signs();
     // Copies records of control-plane writes to the global database. The leader's duty.
     "audit", secs(5), secs(60), View, |node| node.audit.run();
     // Numbers new events and wakes their readers. It asks no database while no tenant has events.

@@ -1,7 +1,7 @@
 //! Whether this node can serve people.
 //!
 //! Anybody may read the answer, so it contains no secret, DSN or path. A node without a quorum stays ready, because
-//! people can still log in.
+//! people can still log in. [`QuorumWatch`] has the exceptions.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,6 +16,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::limits::RateLimiter;
+use crate::quorum_watch::QuorumWatch;
 
 /// How long a result of the database check is used again, so that probes do not load the database.
 const DATABASE_FRESH: Duration = Duration::from_secs(1);
@@ -109,6 +110,7 @@ struct HealthServiceParts {
     keys: Arc<KeyOpener>,
     limits: RateLimiter,
     schema: Arc<Schema>,
+    quorum: Arc<QuorumWatch>,
     sealing: Sealing,
     leaving: CancellationToken,
     looked: ArcSwapOption<DatabaseCheck>,
@@ -133,7 +135,7 @@ impl HealthService {
         pools: Arc<Pools>,
         keys: Arc<KeyOpener>,
         limits: RateLimiter,
-        schema: Arc<Schema>,
+        quorum: Arc<QuorumWatch>,
         sealing: Sealing,
         leaving: CancellationToken,
     ) -> Self {
@@ -143,7 +145,8 @@ impl HealthService {
             pools,
             keys,
             limits,
-            schema,
+            schema: Arc::default(),
+            quorum,
             sealing,
             leaving,
             looked,
@@ -164,6 +167,7 @@ impl HealthService {
             failing.push(ReadinessFailure { code: "stopping", detail });
         }
         failing.extend(cluster_failures(&cluster, &view));
+        failing.extend(self.0.quorum.failure(&cluster));
         let checks = [("keystore_failed", "keystore", &keystore), ("db_unavailable", "db", &database)];
         for (code, name, check) in checks {
             // Without keys there is nothing to open, and `no_signing_keys` is reported already.
@@ -179,6 +183,16 @@ impl HealthService {
             failing.push(ReadinessFailure { code: "not_leader", detail: format!("the leader is {leader}") });
         }
         HealthReport { failing, database, database_reason, cache: self.cache(), keystore, cluster }
+    }
+
+    /// The state of the schema, for the task that checks it.
+    pub fn schema(&self) -> Arc<Schema> {
+        Arc::clone(&self.0.schema)
+    }
+
+    /// See [`QuorumWatch::silence`].
+    pub fn quorum_silence(&self) -> Duration {
+        self.0.quorum.silence()
     }
 
     /// The connection pools.

@@ -30,6 +30,7 @@ pub mod passkey_ceremonies;
 pub mod people;
 pub mod pictures;
 pub mod principal;
+pub mod quorum_watch;
 pub mod saml;
 pub mod second_factors;
 pub mod sessions;

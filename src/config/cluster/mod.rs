@@ -55,6 +55,8 @@ pub struct ClusterConfig {
     pub write_mode: WriteMode,
     /// How long a write may take before it is answered with `outcome_unknown`.
     pub write_timeout: Duration,
+    /// How long a node stays ready without a leader.
+    pub max_staleness: Option<Duration>,
     /// Heartbeat and election times.
     pub timers: Timers,
     /// Log entries after which a snapshot is taken.
@@ -115,6 +117,7 @@ impl ClusterConfig {
             embedded,
             write_mode: settings.write_mode,
             write_timeout: settings.write_timeout_ms,
+            max_staleness: settings.max_staleness,
             timers,
             snapshot_every: settings.raft_snapshot_every,
             max_log_bytes: settings.raft_max_log_mb << 20,

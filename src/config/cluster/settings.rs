@@ -47,6 +47,10 @@ section! {
         /// `outcome_unknown`.
         write_timeout_ms: Duration = Derived("twice raft_election_max_ms, at least 1000", timers::write_timeout),
             env ["CLUSTER_WRITE_TIMEOUT_MS"], Public, duration::millis(100, 300_000);
+        /// How long a node stays ready without contact with a leader. With this limit, the loss of the quorum takes
+        /// every node out of traffic.
+        max_staleness: Option<Duration> = Unset("no limit"), env ["CLUSTER_MAX_STALENESS"], Public,
+            duration::between(Duration::from_secs(3), Duration::from_secs(30 * 86_400));
         /// The number of log entries after which the node takes a snapshot.
         raft_snapshot_every: u64 = Literal("10000"), env ["RAFT_SNAPSHOT_EVERY"], Public, whole(10, 10_000_000);
         /// The size of the log at which the node takes a snapshot, in megabytes.

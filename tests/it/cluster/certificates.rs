@@ -7,6 +7,7 @@ use hellojohn::cli::certs;
 use hellojohn_control::Timestamp;
 use hellojohn_domain::clock::{Clock as _, ManualClock, SystemClock};
 
+use crate::harness::api::NodeAnswer;
 use crate::harness::cluster::{NAMES, PATIENCE, ProcessCluster};
 use crate::harness::process::run;
 use crate::harness::tenant_writer::TenantWriter;
@@ -96,13 +97,14 @@ async fn certificates_and_ca_are_replaced_under_load() {
     }
 }
 
-/// Certificates of all nodes that expire after this many seconds.
-fn short_lived(directory: &Path, seconds: u64) {
+/// Certificates of these nodes that expire after this many seconds.
+fn short_lived(directory: &Path, names: &[&str], seconds: u64) {
     const VALIDITY: Duration = Duration::from_secs(825 * 24 * 60 * 60);
     let back = VALIDITY - Duration::from_secs(seconds);
     let made_then = Timestamp::from_secs(SystemClock.now().secs() - i64::try_from(back.as_secs()).unwrap());
     let options = certs::CertificateOptions { overwrite: true, extra_sans: Vec::new() };
-    certs::generate(directory, &NAMES.map(str::to_owned), &options, &ManualClock::at(made_then)).unwrap();
+    let names: Vec<String> = names.iter().map(ToString::to_string).collect();
+    certs::generate(directory, &names, &options, &ManualClock::at(made_then)).unwrap();
 }
 
 /// Connections end as soon as the certificates expire. New certificates bring the cluster back without a
@@ -111,7 +113,7 @@ fn short_lived(directory: &Path, seconds: u64) {
 async fn expired_certificates_stop_the_cluster_and_new_ones_bring_it_back() {
     let mut cluster = ProcessCluster::prepare_without_database();
     let certificates = cluster.dir.path().join("certs");
-    short_lived(&certificates, 30);
+    short_lived(&certificates, &NAMES, 30);
     cluster.start_all().await;
     // Before that, the nodes hand the leadership to each other, and for moments there is no leader.
     let told = "a certificate behind it has expired";
@@ -124,12 +126,47 @@ async fn expired_certificates_stop_the_cluster_and_new_ones_bring_it_back() {
         cluster
             .until(name, "without a leader", |answer| answer.json()["cluster"]["leader_id"].is_null())
             .await;
+        let stays =
+            |answer: &NodeAnswer| answer.status == 200 && answer.json()["cluster"]["cut_off"].is_string();
+        cluster.until(name, "ready, and naming its certificate", stays).await;
     }
-    short_lived(&certificates, 24 * 60 * 60);
+    short_lived(&certificates, &NAMES, 24 * 60 * 60);
     cluster.leader().await;
     let token = cluster.mint_token();
     let index = cluster.put_tenant(&token, "after").await;
     super::wait_everywhere(&cluster, index).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_with_an_expired_certificate_leaves_traffic_while_the_others_have_a_quorum() {
+    let mut cluster = ProcessCluster::start().await;
+    // A stalled node may find a certificate only after its expiry, and refuses it then.
+    let has_renewed = || cluster.processes["node3"].log_text().contains(RENEWED);
+    for seconds in [5, 10, 20, 40] {
+        if has_renewed() {
+            break;
+        }
+        short_lived(&cluster.certificates(), &["node3"], seconds);
+        let expiry = Instant::now() + Duration::from_secs(seconds);
+        while !has_renewed() && Instant::now() < expiry {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    }
+    // Their connections to node3 were made under its former certificate.
+    for name in ["node1", "node2"] {
+        cluster.kill9(name);
+        cluster.start_node(name);
+    }
+    let has_left =
+        |answer: &NodeAnswer| answer.status == 503 && answer.json()["code"] == "certificate_expired";
+    let said = cluster.until("node3", "out of traffic", has_left).await;
+    assert!(said["failing"][0]["detail"].as_str().unwrap().contains("RAFT_TLS_CERT_FILE"), "{said}");
+    for name in ["node1", "node2"] {
+        cluster.ready(name).await;
+    }
+    short_lived(&cluster.certificates(), &["node3"], 24 * 60 * 60);
+    let is_back = |answer: &NodeAnswer| answer.status == 200 && answer.json()["raft"]["quorum_ok"] == true;
+    cluster.until("node3", "back in traffic", is_back).await;
 }
 
 /// With exit code 2 systemd does not restart the node.

@@ -1,5 +1,6 @@
-//! What the other nodes log about a node that is down.
+//! What a node logs and reports while its peers are down.
 
+use crate::harness::api::NodeAnswer;
 use crate::harness::cluster::ProcessCluster;
 use crate::harness::node::until;
 
@@ -30,4 +31,21 @@ async fn a_dead_peer_is_logged_when_its_state_changes() {
     cluster.ready("node3").await;
     // After an election, the node that noticed the outage may not call node3 any more.
     until("the return is logged", || async { up() > 0 || cluster.leader().await != leader }).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_without_a_quorum_is_ready_unless_its_staleness_is_limited() {
+    let mut cluster = ProcessCluster::prepare_without_database();
+    cluster.set("CLUSTER_MAX_STALENESS", "3s");
+    cluster.start_all().await;
+    cluster.kill9("node2");
+    cluster.kill9("node3");
+    let is_stale = |answer: &NodeAnswer| answer.status == 503 && answer.json()["code"] == "state_stale";
+    cluster.until("node1", "stale", is_stale).await;
+    cluster.start_node("node2");
+    cluster.ready("node1").await;
+
+    cluster.kill9("node2");
+    cluster.env.remove("CLUSTER_MAX_STALENESS");
+    cluster.restart("node1").await;
 }

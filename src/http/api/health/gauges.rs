@@ -40,6 +40,7 @@ pub async fn publish(health: &HealthService, build: &BuildInfo) {
     set("hellojohn_raft_snapshot_index", raft.snapshot_index);
     set("hellojohn_raft_purged_index", raft.purged_index);
     metrics::gauge!("hellojohn_raft_quorum_ok").set(flag(raft.quorum_ok));
+    metrics::gauge!("hellojohn_raft_quorum_silence_seconds").set(health.quorum_silence().as_secs_f64());
     for peer in &raft.peers {
         // A node that no longer leads does not know the lag.
         metrics::gauge!("hellojohn_raft_peer_lag_entries", "peer" => peer.id.clone())

@@ -146,6 +146,7 @@ components:
         cluster_id: {type: [string, 'null']}
         waiting: {type: string, description: Why the node has not joined a cluster yet.}
         other_cluster: {type: string, description: Why its disk seems to belong to another cluster.}
+        cut_off: {type: string, description: Present if the node has no quorum and its peer certificate has expired.}
         state_differs: {type: string, description: How its state differs from that of other nodes; absent if it does not.}
         fs: {$ref: '#/components/schemas/FileStatus'}
         raft: {$ref: '#/components/schemas/RaftStatus'}
