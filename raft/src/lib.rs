@@ -37,6 +37,7 @@ mod unknown_format;
 
 pub use consensus::handover::{Handover, HandoverError};
 pub use forward::{ForwardError, ForwardHandler};
+pub use lifecycle::disk_check::check_disk;
 pub use membership::{MemberRefusal, MemberStatus, RaisableFormat};
 pub use node::Node;
 pub use propose::{ProposeError, Proposed};

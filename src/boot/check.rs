@@ -1,13 +1,18 @@
-//! Finds what would stop or warn at the start with a configuration. It runs the code of the start, but opens no
-//! listener and no file of a node.
+//! Finds what would stop or warn at the start with a configuration. It runs the code of the start, but takes no port
+//! of a node and changes no file, so the node may be running.
 
+use std::net::TcpListener;
+use std::path::Path;
 use std::sync::Arc;
 
 use hellojohn_config::Config;
-use hellojohn_connectors::outbound::{AllowedAddresses, OutboundClient};
+use hellojohn_config::value::net::ListenAddr;
+use hellojohn_connectors::outbound::{AllowedAddresses, OutboundClient, S3Bucket};
 use hellojohn_domain::clock::Clock;
 use hellojohn_service::limits::RateLimiter;
 use hellojohn_store::migrate::test_connection;
+use hellojohn_store::{MigrationError, MigrationState};
+use nix::unistd::{AccessFlags, access};
 
 use super::assemble::{blacklist, dsn, hash_params, sealers, templates};
 use super::grpc_tls::GrpcTls;
@@ -50,6 +55,7 @@ pub fn check(config: &Config, clock: &Arc<dyn Clock>) -> Findings {
     }
     findings.attempt(mail_server(config, OutboundClient::new(AllowedAddresses::new(config))));
     findings.attempt(hash_params(config));
+    findings.attempt(S3Bucket::new(&config.pictures).map_err(BootError::from));
     if let Some(Some(dsn)) = findings.attempt(dsn(config)) {
         findings.warnings.extend(dsn.file_faults().iter().map(|fault| format!("STORAGE_DSN: {fault}")));
     }
@@ -59,6 +65,49 @@ pub fn check(config: &Config, clock: &Arc<dyn Clock>) -> Findings {
 }
 
 impl Findings {
+    /// Adds what depends on this machine: the node's disk, and the IP addresses of its listeners.
+    pub async fn inspect_host(&mut self, config: &Config, clock: &Arc<dyn Clock>) {
+        let Ok((signing, secretbox)) = sealers(config) else { return };
+        let settings = raft::settings(config, &signing, &secretbox, Arc::clone(clock)).await;
+        if let Some(settings) = self.attempt(settings) {
+            self.attempt(hellojohn_raft::check_disk(&settings).map_err(BootError::from));
+        }
+        self.check_writable(&config.control_plane.fs_root);
+        for (setting, addr) in [
+            ("SERVER_ADDR", Some(&config.server.addr)),
+            ("UI_SERVER_ADDR", config.console.addr.as_ref()),
+            ("METRICS_ADDR", config.observability.metrics_addr.as_ref()),
+            ("GRPC_ADDR", config.grpc.addr.as_ref()),
+            ("RAFT_ADDR", config.cluster.embedded.as_ref().map(|embedded| &embedded.raft_addr)),
+        ] {
+            let Some(addr) = addr.filter(|addr| addr.host.is_some()) else { continue };
+            // The running node has the port itself.
+            let any_port = ListenAddr { host: addr.host.clone(), port: 0 };
+            if let Err(error) = TcpListener::bind(any_port.to_string()) {
+                let text = format!(
+                    "{setting}: cannot listen on {addr}: {error}; give an IP address of this machine"
+                );
+                self.refusals.push(BootError::Failed(text));
+            }
+        }
+    }
+
+    fn check_writable(&mut self, root: &Path) {
+        let Some(existing) = root.ancestors().find(|path| path.exists()) else { return };
+        let Err(error) = access(existing, AccessFlags::W_OK) else { return };
+        let text = format!(
+            "CONTROL_PLANE_FS_ROOT: cannot write to {}: {error}; the node's user must own {}",
+            existing.display(),
+            root.display()
+        );
+        if existing == root {
+            self.refusals.push(BootError::Failed(text));
+        } else {
+            // systemd creates the directory at the first start.
+            self.warnings.push(text);
+        }
+    }
+
     /// Adds what the global database says. A node starts without it, so only one that can never work is refused.
     pub async fn ask_database(&mut self, config: &Config) {
         let Ok(Some(dsn)) = dsn(config) else { return };
@@ -66,6 +115,12 @@ impl Findings {
             Ok(tested) => tested,
             Err(error) => return self.warnings.push(format!("STORAGE_DSN: {}", error.with_detail())),
         };
+        let foreign = match tested.migrations {
+            MigrationState::Unknown(version) => Some(MigrationError::Unknown(version)),
+            MigrationState::Altered(version) => Some(MigrationError::Altered(version)),
+            MigrationState::Current | MigrationState::Pending(_) => None,
+        };
+        self.refusals.extend(foreign.map(|error| BootError::Failed(format!("STORAGE_DSN: {error}"))));
         match tested.unsuitable {
             Some(unsuitable) if tested.is_new => self.refusals.push(unsuitable.into()),
             Some(unsuitable) => self.warnings.push(format!("STORAGE_DSN: {unsuitable}")),

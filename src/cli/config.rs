@@ -16,6 +16,7 @@ pub enum ConfigCommand {
     ///
     /// Reads certificates, keys and every other file that the node reads, as the start does, and asks the global
     /// database for its version, encoding and schema. A database that cannot be reached is a warning. Starts nothing.
+    /// Compares NODE_ID and the master keys with the node's disk, so run it on the node's host as the node's user.
     /// The exit code is 2 when there are problems, and so is that of a node that refuses its configuration.
     #[command(after_long_help = "Examples:
   hellojohn config check
@@ -43,6 +44,7 @@ impl ConfigCommand {
             ConfigCommand::Check { offline } => match boot::load_config(&context.inputs()?) {
                 Ok(loaded) => {
                     let mut findings = boot::check::check(&loaded.config, &context.clock);
+                    findings.inspect_host(&loaded.config, &context.clock).await;
                     if !offline && findings.refusals.is_empty() {
                         findings.ask_database(&loaded.config).await;
                     }

@@ -17,7 +17,7 @@ pub use lock::DirLock;
 pub use marker::{DiskIdentity, DiskState, FORMAT_VERSION, JoinPromise};
 pub use master_keys::stored_fingerprints;
 pub use store::IdentityStore;
-pub(crate) use store::{data_in, read_marker};
+pub(crate) use store::{data_in, read_marker, read_own_marker};
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -39,22 +39,14 @@ impl IdentityStore {
         durable::remove_leftover_temps(raft_dir).map_err(IdentityError::io("sweep", raft_dir))?;
         let path = raft_dir.join(MARKER_FILE);
         store_anew(&path)?;
-        let current = match read(&path)? {
+        let current = match read_own_marker(raft_dir, node_name)? {
             Some(identity) => identity,
             None => {
-                refuse_beside_data(raft_dir, &path)?;
                 let fresh = DiskIdentity::pristine(node_name);
                 write(&path, &fresh)?;
                 fresh
             }
         };
-        if current.node_name != node_name {
-            return Err(IdentityError::WrongNode {
-                path,
-                found: current.node_name,
-                configured: node_name.to_owned(),
-            });
-        }
         Ok(Self { path, current, _lock: lock })
     }
 
@@ -194,6 +186,21 @@ impl IdentityStore {
 /// [`IdentityError`] when it is invalid.
 pub(crate) fn read_marker(raft_dir: &Path) -> Result<Option<DiskIdentity>, IdentityError> {
     read(&raft_dir.join(MARKER_FILE))
+}
+
+/// The marker of a directory that this node may use; `None` if the directory is unused. Changes nothing.
+pub(crate) fn read_own_marker(
+    raft_dir: &Path,
+    node_name: &str,
+) -> Result<Option<DiskIdentity>, IdentityError> {
+    let path = raft_dir.join(MARKER_FILE);
+    match read(&path)? {
+        Some(marker) if marker.node_name == node_name => Ok(Some(marker)),
+        Some(marker) => {
+            Err(IdentityError::WrongNode { path, found: marker.node_name, configured: node_name.to_owned() })
+        }
+        None => refuse_beside_data(raft_dir, &path).map(|()| None),
+    }
 }
 
 /// A directory with Raft data belongs to a member, so it must not get a new marker.

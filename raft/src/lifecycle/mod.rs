@@ -13,6 +13,7 @@
 //! A cluster is formed once, from empty disks, and only when every configured node agrees. A peer that does not
 //! answer means "wait", never "I am alone", so two halves of a split network cannot form two clusters.
 
+pub(crate) mod disk_check;
 pub(crate) mod formation_rule;
 mod forming;
 mod issuer_check;

@@ -162,6 +162,36 @@ async fn until_there(file: &std::path::Path, process: &NodeProcess) {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn config_check_refuses_what_the_next_start_would_refuse() {
+    let node = SingleNode::new();
+    let check = |changed: &[(&str, &str)], exit: i32, words: &str| {
+        let mut env = node.env.clone();
+        env.extend(changed.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+        let checked = run(&["--env", "config", "check"], &env);
+        assert_eq!(checked.status.code(), Some(exit), "{checked:?}");
+        assert!(String::from_utf8_lossy(&checked.stdout).contains(words), "{checked:?}");
+    };
+    check(&[], 0, "is valid");
+    let root = node.dir.path().join("data");
+    assert!(!root.exists());
+
+    let mut process = node.start();
+    ready_says(&node, &process, 200, "ready").await;
+    until_there(&root.join("raft/master-keys.json"), &process).await;
+    check(&[], 0, "is valid");
+    for other in [
+        ("SIGNING_MASTER_KEY", "another-signing-key-of-thirty-two-bytes"),
+        ("SECRETBOX_MASTER_KEY", "YW5vdGhlci1zZWNyZXRib3gta2V5LW9mLTMyLWJ5dGU="),
+        ("NODE_ID", "another"),
+    ] {
+        check(&[other], 2, other.0);
+    }
+    process.kill9().unwrap();
+    std::fs::remove_file(root.join("raft/identity.json")).unwrap();
+    check(&[], 2, "identity.json is missing");
+}
+
 /// Other nodes could not open what a node with another master key seals.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn another_master_key_than_before_is_refused_and_named() {
