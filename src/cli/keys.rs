@@ -1,5 +1,6 @@
 //! `hellojohn keys …`: the signing keys of the global issuer or of a tenant.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
@@ -11,6 +12,7 @@ use serde_json::{Map, Value, json};
 use super::api::ApiClient;
 use super::connection::ApiConnection;
 use super::context::CommandContext;
+use super::document;
 use super::error::{CommandError, ExitKind};
 use super::reseal::ResealSecrets;
 use super::terminal::{cell, pairs, table};
@@ -35,6 +37,14 @@ pub enum KeysCommand {
   hellojohn keys rotate --alg RS256 --prepublish-seconds 86400
   hellojohn keys rotate --activate now --grace-seconds 0     # after a compromise")]
     Rotate(Rotate),
+    /// Sign with an existing private key of another system
+    ///
+    /// The key replaces the one of its algorithm, as in a rotation. It is Ed25519, or RSA with 2048 to 4096 bits.
+    /// The file has a JWK, or PKCS#8 or PKCS#1 as PEM or Base64.
+    #[command(after_long_help = "Examples:
+  hellojohn keys import realm.pem --tenant acme --kid FJ86GcF3jTbNLOco4NvZkUCIUmfYCqoq
+  hellojohn keys import key.jwk --global")]
+    Import(ImportKey),
     /// Replace the signing key, and keep the old one published for a given time
     ///
     /// This is 'keys rotate' with --retire-after as the grace period. The leader retires the old key automatically
@@ -132,6 +142,40 @@ pub struct Rotate {
 }
 
 #[derive(Debug, Args)]
+pub struct ImportKey {
+    /// File with the private key; - is standard input
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// Tenant that has its own keys
+    #[arg(long, value_name = "SLUG", value_parser = Slug::parse, required_unless_present = "global")]
+    tenant: Option<Slug>,
+    /// Import a global key. Anyone with a copy of it can then administer the installation
+    #[arg(long, conflicts_with = "tenant")]
+    global: bool,
+    /// ID under which applications know the key [default: that of the JWK]
+    #[arg(long, value_name = "KID", allow_hyphen_values = true)]
+    kid: Option<String>,
+    /// Seconds that the replaced key stays published [default: until its tokens expire]
+    #[arg(long, value_name = "N")]
+    grace_seconds: Option<u32>,
+    #[command(flatten)]
+    connection: ApiConnection,
+}
+
+impl ImportKey {
+    async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        let key = document::text(&self.file)?;
+        let body = json!({"key": key, "kid": self.kid, "graceSeconds": self.grace_seconds});
+        let tenant = if self.global { None } else { self.tenant.as_ref() };
+        let api = self.connection.authorised(context).await?;
+        let answer = api.post(&format!("{}/import", path(tenant)), &body).await.map_err(|error| {
+            CommandError::from(error).while_doing(format!("cannot import a key for {}", named(tenant)))
+        })?;
+        show_rotation(&answer.body, context)
+    }
+}
+
+#[derive(Debug, Args)]
 pub struct Retire {
     /// How long the old key stays published, such as 168h, 7d or 30m
     #[arg(long, value_name = "DURATION", value_parser = whole_seconds)]
@@ -171,6 +215,7 @@ impl KeysCommand {
                 };
                 self::rotate(&api, rotate.tenant.as_ref(), &wanted, context).await
             }
+            KeysCommand::Import(import) => import.run(context).await,
             KeysCommand::Retire(retire) => {
                 let api = retire.connection.authorised(context).await?;
                 let (grace_seconds, alg) = (Some(retire.retire_after), retire.alg.map(Alg::from));
@@ -218,17 +263,21 @@ pub(super) async fn rotate(
     let answer = api.post(&path, &Value::Object(body)).await.map_err(|error| {
         CommandError::from(error).while_doing(format!("cannot rotate the keys of {}", named(tenant)))
     })?;
-    context.terminal.show(&answer.body, || {
-        let retiring = answer.body.get("retiring").and_then(Value::as_array).map(Vec::as_slice);
+    show_rotation(&answer.body, context)
+}
+
+fn show_rotation(body: &Value, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+    context.terminal.show(body, || {
+        let retiring = body.get("retiring").and_then(Value::as_array).map(Vec::as_slice);
         let retiring: Vec<String> = retiring
             .unwrap_or_default()
             .iter()
             .map(|key| format!("{} until {}", cell(key, "/kid"), cell(key, "/retire_at")))
             .collect();
         pairs(&[
-            ("new key", cell(&answer.body, "/kid")),
-            ("algorithm", cell(&answer.body, "/alg")),
-            ("state", cell(&answer.body, "/state")),
+            ("new key", cell(body, "/kid")),
+            ("algorithm", cell(body, "/alg")),
+            ("state", cell(body, "/state")),
             ("still published", retiring.join(", ")),
         ])
     })?;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hellojohn_control::documents::{Alg, SigningKey};
+use hellojohn_control::documents::{Alg, PublicJwk, SigningKey};
 use hellojohn_control::{Kid, Slug};
 use jsonwebtoken::{Algorithm, Header};
 use serde::Serialize;
@@ -38,6 +38,7 @@ pub struct SigningKeyHandle {
     kid: Kid,
     alg: Alg,
     key: PrivateKey,
+    public_jwk: PublicJwk,
     paseto: Option<PasetoKey>,
 }
 
@@ -124,7 +125,10 @@ impl KeyOpener {
     /// because its document may be repaired.
     pub fn open(&self, tenant: Option<&Slug>, key: &SigningKey) -> Result<Arc<SigningKeyHandle>, KeyError> {
         let cache_key = (tenant.cloned(), key.kid.clone());
-        if let Some(handle) = self.opened.load().get(&cache_key) {
+        // An import can give the kid of a deleted key to another one.
+        if let Some(handle) = self.opened.load().get(&cache_key)
+            && handle.public_jwk == key.public_jwk
+        {
             return Ok(Arc::clone(handle));
         }
         let private = keys::open_key(&self.sealer, tenant, key)?;
@@ -132,7 +136,13 @@ impl KeyOpener {
             PrivateKey::Ed25519(pair) => Some(PasetoKey::derive_from(pair)?),
             PrivateKey::P256(_) | PrivateKey::Rsa(_) => None,
         };
-        let handle = Arc::new(SigningKeyHandle { kid: key.kid.clone(), alg: key.alg, key: private, paseto });
+        let handle = Arc::new(SigningKeyHandle {
+            kid: key.kid.clone(),
+            alg: key.alg,
+            key: private,
+            public_jwk: key.public_jwk.clone(),
+            paseto,
+        });
         self.opened.rcu(|current| {
             let mut next = OpenedKeys::clone(current);
             next.insert(cache_key.clone(), Arc::clone(&handle));

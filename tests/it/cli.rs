@@ -349,6 +349,13 @@ fn keys_commands(machine: &DevMachine) {
         |state: &str| keys["items"].as_array().unwrap().iter().filter(|key| key["state"] == state).count();
     assert_eq!((in_state("retiring"), in_state("active")), (4, 2), "{keys}");
     assert!(machine.says(&["keys", "list"]).contains("active"));
+
+    let file = machine.directory.path().join("old.pem");
+    std::fs::write(&file, rcgen::KeyPair::generate_for(&rcgen::PKCS_ED25519).unwrap().serialize_pem())
+        .unwrap();
+    let import = ["keys", "import", file.to_str().unwrap(), "--kid", "-old-key-1"];
+    assert_eq!(machine.command(&import).status.code(), Some(2), "the global keys are no default");
+    assert_eq!(machine.json(&[&import[..], &["--tenant", "acme"]].concat())["kid"], "-old-key-1");
 }
 
 /// `admin audit` shows what happened, page after page.

@@ -20,8 +20,10 @@ use crate::secret::SecretBytes;
 /// A new private key that belongs to nobody yet.
 #[derive(Debug)]
 pub struct UnsealedKey {
-    alg: Alg,
-    der: SecretBytes,
+    pub(super) alg: Alg,
+    pub(super) der: SecretBytes,
+    /// An imported key keeps its kid. Others get a random one.
+    pub(super) kid: Option<Kid>,
 }
 
 impl UnsealedKey {
@@ -34,7 +36,7 @@ impl UnsealedKey {
             Alg::Es256 => p256()?,
             Alg::Rs256 => rsa_2048()?,
         };
-        Ok(Self { alg, der })
+        Ok(Self { alg, der, kid: None })
     }
 
     /// Its algorithm.
@@ -44,8 +46,11 @@ impl UnsealedKey {
 
     /// Gives the key to `tenant`, or to the global set.
     pub fn seal(self, rng: &dyn Rng, sealer: &Sealer, tenant: Option<&Slug>) -> Result<NewKey, KeyError> {
-        let Self { alg, der } = self;
-        let kid = Kid::parse(&URL_SAFE_NO_PAD.encode(rng::bytes::<16>(rng))).map_err(|_| CipherFailure)?;
+        let Self { alg, der, kid } = self;
+        let kid = match kid {
+            Some(kid) => kid,
+            None => Kid::parse(&URL_SAFE_NO_PAD.encode(rng::bytes::<16>(rng))).map_err(|_| CipherFailure)?,
+        };
         let public_jwk = PrivateKey::from_pkcs8(alg, der.expose()).and_then(|key| key.public_jwk());
         let private_key = sealer.seal(rng, &sealed_field(tenant, &kid), der.expose())?;
         Ok(NewKey { kid, alg, public_jwk: public_jwk.ok_or(CipherFailure)?, private_key })

@@ -4,6 +4,7 @@
 //! or kid. Only `crypto` sees the content of an unsealed one.
 
 mod generate;
+mod import;
 mod private;
 mod public;
 
@@ -13,6 +14,7 @@ pub(super) mod tests;
 pub use generate::{UnsealedKey, generate_key};
 use hellojohn_control::documents::{Alg, SigningKey};
 use hellojohn_control::{Kid, Slug};
+pub use import::KeyImportError;
 pub(super) use private::PrivateKey;
 pub(super) use public::{JwkMembers, jwk_members, verify_signature};
 

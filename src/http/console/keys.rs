@@ -1,11 +1,13 @@
 //! The keys that sign a tenant's tokens: its own, or those of the global issuer.
 
+use axum::http::Method;
 use hellojohn_control::documents::IssuerMode;
 use hellojohn_service::AdminRights;
 use serde::Serialize;
+use serde_json::json;
 
 use super::Shown;
-use super::visit::Visit;
+use super::visit::{Visit, go_to};
 use crate::api::admin::shown::ShownKey;
 use crate::server::extract::PageOf;
 
@@ -25,4 +27,19 @@ pub(super) async fn list(visit: Visit) -> Shown {
     let keys = if may_read { visit.read::<PageOf<ShownKey>>(&path).await?.items } else { Vec::new() };
     let issuer = visit.app().catalogue.plane().view().issuer_of(&entry);
     visit.show("keys", KeysPage { is_own, issuer, keys })
+}
+
+/// Only for a tenant's own keys. On a tenant's page, its key must not become a global one by mistake.
+pub(super) async fn import(visit: Visit) -> Shown {
+    visit.rights().check_installation()?;
+    visit.read_tenant().await?;
+    let (kid, mut problem) = (visit.value("kid").trim(), None);
+    if visit.is_post() {
+        let body = json!({"key": visit.value("key"), "kid": (!kid.is_empty()).then_some(kid)});
+        match visit.send(Method::POST, &visit.tenant_api("/keys/import"), &body).await {
+            Ok(_) => return go_to(&visit.tenant_page("/keys?done=import_key")),
+            Err(refusal) => problem = Some(refusal),
+        }
+    }
+    visit.show_again("key_import", json!({"kid": kid}), problem.as_ref())
 }

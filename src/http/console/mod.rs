@@ -145,6 +145,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/scim/{id}", EVERY_WRITE, companies::scim_source)
         .form("/tenants/{slug}/setup_links/{id}", EVERY_WRITE, companies::setup_link)
         .page(Get, "/tenants/{slug}/keys", Administrator, keys::list)
+        .form("/tenants/{slug}/keys/import", EVERY_WRITE, keys::import)
         .form("/tenants/{slug}/scopes", Never, scopes::list)
         .form(
             "/tenants/{slug}/scopes/{id}",

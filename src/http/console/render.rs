@@ -68,6 +68,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "import",
     "instructions",
     "invite",
+    "key_import",
     "keys",
     "layout",
     "link",

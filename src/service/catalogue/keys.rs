@@ -9,6 +9,7 @@ use hellojohn_control::format::OIDC_FORMAT;
 use hellojohn_control::{Command, KeyRef, Outcome, Reject, Slug, Timestamp, View};
 use serde::Deserialize;
 
+use super::key_import::check_in_no_other_set;
 use super::{CatalogueService, errors, origin, unexpected};
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};
@@ -74,6 +75,17 @@ impl CatalogueService {
         set: KeySet,
         rotation: RotationOptions,
     ) -> Result<FinishedRotation> {
+        self.rotate_to(context, set, rotation, None).await
+    }
+
+    /// Rotates to `imported`, whose algorithm `rotation` must name, or else to new keys.
+    pub(super) async fn rotate_to(
+        &self,
+        context: &WriteContext,
+        set: KeySet,
+        rotation: RotationOptions,
+        imported: Option<&NewKey>,
+    ) -> Result<FinishedRotation> {
         match &set {
             KeySet::Global => context.principal.rights.check_installation()?,
             KeySet::Tenant(slug) => context.principal.rights.check_tenant(slug)?,
@@ -85,6 +97,10 @@ impl CatalogueService {
             return Err(Error::busy(self.defaults.retry_after));
         };
         let view = self.plane.view();
+        // Under the permit, so that two imports of one key cannot both pass.
+        if let Some(key) = imported {
+            check_in_no_other_set(&view, &set, key)?;
+        }
         let ring = view.keys(&set);
         let mut algs = match (rotation.alg, ring) {
             (Some(alg), _) => vec![alg],
@@ -100,8 +116,9 @@ impl CatalogueService {
         {
             return Err(errors::from_reject(Reject::RotationPending { kid: pending.kid.clone() }));
         }
-        let added =
-            self.add_keys(context, &set, &algs, &rotation, self.grace_of(&view, &set, &rotation)).await?;
+        let added = self
+            .add_keys(context, &set, &algs, &rotation, self.grace_of(&view, &set, &rotation), imported)
+            .await?;
         let Some(last) = added.last().cloned() else { return Err(Error::internal("no key was rotated")) };
         let (replayed, index) = (last.replayed, last.index);
         let mut answer = rotated(last)?;
@@ -136,6 +153,7 @@ impl CatalogueService {
         algs: &[Alg],
         rotation: &RotationOptions,
         grace_seconds: u32,
+        imported: Option<&NewKey>,
     ) -> Result<Vec<AppliedWrite>> {
         let tenant = match set {
             KeySet::Global => None,
@@ -143,9 +161,13 @@ impl CatalogueService {
         };
         let mut added = Vec::new();
         for (i, alg) in algs.iter().enumerate() {
+            let key = match imported {
+                Some(key) => key.clone(),
+                None => self.mint_key(tenant, *alg).await?,
+            };
             let command = Command::RotateKeys {
                 set: set.clone(),
-                key: self.mint_key(tenant, *alg).await?,
+                key,
                 grace_seconds,
                 prepublish_seconds: rotation.prepublish_seconds,
                 activate_now: rotation.activate == ActivationTime::Now,
@@ -318,12 +340,7 @@ impl CatalogueService {
     /// `node_failed` when the active key is sealed with another master key than this node's, because no other node
     /// could open the new one; `upgrade_pending` for an algorithm that a member of the cluster does not know; `busy`.
     pub(super) async fn mint_key(&self, tenant: Option<&Slug>, alg: Alg) -> Result<NewKey> {
-        let view = self.plane.view();
-        if self.sealing.is_foreign_to(&view) {
-            return Err(Error::fatal("keys are sealed with another SIGNING_MASTER_KEY than this node's")
-                .detail("this node does not open the cluster's keys and makes none; see its /readyz"));
-        }
-        check_known_to_all(alg, view.format())?;
+        self.check_may_seal(alg)?;
         let mut spare = self.spare_keys.take(alg);
         let permit = if spare.is_some() {
             None
@@ -343,6 +360,16 @@ impl CatalogueService {
             sealing.seal_key(tenant.as_ref(), key)
         });
         minted.await.map_err(Error::internal)?.map_err(errors::from_seal_failure)
+    }
+
+    /// Whether every other node could use a key of this algorithm that this node seals.
+    pub(super) fn check_may_seal(&self, alg: Alg) -> Result<()> {
+        let view = self.plane.view();
+        if self.sealing.is_foreign_to(&view) {
+            return Err(Error::fatal("keys are sealed with another SIGNING_MASTER_KEY than this node's")
+                .detail("this node does not open the cluster's keys and makes none; see its /readyz"));
+        }
+        check_known_to_all(alg, view.format())
     }
 
     /// The keys of a set, by kid.

@@ -13,6 +13,7 @@ mod errors;
 mod format;
 mod gate;
 mod groups;
+mod key_import;
 mod keys;
 mod last_backup;
 mod login_settings;

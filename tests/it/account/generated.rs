@@ -10,7 +10,7 @@ use crate::openapi::instances::{Members, Place, instance, places, with, without}
 use crate::openapi::requests::{RequestParameters, TENANT};
 
 /// Operations whose examples are refused, because they need something that no example can have.
-const REFUSED: [(&str, &str); 25] = [
+const REFUSED: [(&str, &str); 28] = [
     ("startSocialLogin", "provider_not_allowed"),
     ("finishSocialLogin", "invalid_login_state"),
     ("exchangeSocialLogin", "invalid_login_code"),
@@ -29,6 +29,8 @@ const REFUSED: [(&str, &str); 25] = [
     ("testUserStore", "tenant_db_missing"),
     ("migrateUserStore", "tenant_db_missing"),
     ("rotateTenantKeys", "issuer_mode_global"),
+    ("importTenantKey", "validation_failed"),
+    ("importGlobalKey", "validation_failed"),
     ("getChange", "change_not_found"),
     ("changeGroupMembers", "user_not_found"),
     ("revertChange", "change_not_found"),

@@ -25,6 +25,7 @@ mod import_exports;
 mod import_round_trip;
 mod instant_logout;
 mod invitations;
+mod key_import;
 mod limits;
 mod login;
 mod login_cli;

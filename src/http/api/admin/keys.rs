@@ -3,14 +3,15 @@
 use axum::extract::State;
 use hellojohn_control::documents::{Alg, KeySet, KeyState};
 use hellojohn_control::{Kid, Slug, Timestamp, View};
-use hellojohn_service::catalogue::{ActivationTime, CatalogueService, RotationOptions};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::catalogue::{ActivationTime, CatalogueService, FinishedRotation, RotationOptions};
 use hellojohn_service::{Code, Error, WriteContext};
 use serde::{Deserialize, Serialize};
 
 use super::answer::AdminAnswer;
 use super::shown::ShownKey;
 use crate::ApiResult;
-use crate::server::extract::{Caller, Extracted, OptionalJsonBody, PageOf, Segment};
+use crate::server::extract::{Caller, Extracted, JsonBody, OptionalJsonBody, PageOf, Segment};
 use crate::server::read_view::ReadView;
 
 pub(super) async fn list_tenant(
@@ -89,7 +90,47 @@ async fn rotate(
         activate: wanted.activate,
         alg: wanted.alg,
     };
-    let rotated = catalogue.rotate_keys(context, set, rotation).await?;
+    Ok(show_rotation(&catalogue.rotate_keys(context, set, rotation).await?))
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ImportKeyBody {
+    key: SecretString,
+    #[serde(default)]
+    kid: Option<String>,
+    #[serde(default, alias = "graceSeconds")]
+    grace_seconds: Option<u32>,
+}
+
+pub(super) async fn import_tenant(
+    State(catalogue): State<CatalogueService>,
+    Segment(slug): Segment<Slug>,
+    Extracted(context): Extracted<WriteContext>,
+    JsonBody(body): JsonBody<ImportKeyBody>,
+) -> ApiResult<AdminAnswer<RotatedKey>> {
+    import(&catalogue, &context, KeySet::Tenant(slug), &body).await
+}
+
+pub(super) async fn import_global(
+    State(catalogue): State<CatalogueService>,
+    Extracted(context): Extracted<WriteContext>,
+    JsonBody(body): JsonBody<ImportKeyBody>,
+) -> ApiResult<AdminAnswer<RotatedKey>> {
+    import(&catalogue, &context, KeySet::Global, &body).await
+}
+
+async fn import(
+    catalogue: &CatalogueService,
+    context: &WriteContext,
+    set: KeySet,
+    body: &ImportKeyBody,
+) -> ApiResult<AdminAnswer<RotatedKey>> {
+    let rotation = RotationOptions { grace_seconds: body.grace_seconds, ..RotationOptions::default() };
+    Ok(show_rotation(&catalogue.import_key(context, set, &body.key, body.kid.as_deref(), rotation).await?))
+}
+
+fn show_rotation(rotated: &FinishedRotation) -> AdminAnswer<RotatedKey> {
     let retiring =
         rotated.retiring.iter().map(|key| Retiring { kid: key.kid.clone(), retire_at: key.retire_at });
     let body = RotatedKey {
@@ -98,5 +139,5 @@ async fn rotate(
         state: rotated.key.state,
         retiring: retiring.collect(),
     };
-    Ok(AdminAnswer::list(rotated.index, body))
+    AdminAnswer::list(rotated.index, body)
 }

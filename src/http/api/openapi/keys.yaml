@@ -62,6 +62,29 @@ paths:
         307: {$ref: '#/components/responses/ToLeader'}
         409: {$ref: '#/components/responses/Conflict'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/keys/import:
+    post:
+      operationId: importGlobalKey
+      summary: Import a signing key for the global issuer
+      tags: [keys]
+      description: >-
+        A rotation to the given key. Anyone with a copy of that key can administer the installation until the key is retired.
+      security: [{administrator: []}]
+      x-gated: true
+      x-codes: [rotation_pending, limit_reached, upgrade_pending]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+        - {$ref: '#/components/parameters/LeaderRedirect'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/KeyImport'}
+      responses:
+        200: {$ref: '#/components/responses/RotatedKey'}
+        307: {$ref: '#/components/responses/ToLeader'}
+        409: {$ref: '#/components/responses/Conflict'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/tenants/{slug}/keys:
     parameters:
       - {$ref: '#/components/parameters/Slug'}
@@ -100,6 +123,31 @@ paths:
         307: {$ref: '#/components/responses/ToLeader'}
         409: {$ref: '#/components/responses/Conflict'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/tenants/{slug}/keys/import:
+    parameters:
+      - {$ref: '#/components/parameters/Slug'}
+    post:
+      operationId: importTenantKey
+      summary: Import a signing key for a tenant
+      tags: [keys]
+      description: >-
+        A rotation to the given key. The tenant must use path mode. A key that another issuer has is refused.
+      security: [{administrator: []}]
+      x-gated: true
+      x-codes: [tenant_not_found, issuer_mode_global, rotation_pending, limit_reached, upgrade_pending]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+        - {$ref: '#/components/parameters/LeaderRedirect'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/KeyImport'}
+      responses:
+        200: {$ref: '#/components/responses/RotatedKey'}
+        307: {$ref: '#/components/responses/ToLeader'}
+        409: {$ref: '#/components/responses/Conflict'}
+        default: {$ref: '#/components/responses/Problem'}
 components:
   responses:
     Keys:
@@ -121,7 +169,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        cursor: {type: string, example: WyJhIl0, description: The `next_cursor` of the previous response.}
+        cursor: {type: [string, 'null'], example: WyJhIl0, description: The `next_cursor` of the previous response.}
         skip_unreadable: {type: boolean, default: false, description: Whether to leave values that no master key decrypts.}
     ResealStep:
       type: object
@@ -166,6 +214,23 @@ components:
         alg:
           anyOf: [{$ref: '#/components/schemas/Alg'}, {type: 'null'}]
           description: 'Default: every algorithm that the keys sign with. The answer is about the first.'
+    KeyImport:
+      type: object
+      additionalProperties: false
+      required: [key]
+      properties:
+        key:
+          type: string
+          example: MIIEvQIBADANBgkq...
+          description: >-
+            A private key, Ed25519 or RSA with 2048 to 4096 bits. Give PKCS#8 or PKCS#1 as PEM or Base64, or the text of a JWK.
+        kid:
+          anyOf: [{$ref: '#/components/schemas/Kid'}, {type: 'null'}]
+          description: The id under which applications know the key. It is required unless the JWK has one.
+        graceSeconds:
+          type: [integer, 'null']
+          minimum: 0
+          description: How long the replaced key stays published, as in a rotation.
     SigningKey:
       type: object
       required: [kid, alg, state, public_jwk, not_before, created_at]

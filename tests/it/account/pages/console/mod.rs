@@ -10,6 +10,7 @@ mod domain;
 mod forms;
 mod groups;
 mod import;
+mod key_import;
 mod overview;
 mod own_pages;
 mod pictures;

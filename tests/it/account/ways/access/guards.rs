@@ -66,6 +66,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
         "/directories/{id}",
         "/scim/{id}",
         "/setup_links/{id}",
+        "/keys/import",
         "/scopes/{id}",
         "/applications/{id}",
         "/applications/{id}/access",
