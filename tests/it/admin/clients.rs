@@ -120,13 +120,17 @@ async fn an_application_may_call_what_is_for_applications() {
         header("access-control-allow-origin").is_some_and(|allowed| allowed == origin)
     };
     for path in [
+        "/.well-known/openid-configuration",
+        "/t/acme/.well-known/openid-configuration",
+        "/.well-known/jwks.json",
+    ] {
+        assert!(allowed("https://stranger.example", path).await && !allowed("null", path).await, "{path}");
+    }
+    for path in [
         "/oauth2/token",
         "/t/acme/oauth2/token",
         "/oauth2/revoke",
         "/userinfo",
-        "/.well-known/openid-configuration",
-        "/t/acme/.well-known/openid-configuration",
-        "/.well-known/jwks.json",
         "/v1/auth/login",
         "/v1/me",
         "/v1/mfa/totp/enroll",

@@ -130,6 +130,8 @@ fn layer(origins: Arc<Origins>) -> CorsLayer {
             request_id::HEADER,
             request_id::CORRELATION,
             HeaderName::from_static("idempotency-key"),
+            // MCP clients send it with their requests for discovery.
+            HeaderName::from_static("mcp-protocol-version"),
             HeaderName::from_static("traceparent"),
             HeaderName::from_static("x-leader-redirect"),
         ])

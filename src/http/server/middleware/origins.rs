@@ -1,5 +1,5 @@
 //! Which origins may call from a browser: those of the configuration, and those of enabled clients of active
-//! tenants.
+//! tenants. Any origin may read discovery documents and key sets.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,6 +10,7 @@ use hellojohn_control::{ClientId, Slug, TenantEntry, View, for_each_difference};
 use imbl::OrdMap;
 
 use super::cors::Access;
+use crate::server::error::area_of;
 
 /// How many clients name an origin.
 type Counts = OrdMap<String, usize>;
@@ -72,6 +73,7 @@ impl Origins {
         {
             Access::WithRefreshCookie
         } else if self.configured.contains(origin)
+            || area_of(path) == Some(".well-known")
             || is_for_applications(path) && self.counts.load().contains_key(origin)
         {
             Access::Allowed
@@ -122,4 +124,6 @@ fn is_for_applications(path: &str) -> bool {
             | "v1/me"
             | "v1/profile"
     ) || [".well-known/", "v1/auth/", "v1/me/", "v1/mfa/"].iter().any(|area| path.starts_with(area))
+    matches!(path, "oauth2/token" | "oauth2/revoke" | "userinfo" | "v1/me" | "v1/profile")
+        || ["v1/auth/", "v1/me/", "v1/mfa/"].iter().any(|area| path.starts_with(area))
 }
