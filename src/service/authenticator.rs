@@ -180,7 +180,14 @@ impl Authenticator {
         let client =
             entry.clients.get(claims.client_id.as_str()).filter(|client| Some(client.id) == client_uuid);
         let client = client.ok_or_else(|| invalid_token("the client is gone"))?;
-        let request = AccessRequest { point, entry, client: Some(client), user: &user, amr: &amr };
+        let request = AccessRequest {
+            point,
+            entry,
+            client: Some(client),
+            user: &user,
+            amr: &amr,
+            resources: &claims.aud,
+        };
         let rights = self.access.check_alone(&self.stores, &request).await?.map_err(refused)?;
         Ok(LiveToken { user, delegated: grant.is_delegated(&amr), rights })
     }

@@ -236,6 +236,34 @@ fn webhooks_are_managed_by_commands() {
 }
 
 #[test]
+fn apis_are_managed_by_commands() {
+    let mut machine = DevMachine::new();
+    let dev = machine.start();
+    let run = |line: &str| {
+        let output = machine.command(&format!("admin {line} --tenant local").split(' ').collect::<Vec<_>>());
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+    // A new node takes up the newest format shortly after it starts.
+    let deadline = Instant::now() + PATIENCE;
+    while !run("apis put wiki --resource https://wiki.example --scope wiki:read --allow-everybody")
+        .contains("RESOURCE")
+    {
+        assert!(Instant::now() < deadline, "{}", dev.process.log_text());
+        pause();
+    }
+    for (line, expected) in [
+        ("scopes get", "wiki:read"),
+        ("apis put wiki --allow editors", "wiki:read"),
+        ("apis list", "editors"),
+        ("apis delete wiki", "removed"),
+        ("apis delete wiki", "has no API"),
+    ] {
+        let printed = run(line);
+        assert!(printed.contains(expected), "{line}: {printed}");
+    }
+}
+
+#[test]
 fn groups_and_access_are_managed_by_commands() {
     let mut machine = DevMachine::new();
     let dev = machine.start();

@@ -1,5 +1,6 @@
 //! `hellojohn admin …`: the administration API, and tokens for it.
 
+mod apis;
 mod audit;
 mod clients;
 mod console_link;
@@ -14,6 +15,7 @@ mod stats;
 mod tenants;
 mod webhooks;
 
+pub use apis::ApisCommand;
 pub use audit::ShowAudit;
 use clap::Subcommand;
 pub use clients::ClientsCommand;
@@ -49,6 +51,9 @@ pub enum AdminCommand {
     /// List, show, create, change and delete the clients of a tenant
     #[command(subcommand)]
     Clients(ClientsCommand),
+    /// List, create, change and delete the APIs and MCP servers of a tenant
+    #[command(subcommand)]
+    Apis(ApisCommand),
     /// Show and change the scopes of a tenant
     #[command(subcommand)]
     Scopes(ScopesCommand),
@@ -75,6 +80,7 @@ impl AdminCommand {
             AdminCommand::Stats(stats) => stats.run(context).await,
             AdminCommand::Tenants(tenants) => tenants.run(context).await,
             AdminCommand::Clients(clients) => clients.run(context).await,
+            AdminCommand::Apis(apis) => Box::pin(apis.run(context)).await,
             AdminCommand::Scopes(scopes) => scopes.run(context).await,
             AdminCommand::Webhooks(webhooks) => Box::pin(webhooks.run(context)).await,
             AdminCommand::Groups(groups) => groups.run(context).await,

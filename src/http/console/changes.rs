@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::Shown;
 use super::api::segment;
 use super::fields::{
-    CLIENT, DIRECTORY, GROUP, PROVIDER, SCIM_SOURCE, SCOPE, SETUP_LINK, TENANT, WEBHOOK, label_of,
+    CLIENT, DIRECTORY, GROUP, PROVIDER, SCIM_SOURCE, SCOPE, SETUP_LINK, TENANT, TENANT_API, WEBHOOK, label_of,
 };
 use super::names::UserNames;
 use super::sentences::{Deed, SentencePart};
@@ -139,6 +139,7 @@ impl ChangeLabels<'_> {
             "setupLinks" => &SETUP_LINK,
             "webhooks" => &WEBHOOK,
             "groups" => &GROUP,
+            "apis" => &TENANT_API,
             "scopes" => &SCOPE,
             _ => return None,
         };

@@ -6,18 +6,19 @@ use std::sync::LazyLock;
 
 use hellojohn_control::documents::{
     ClaimSource, Client, Directory, Group, MemberSchemas, MemberValue as _, SchemaSide, Schemas, ScimSource,
-    SetupLink, SocialProvider, Tenant, Webhook,
+    SetupLink, SocialProvider, Tenant, TenantApi, Webhook,
 };
 use hellojohn_control::limits;
 use hellojohn_texts::{self as texts, Language};
 use serde_json::{Value, json};
 
 /// Fields that have pages of their own.
-const ELSEWHERE: [&str; 8] = [
+const ELSEWHERE: &[&str] = &[
     "settings.socialProviders",
     "settings.directories",
     "settings.scimSources",
     "settings.setupLinks",
+    "settings.apis",
     "settings.groups",
     "settings.webhooks",
     "access",
@@ -32,6 +33,7 @@ pub(super) type DocumentFields = LazyLock<Vec<FormField>>;
 
 pub(super) static TENANT: DocumentFields = LazyLock::new(|| declared("tenant", Tenant::describe));
 pub(super) static CLIENT: DocumentFields = LazyLock::new(|| declared("client", Client::describe));
+pub(super) static TENANT_API: DocumentFields = LazyLock::new(|| declared("api", TenantApi::describe));
 pub(super) static GROUP: DocumentFields = LazyLock::new(|| declared("group", Group::describe));
 pub(super) static WEBHOOK: DocumentFields = LazyLock::new(|| declared("webhook", Webhook::describe));
 pub(super) static PROVIDER: DocumentFields = LazyLock::new(|| declared("provider", SocialProvider::describe));
@@ -249,8 +251,18 @@ mod tests {
 
     #[test]
     fn every_field_has_a_label_and_help_in_plain_english_and_spanish() {
-        let documents =
-            [&TENANT, &CLIENT, &GROUP, &WEBHOOK, &PROVIDER, &DIRECTORY, &SCIM_SOURCE, &SETUP_LINK, &SCOPE];
+        let documents = [
+            &TENANT,
+            &TENANT_API,
+            &CLIENT,
+            &GROUP,
+            &WEBHOOK,
+            &PROVIDER,
+            &DIRECTORY,
+            &SCIM_SOURCE,
+            &SETUP_LINK,
+            &SCOPE,
+        ];
         let fields = documents.into_iter().flat_map(|fields| fields.iter());
         let mut faults = Vec::new();
         for name in fields.flat_map(|field| needed_texts(field, false)) {

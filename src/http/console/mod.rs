@@ -54,6 +54,7 @@ mod settings;
 mod side_bar;
 mod steps;
 mod suggestions;
+mod tenant_apis;
 mod tenant_list;
 mod trial;
 mod visit;
@@ -152,6 +153,9 @@ pub fn surface() -> Surface<ConsoleState> {
             ToWrite(|visit, _| !visit.value("remove").is_empty()),
             scopes::edit,
         )
+        .page(Get, "/tenants/{slug}/apis", Administrator, tenant_apis::list)
+        .form("/tenants/{slug}/apis/_new", EVERY_WRITE, tenant_apis::edit)
+        .form("/tenants/{slug}/apis/{id}", EVERY_WRITE, tenant_apis::edit)
         .page(Get, "/tenants/{slug}/applications", Administrator, applications::list)
         .form("/tenants/{slug}/applications/{id}", ToEdit(applications::changes_access), applications::edit)
         .form("/tenants/{slug}/applications/{id}/access", EVERY_WRITE, client_access::edit)

@@ -31,6 +31,8 @@ macro_rules! templates {
 const TEMPLATES: &[(&str, &str)] = templates![
     "access_choice",
     "access_summary",
+    "api_settings",
+    "apis",
     "application",
     "application_access",
     "application_activity",

@@ -15,6 +15,7 @@ const SECTIONS: &[(&str, AdminTask, &[&str])] = &[
     ("users", AdminTask::FindPeople, &["/people", "/import", "/invite"]),
     ("groups", AdminTask::FindPeople, &["/groups"]),
     ("applications", AdminTask::Read, &["/applications", "/connect"]),
+    ("apis", AdminTask::Read, &["/apis"]),
     ("logins", AdminTask::Read, &["/logins", "/providers"]),
     ("companies", AdminTask::Read, &["/companies", "/directories", "/scim", "/setup_links"]),
     ("look", AdminTask::Read, &["/look"]),

@@ -42,7 +42,7 @@ const fn destructive(
     ConsoleStep { name, method, api, then, is_destructive: true }
 }
 
-static STEPS: [ConsoleStep; 24] = [
+static STEPS: [ConsoleStep; 25] = [
     harmless("unlock", "/users/{of}/unlock?tenant_id={slug}"),
     harmless("enable", "/users/{of}/enable?tenant_id={slug}"),
     harmless("invite", "/users/{of}/invite?tenant_id={slug}"),
@@ -62,6 +62,7 @@ static STEPS: [ConsoleStep; 24] = [
         "/tenants/{slug}/clients/{of}",
         "/tenants/{slug}/applications",
     ),
+    destructive("delete_api", Method::PUT, "/tenants/{slug}", "/tenants/{slug}/apis"),
     destructive("delete_provider", Method::PUT, "/tenants/{slug}", "/tenants/{slug}/logins"),
     destructive("delete_connection", Method::PUT, "/tenants/{slug}", "/tenants/{slug}/companies"),
     destructive("delete_webhook", Method::PUT, "/tenants/{slug}", "/tenants/{slug}/webhooks"),
@@ -106,6 +107,7 @@ pub(super) async fn take(visit: Visit) -> Shown {
     if visit.is_post() {
         let body = match step.name {
             "new_secret" => json!({"overlap_seconds": SECRET_OVERLAP}),
+            "delete_api" => json!({"settings": {"apis": {of: null}}}),
             "delete_provider" | "delete_connection" => {
                 let of_map = MAPS
                     .iter()
@@ -136,7 +138,11 @@ pub(super) async fn take(visit: Visit) -> Shown {
                 || !(step.api.contains("{of}")
                     || matches!(
                         step.name,
-                        "delete_provider" | "delete_connection" | "delete_webhook" | "add_member"
+                        "delete_provider"
+                            | "delete_connection"
+                            | "delete_webhook"
+                            | "delete_api"
+                            | "add_member"
                     )) =>
         {
             visit.slug.clone()

@@ -23,7 +23,8 @@ pub(super) fn suggestions_for(field: &FormField, entry: Option<&TenantEntry>) ->
         "settings.saml.activeKey" => {
             settings.saml.iter().flat_map(|saml| saml.keys.keys()).cloned().collect()
         }
-        path if path.to_lowercase().ends_with("roles") => {
+        "resources" => settings.apis.values().map(|api| api.resource.clone()).collect(),
+        path if path == "allow" || path.to_lowercase().ends_with("roles") => {
             settings.groups.keys().take(MAX_SUGGESTIONS).cloned().collect()
         }
         _ => Vec::new(),

@@ -119,6 +119,7 @@ impl ConsentPage {
         let values = context! {
             email => ask.email.as_str(),
             scopes,
+            apis => ask.apis.clone(),
             csrf_token => oauth.csrf_token(session.secret(), self.matter()),
             client => ask.client_name.as_str(),
             action => here.as_str(),

@@ -52,6 +52,8 @@ pub(crate) struct AccessRequest<'a> {
     pub(crate) user: &'a User,
     /// The login method and the factors that were shown (RFC 8176).
     pub(crate) amr: &'a [String],
+    /// The audience of the token (RFC 8707). The tenant's APIs among it must allow the user.
+    pub(crate) resources: &'a [String],
 }
 
 /// What the user database says of an account beyond its row. It is read only where the decision depends on it.
@@ -82,7 +84,7 @@ impl AccessPolicy {
     }
 
     fn decide(&self, request: &AccessRequest<'_>, facts: &AccountFacts) -> AccessVerdict {
-        let AccessRequest { point, entry, client, user, amr } = *request;
+        let AccessRequest { point, entry, client, user, amr, .. } = *request;
         let first = FirstFactor::from_amr(amr).ok_or(AccessRefusal::MethodClosed)?;
         self.check_method(entry, client, &first)?;
         check_status(user)?;
@@ -93,6 +95,7 @@ impl AccessPolicy {
         }
         if let Some(client) = client.filter(|_| point.uses_client()) {
             check_allowed(&entry.tenant, client, &facts.roles, amr)?;
+            check_apis(request, client, &facts.roles)?;
         }
         if point.starts_grant()
             && client.is_some_and(|client| client.require_verified_email)
@@ -169,7 +172,13 @@ impl AccessPolicy {
             .chain(facts.providers.iter().filter_map(|id| FirstFactor::provider(source_name(id))));
         let decide = |first: FirstFactor| {
             let (point, amr) = (AccessPoint::Authorize, &first.amr(&[AMR_MFA]));
-            (first, self.decide(&AccessRequest { point, entry, client: Some(client), user, amr }, &facts))
+            (
+                first,
+                self.decide(
+                    &AccessRequest { point, entry, client: Some(client), user, amr, resources: &[] },
+                    &facts,
+                ),
+            )
         };
         Ok(methods.map(decide).collect())
     }
@@ -183,7 +192,10 @@ impl AccessPolicy {
         let facts = read_facts(work, &request.entry.tenant, request.user.id).await?;
         let AccessRequest { point, entry, user, amr, .. } = request;
         Ok(move |client: &Client| {
-            self.decide(&AccessRequest { point, entry, client: Some(client), user, amr }, &facts)
+            self.decide(
+                &AccessRequest { point, entry, client: Some(client), user, amr, resources: &[] },
+                &facts,
+            )
         })
     }
 
@@ -241,6 +253,7 @@ fn roles_that_lack_mfa<'a>(request: &AccessRequest<'a>) -> impl Iterator<Item = 
 fn needs_facts(request: &AccessRequest<'_>) -> bool {
     request.point.administers()
         || request.point.uses_client() && request.client.is_some_and(|client| client.access.is_some())
+        || request.entry.tenant.settings.apis_among(request.resources).any(|(_, api)| !api.everybody)
         || roles_that_lack_mfa(request).next().is_some()
         || has_sso_only_provider(&request.entry.tenant)
 }
@@ -271,6 +284,23 @@ fn check_allowed(
     } else {
         Err(AccessRefusal::NotAllowed)
     }
+}
+
+/// The part of the decision that the tenant's APIs make.
+fn check_apis(
+    request: &AccessRequest<'_>,
+    client: &Client,
+    roles: &HeldRoles,
+) -> std::result::Result<(), AccessRefusal> {
+    let tenant = &request.entry.tenant;
+    for (_, api) in tenant.settings.apis_among(request.resources) {
+        let roles = roles.of_session(tenant, request.amr);
+        let allows_user = api.everybody || api.allow.iter().any(|name| roles.contains(name.as_str()));
+        if !allows_user || !api.is_open_to(client) {
+            return Err(AccessRefusal::ApiNotAllowed);
+        }
+    }
+    Ok(())
 }
 
 /// Every caller of a tenant passes this: users, clients, SCIM sources and setup links.

@@ -21,6 +21,8 @@ pub enum AccessRefusal {
     RegistrationUnconfirmed,
     /// The user has no group or role that the client's `access` allows.
     NotAllowed,
+    /// The token is for an API of the tenant that does not allow the user or the client.
+    ApiNotAllowed,
     /// The client needs a confirmed email address.
     EmailUnverified,
     /// The tenant or a role of the user needs a second factor, and the session has none.
@@ -30,7 +32,7 @@ pub enum AccessRefusal {
 }
 
 impl AccessRefusal {
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::TenantSuspended,
         Self::ClientDisabled,
         Self::MethodClosed,
@@ -40,6 +42,7 @@ impl AccessRefusal {
         Self::SsoOnly,
         Self::RegistrationUnconfirmed,
         Self::NotAllowed,
+        Self::ApiNotAllowed,
         Self::EmailUnverified,
         Self::MfaRequired,
         Self::NoAdministrator,
@@ -52,6 +55,7 @@ impl AccessRefusal {
             Self::DirectoryOnly => "not_by_its_directory",
             Self::SsoOnly => "not_by_its_provider",
             Self::NotAllowed => "not_allowed",
+            Self::ApiNotAllowed => "api_not_allowed",
             Self::MfaRequired => "needs_two_factors",
             _ => self.code().as_str(),
         }
@@ -67,6 +71,9 @@ impl AccessRefusal {
             Self::DirectoryOnly => "the user logs in at their directory only",
             Self::SsoOnly => "the user logs in at their identity provider only",
             Self::NotAllowed => "the user has no group or role that the application allows",
+            Self::ApiNotAllowed => {
+                "the API does not allow this user or application: ask an administrator for access"
+            }
             Self::RegistrationUnconfirmed | Self::EmailUnverified => "the email address is not confirmed",
             Self::MfaRequired => "the tenant or a role of the user needs a second factor",
             Self::NoAdministrator => "not an administrator",
@@ -95,7 +102,7 @@ impl AccessRefusal {
             Self::MethodClosed | Self::DirectoryOnly | Self::SsoOnly => Code::ProviderNotAllowed,
             Self::UserDisabled => Code::AccountDisabled,
             Self::UserLocked => Code::AccountLocked,
-            Self::NotAllowed => Code::AccessDenied,
+            Self::NotAllowed | Self::ApiNotAllowed => Code::AccessDenied,
             Self::RegistrationUnconfirmed | Self::EmailUnverified => Code::EmailUnverified,
             Self::MfaRequired => Code::UnmetAuthenticationRequirements,
             Self::NoAdministrator => Code::Forbidden,
@@ -108,9 +115,10 @@ impl From<AccessRefusal> for Error {
     fn from(refusal: AccessRefusal) -> Self {
         let error = Self::new(refusal.code());
         match refusal {
-            AccessRefusal::DirectoryOnly | AccessRefusal::SsoOnly | AccessRefusal::NotAllowed => {
-                error.detail(refusal.explanation())
-            }
+            AccessRefusal::DirectoryOnly
+            | AccessRefusal::SsoOnly
+            | AccessRefusal::NotAllowed
+            | AccessRefusal::ApiNotAllowed => error.detail(refusal.explanation()),
             AccessRefusal::RegistrationUnconfirmed => {
                 error.detail("the user must first enter the mailed code at /account/email")
             }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use hellojohn_control::Slug;
-use hellojohn_control::documents::{ClientPatch, GroupPatch, Patch, SettingsPatch, Tenant};
+use hellojohn_control::documents::{ClientPatch, GroupPatch, Patch, SettingsPatch, Tenant, TenantApiPatch};
 use hellojohn_domain::role::Role;
 
 use super::login_settings::changed;
@@ -134,6 +134,20 @@ pub(super) fn clean_groups(input: &mut TenantInput) -> Result<()> {
             return Err(Error::invalid_field(field, "reserved", why));
         }
         groups.insert(name, group);
+    }
+    Ok(())
+}
+
+/// As [`clean_groups`], for the names that APIs allow.
+pub(super) fn clean_api_groups(input: &mut TenantInput) -> Result<()> {
+    let Patch::Set(SettingsPatch { apis: Patch::Set(apis), .. }) = &mut input.settings else {
+        return Ok(());
+    };
+    for (api, patch) in apis {
+        let Patch::Set(TenantApiPatch { allow: Patch::Set(names), .. }) = patch else { continue };
+        for (index, name) in names.iter_mut().enumerate() {
+            clean_name(name, &format!("settings.apis.{api}.allow[{index}]"))?;
+        }
     }
     Ok(())
 }

@@ -206,6 +206,7 @@ impl super::CatalogueService {
         complete_passkeys(&mut input, current, public_url.url())?;
         super::saml_settings::complete_tenant(&mut input, slug, current, public_url.as_str(), view.format())?;
         super::groups::clean_groups(&mut input)?;
+        super::groups::clean_api_groups(&mut input)?;
         complete_setup_links(&mut input, self.plane.now())?;
         Ok(input)
     }

@@ -72,7 +72,7 @@ impl LoginTarget {
             Self::Tokens(_) => AccessPoint::TokenLogin,
             Self::Browser(_) => AccessPoint::BrowserLogin,
         };
-        AccessRequest { point, entry: self.entry(), client: self.client(), user, amr }
+        AccessRequest { point, entry: self.entry(), client: self.client(), user, amr, resources: &[] }
     }
 
     /// The form that is stored with a pending login.

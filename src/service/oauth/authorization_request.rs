@@ -108,9 +108,10 @@ impl AuthorizationRequest {
                 "nonce has a control character in it: have the application send letters and digits",
             ));
         }
+        let resources = scope::parse_resources(params, &tenant_client.entry, client)?;
         Ok(Self {
-            scope: scope::check_scope(&tenant_client.entry, client, wanted)?,
-            resources: scope::parse_resources(params, client)?,
+            scope: scope::check_scope(&tenant_client.entry, client, wanted, &resources)?,
+            resources,
             nonce: nonce.map(str::to_owned),
             challenge: parse_challenge(params, client)?,
             prompt: parse_prompt(params)?,

@@ -28,6 +28,7 @@ use super::{AuthorizationResponse, AuthorizeOutcome, LoginPrompt, OAuthService, 
 use crate::access::{AccessPoint, AccessRefusal, AccessRequest, check_client};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::login::{TenantClient, check_redirect_uri, client_ref};
+use crate::tokens::resources::describe_apis;
 use crate::{AdminRights, Code, Error, Result};
 
 /// The parameter with the time at which the request began, signed.
@@ -305,6 +306,7 @@ impl OAuthService {
             client: Some(client),
             user: &user,
             amr: &login.amr,
+            resources: &request.resources,
         };
         let verdict = self.0.access.check(&mut work, &access).await?;
         // A login that lacks MFA was not compared with the request's `acr`, and the user may have lost the role since.
@@ -409,6 +411,7 @@ impl OAuthService {
             client_id: client.client_id.clone(),
             client_name: client.name.clone(),
             scopes: described.map(|known| (known.name.clone(), known.description.clone())).collect(),
+            apis: describe_apis(&entry.tenant, &request.resources),
             email: user.label().to_owned(),
             locale: user.locale.clone(),
             below_tenant: asked.path.is_some(),

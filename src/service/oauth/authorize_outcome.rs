@@ -69,6 +69,8 @@ pub struct ConsentPrompt {
     pub client_name: String,
     /// The requested scopes: name and description.
     pub scopes: Vec<(ScopeName, String)>,
+    /// The requested APIs of the tenant: name and URL.
+    pub apis: Vec<(String, String)>,
     /// The person's e-mail address.
     pub email: String,
     /// The language of their profile.

@@ -27,14 +27,14 @@ impl OAuthService {
         }
         let wanted = scope::parse_scope(params.get("scope"))?;
         let named = wanted.is_some();
-        let mut scope = scope::check_scope(entry, client, wanted)?;
+        let resources = scope::parse_resources(params, entry, client)?;
+        let mut scope = scope::check_scope(entry, client, wanted, &resources)?;
         let of_people = scope.iter().position(|scope| OF_PEOPLE.contains(&scope.as_str()));
         if named && let Some(of_people) = of_people.and_then(|index| scope.get(index)) {
             return Err(Error::new(Code::InvalidScope)
                 .detail(format!("{of_people} is about a person, and there is none: leave it out")));
         }
         scope.retain(|scope| !OF_PEOPLE.contains(&scope.as_str()));
-        let resources = scope::parse_resources(params, client)?;
         let now = self.0.clock.now();
         let access = self.0.tokens.issue_for_client(view, entry, client, &scope, &resources, now)?;
         Ok(TokenSet { access, refresh: None, cookie: None, id: None })

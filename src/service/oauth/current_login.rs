@@ -56,6 +56,7 @@ impl OAuthService {
             client: Some(client),
             user: &user,
             amr: &login.amr,
+            resources: &[],
         };
         Ok(match self.0.access.check_alone(&self.0.stores, &request).await? {
             Ok(_) => Some(login),

@@ -23,7 +23,7 @@ use crate::access::{AccessPoint, AccessRequest, check_status};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::login::TenantClient;
 use crate::sessions::start::NewTokenFamily;
-use crate::tokens::{TokenSet, allowed_scopes, resources};
+use crate::tokens::{TokenSet, resources};
 use crate::{Code, Error, Result};
 
 /// What a valid code grants at its redemption.
@@ -125,7 +125,7 @@ impl OAuthService {
             ends: None,
             authentication: standing.authentication,
             user_agent: None,
-            scope: allowed_scopes(entry, client, &code.scope),
+            scope: resources::allowed_scopes_at(entry, client, &standing.resources, &code.scope),
             grant: FamilyGrant::AuthorizationCode,
             browser_session: standing.browser_session,
             resources: code.resources,
@@ -190,7 +190,9 @@ impl OAuthService {
         if consent.and_then(|consent| consent.revoked_at).is_some_and(|revoked| revoked >= code.created_at) {
             return Ok(Err("consent_revoked"));
         }
-        let Some(resources) = resources::still_allowed(&tenant_client.client, &code.resources) else {
+        let Some(resources) =
+            resources::still_allowed(&tenant_client.entry.tenant, &tenant_client.client, &code.resources)
+        else {
             return Ok(Err("resources_removed"));
         };
         let authenticated = match code.authorizer {
@@ -215,6 +217,7 @@ impl OAuthService {
             client: Some(client),
             user,
             amr: &authentication.amr,
+            resources: &resources,
         };
         if let Err(refusal) = self.0.access.check(work, &request).await? {
             return Ok(Err(refusal.audit_reason()));

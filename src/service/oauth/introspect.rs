@@ -12,7 +12,7 @@ use super::{ClientProof, OAuthService, PresentedClient, TenantHint};
 use crate::access::{AccessPoint, AccessRequest};
 use crate::login::TenantClient;
 use crate::sessions::start::may_refresh;
-use crate::tokens::{join_scopes, person_claims};
+use crate::tokens::{join_scopes, person_claims, resources};
 use crate::{Code, Error, Result};
 
 /// The caller.
@@ -186,12 +186,14 @@ impl OAuthService {
             .get(&family.client_id)
             .filter(|client| client.id == family.client_uuid && may_refresh(client));
         let (Some(client), Some(user)) = (client, user) else { return Ok(None) };
+        let audience = resources::still_allowed(&entry.tenant, client, &family.resources);
         let request = AccessRequest {
             point: AccessPoint::Introspection,
             entry,
             client: Some(client),
             user: &user,
             amr: &family.amr,
+            resources: audience.as_deref().unwrap_or(&family.resources),
         };
         let usable = family.is_live_at(now)
             && row.is_unused_at(now)

@@ -7,6 +7,7 @@ use hellojohn_domain::consent::OFFLINE_SCOPE;
 use super::Params;
 use crate::catalogue::new_documents::has_usual_scopes;
 use crate::tokens::allowed_scopes;
+use crate::tokens::resources::{allowed_scopes_at, find_allowed};
 use crate::{Code, Error, Result};
 
 /// Most scopes of a request.
@@ -73,7 +74,8 @@ fn split_names(text: &str) -> Result<Vec<&str>> {
 }
 
 /// The requested scopes if the client may have all of them, otherwise an error. Without a request, all scopes that
-/// the client is registered for (RFC 6749 §3.3), but `offline_access` only if somebody chose its scopes.
+/// the client is registered for (RFC 6749 §3.3), but `offline_access` only if somebody chose its scopes. The scopes
+/// of the APIs among `resources` count as the client's.
 ///
 /// # Errors
 /// `invalid_scope`.
@@ -81,6 +83,7 @@ pub(super) fn check_scope(
     entry: &TenantEntry,
     client: &Client,
     wanted: Option<Vec<ScopeName>>,
+    resources: &[String],
 ) -> Result<Vec<ScopeName>> {
     let Some(wanted) = wanted else {
         let mut registered = allowed_scopes(entry, client, &client.scopes);
@@ -88,9 +91,14 @@ pub(super) fn check_scope(
         if has_usual_scopes(client, entry) {
             registered.retain(|scope| scope.as_str() != OFFLINE_SCOPE);
         }
+        for scope in entry.tenant.settings.apis_among(resources).flat_map(|(_, api)| &api.scopes) {
+            if entry.scopes.contains(scope) && !registered.contains(scope) {
+                registered.push(scope.clone());
+            }
+        }
         return Ok(registered);
     };
-    let allowed = allowed_scopes(entry, client, &wanted);
+    let allowed = allowed_scopes_at(entry, client, resources, &wanted);
     match wanted.iter().find(|scope| !allowed.contains(scope)) {
         None => Ok(wanted),
         Some(more) => Err(refusal(format!(
@@ -107,17 +115,17 @@ fn refusal(text: String) -> Error {
 ///
 /// # Errors
 /// `invalid_target`.
-pub(super) fn parse_resources(params: &Params, client: &Client) -> Result<Vec<String>> {
+pub(super) fn parse_resources(params: &Params, entry: &TenantEntry, client: &Client) -> Result<Vec<String>> {
     let mut resources: Vec<String> = Vec::new();
     for resource in params.resources() {
-        if !client.resources.iter().any(|known| known == resource) {
+        let Some(resource) = find_allowed(&entry.tenant, client, resource) else {
             return Err(Error::new(Code::InvalidTarget).detail(
                 "the client may not ask for this resource: add it to the client's resources here, or leave it out in \
                  the application",
             ));
-        }
-        if !resources.iter().any(|known| known == resource) {
-            resources.push(resource.to_owned());
+        };
+        if !resources.contains(resource) {
+            resources.push(resource.clone());
         }
     }
     Ok(resources)

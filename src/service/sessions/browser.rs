@@ -77,7 +77,7 @@ impl BrowserUser {
         entry: &'a TenantEntry,
         client: Option<&'a Client>,
     ) -> AccessRequest<'a> {
-        AccessRequest { point, entry, client, user: &self.user, amr: &self.session.amr }
+        AccessRequest { point, entry, client, user: &self.user, amr: &self.session.amr, resources: &[] }
     }
 
     /// Whether the login had two factors. If so, changing the password or deleting the account needs no second factor again.

@@ -149,17 +149,20 @@ impl Sessions {
             client: Some(client),
             user,
             amr: &presented.family.amr,
+            resources: &resources,
         };
         if let Err(refusal) = self.0.access.check_alone(&self.0.stores, &request).await? {
             Box::pin(self.0.stores.record_repeatable_refusal(&event, refusal.audit_reason())).await;
             return Err(invalid_token(refusal.audit_reason()));
         }
         let (successor, scope, rotation) = match repeated {
-            Some((successor, scope)) => (successor, allowed_scopes(entry, client, &scope), None),
+            Some((successor, scope)) => {
+                (successor, resources::allowed_scopes_at(entry, client, &resources, &scope), None)
+            }
             None => {
                 // The scope never grows, and shrinks when the client loses a scope. If the client gets that scope back later,
                 // this session does not.
-                let scope = allowed_scopes(entry, client, &presented.token.scope);
+                let scope = resources::allowed_scopes_at(entry, client, &resources, &presented.token.scope);
                 let (successor, row) =
                     self.new_refresh_token((entry, client), &presented.family, scope.clone(), now);
                 let sealed =
@@ -342,6 +345,7 @@ fn check_refresh_request<'a>(
     if !may_refresh(client) || row.scope.iter().any(lost_offline) {
         return Err("grant_removed");
     }
-    let resources = resources::still_allowed(client, &family.resources).ok_or("resources_removed")?;
+    let resources =
+        resources::still_allowed(&entry.tenant, client, &family.resources).ok_or("resources_removed")?;
     Ok((client, resources))
 }

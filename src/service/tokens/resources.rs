@@ -1,14 +1,23 @@
 //! The resource servers that a token is for (RFC 8707). Checked at every grant.
 
-use hellojohn_control::documents::Client;
+use hellojohn_control::documents::{Client, Tenant, is_same_resource};
+use hellojohn_control::{ScopeName, TenantEntry};
 
 use crate::{Code, Error, Result};
 
+/// The resource as it is registered, if the client may ask for it.
+pub(crate) fn find_allowed<'a>(tenant: &'a Tenant, client: &'a Client, resource: &str) -> Option<&'a String> {
+    match tenant.settings.find_api(resource) {
+        Some((_, api)) => api.is_open_to(client).then_some(&api.resource),
+        None => client.resources.iter().find(|known| *known == resource),
+    }
+}
+
 /// The granted resources that the client may still ask for. `None` if all of them were removed: a token for the
 /// client itself was not granted.
-pub(crate) fn still_allowed(client: &Client, granted: &[String]) -> Option<Vec<String>> {
+pub(crate) fn still_allowed(tenant: &Tenant, client: &Client, granted: &[String]) -> Option<Vec<String>> {
     let left: Vec<String> =
-        granted.iter().filter(|resource| client.resources.contains(resource)).cloned().collect();
+        granted.iter().filter_map(|resource| find_allowed(tenant, client, resource)).cloned().collect();
     (granted.is_empty() || !left.is_empty()).then_some(left)
 }
 
@@ -20,8 +29,31 @@ pub(crate) fn select_requested(left: Vec<String>, wanted: &[String]) -> Result<V
     if wanted.is_empty() {
         return Ok(left);
     }
-    if wanted.iter().all(|wanted| left.contains(wanted)) {
-        return Ok(wanted.to_vec());
-    }
-    Err(Error::new(Code::InvalidTarget).detail("a resource was not granted: ask for it at a new login"))
+    let granted = |wanted: &String| left.iter().find(|granted| is_same_resource(granted, wanted)).cloned();
+    wanted.iter().map(granted).collect::<Option<Vec<_>>>().ok_or_else(|| {
+        Error::new(Code::InvalidTarget).detail("a resource was not granted: ask for it at a new login")
+    })
+}
+
+/// The scopes of `wanted` that the tenant has, and that belong to the client or to an API among `resources`.
+pub(crate) fn allowed_scopes_at(
+    entry: &TenantEntry,
+    client: &Client,
+    resources: &[String],
+    wanted: &[ScopeName],
+) -> Vec<ScopeName> {
+    let is_of_api = |scope: &ScopeName| {
+        entry.tenant.settings.apis_among(resources).any(|(_, api)| api.scopes.contains(scope))
+    };
+    let is_allowed = |scope: &&ScopeName| {
+        (client.scopes.contains(scope) || is_of_api(scope)) && entry.scopes.contains(scope)
+    };
+    wanted.iter().filter(is_allowed).cloned().collect()
+}
+
+/// The name and the URL of each API among `resources`, for a page that asks the user.
+pub(crate) fn describe_apis(tenant: &Tenant, resources: &[String]) -> Vec<(String, String)> {
+    let apis = tenant.settings.apis_among(resources);
+    apis.map(|(name, api)| (api.display_name.as_ref().unwrap_or(name).clone(), api.resource.clone()))
+        .collect()
 }

@@ -1,6 +1,7 @@
 //! The documents of the control plane (tenants, clients, scopes, signing keys): their members, how a merge patch
 //! changes them, and when they are valid.
 
+mod apis;
 mod budgets;
 mod claim_source;
 pub mod client;
@@ -27,6 +28,7 @@ mod value;
 mod webhooks;
 mod workloads;
 
+pub use apis::{TenantApi, TenantApiPatch, is_same_resource};
 pub use budgets::Budgets;
 pub use claim_source::{ClaimSource, UnknownClaimSource};
 pub use client::{

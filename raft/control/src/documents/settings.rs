@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::apis::TenantApi;
 use super::budgets::Budgets;
 use super::declare::object;
 use super::mail::TenantSmtp;
@@ -183,6 +184,8 @@ object! {
         budgets: Option<Budgets> = None, since ACCESS_FORMAT;
         /// The groups by name. `null` deletes a group, and its members leave it.
         groups: BTreeMap<String, Group> = BTreeMap::new(), since ACCESS_FORMAT;
+        /// The APIs and MCP servers that accept the tenant's tokens, by name. Set an entry to `null` to remove it.
+        apis: BTreeMap<String, TenantApi> = BTreeMap::new(), since ACCESS_FORMAT;
         /// The settings for events, which programs and browsers can follow. Set `{}` to switch events on. Default: off.
         events: Option<EventSettings> = None, since ACCESS_FORMAT;
         /// The receivers of events and the log collectors, by name. Set an entry to `null` to remove it.
@@ -260,6 +263,7 @@ impl TenantSettings {
             errors.add("settings.passwordPolicy.minLength", "out_of_range", "must not exceed maxLength");
         }
         SocialProvider::check_all(&self.social_providers, errors);
+        self.check_apis(errors);
         for name in self.directories.keys() {
             let field = format!("settings.directories.{name}");
             if check_name(name, &field, errors) && self.social_providers.contains_key(name) {

@@ -191,6 +191,12 @@ fn check_deleted_groups(before: &TenantEntry, after: &Tenant) -> Result<(), Reje
         before.tenant.settings.groups.contains_key(*name) && after.deleted_groups.contains(*name)
     };
     let mut errors = DocumentErrors::default();
+    for (api_name, api) in &after.settings.apis {
+        if let Some(name) = api.allow.iter().find(is_deleted) {
+            let message = format!("the API {api_name} allows this group; take it out of its allow first");
+            errors.add(format!("settings.groups.{name}"), "group_in_use", message);
+        }
+    }
     for client in before.clients.values() {
         let allowed =
             client.access.iter().flat_map(|access| &access.allow).map(|name| (name, "access.allow"));

@@ -35,6 +35,8 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
     walk.see("has accepted a mail").await;
     walk.judge("Send me a test mail").await;
 
+    judge_page(walk, "/apis/_new", "New API").await;
+
     judge_page(walk, "/webhooks", "Webhooks").await;
     walk.click("New webhook").await;
     walk.judge("New webhook").await;

@@ -22,6 +22,8 @@ async fn fill_tenant(world: &World) {
     let settings = json!({"groups": {"staff": {"roles": ["editor"]}}, "socialProviders": {"okta": provider},
         "directories": {"globex-ldap": directory}, "webhooks": {"crm": webhook}});
     world.put_tenant("acme", json!({"settings": settings})).await;
+    let api = json!({"resource": "https://wiki.example/mcp", "scopes": ["email"], "allow": ["staff"]});
+    world.put_tenant("acme", json!({"settings": {"apis": {"wiki": api}}})).await;
     Source::new(world, "acme", "globex").await;
     let client = json!({"client_type": "confidential", "redirect_uris": ["https://wiki.example/cb"],
         "scopes": ["openid", "email"], "access": {"allow": ["staff"]}, "claim_sources": {"email": {"teams": "roles"}}});

@@ -27,6 +27,7 @@ fn members(describe: fn(SchemaSide, &mut Schemas) -> MemberSchemas) -> Vec<(Stri
             "directories",
             "scimSources",
             "setupLinks",
+            ".settings.apis",
             ".settings.groups",
             ".settings.webhooks",
             ".access.allow",

@@ -1,6 +1,7 @@
 //! The console, used as by a browser without scripts.
 
 mod access;
+mod apis;
 mod cluster;
 mod connections;
 mod controls;

@@ -68,6 +68,8 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
         "/setup_links/{id}",
         "/keys/import",
         "/scopes/{id}",
+        "/apis/_new",
+        "/apis/{id}",
         "/applications/{id}",
         "/applications/{id}/access",
         "/applications/{id}/try",

@@ -68,6 +68,8 @@ fn is_open(method: &FirstFactor, point: AccessPoint, reason: Reason) -> bool {
         AccessRefusal::ClientDisabled => matches!(point, AccountPages | Console),
         AccessRefusal::NotAllowed => matches!(point, BrowserLogin | AccountPages | Console),
         AccessRefusal::SsoOnly => is_directory,
+        // These sessions and tokens are for no API of the tenant.
+        AccessRefusal::ApiNotAllowed => true,
         // A login at a provider or directory that vouches for the email address confirms it again.
         AccessRefusal::RegistrationUnconfirmed | AccessRefusal::EmailUnverified if point == TokenLogin => {
             *method != FirstFactor::Password
@@ -344,6 +346,10 @@ impl Matrix {
                     world.put_client("acme", client, json!({"access": {"allow": ["member"]}})).await;
                 }
                 sql("DELETE FROM user_roles WHERE role = 'member'", join).await;
+            }
+            AccessRefusal::ApiNotAllowed => {
+                let api = json!({"resource": super::apis::WIKI.1, "everybody": !holds});
+                tenant(json!({"settings": {"apis": {"wiki": api}}})).await;
             }
             AccessRefusal::MethodClosed => {
                 let settings = match method {

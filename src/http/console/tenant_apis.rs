@@ -1,0 +1,61 @@
+//! The APIs of a tenant, and the form of one.
+
+use axum::http::Method;
+use hellojohn_control::documents::ShownObject;
+use hellojohn_domain::applications::missing_scopes;
+use hellojohn_service::{AdminTask, Code, Error};
+use serde_json::json;
+
+use super::Shown;
+use super::api::{ApiProblem, segment};
+use super::editor::Editor;
+use super::fields::{TENANT_API, texts_in};
+use super::visit::{Visit, go_to};
+
+pub(super) async fn list(visit: Visit) -> Shown {
+    let entry = visit.read_tenant().await?;
+    visit.show("apis", json!({"apis": Vec::from_iter(&entry.tenant.settings.apis)}))
+}
+
+/// Changes an API. Without a name in the path, the form asks for one and adds the API.
+pub(super) async fn edit(visit: Visit) -> Shown {
+    let (entry, is_new) = (visit.read_tenant().await?, visit.id.is_empty());
+    let stored = entry.tenant.settings.apis.get(&visit.id);
+    if is_new {
+        visit.rights().check_task(AdminTask::Manage)?;
+    } else if stored.is_none() {
+        return Err(Error::new(Code::RouteNotFound).into());
+    }
+    let name = if is_new { visit.value("name").to_lowercase() } else { visit.id.clone() };
+    let editor = Editor::new(&visit, &TENANT_API)
+        .at(&format!("settings.apis.{name}"))
+        .section("", &["resource", "displayName", "scopes"])
+        .section("api_access", &["allow", "everybody"]);
+    let mut problem = None;
+    if visit.is_post() {
+        match Box::pin(save(&visit, &editor, &name)).await {
+            Ok(response) => return Ok(response),
+            Err(refusal) => problem = Some(refusal),
+        }
+    }
+    let values = json!({
+        "form": editor.view(&stored.map(ShownObject), entry.tenant.revision, problem.as_ref()),
+        "name": name,
+        "issuer": visit.app().catalogue.plane().view().issuer_of(&entry),
+    });
+    visit.show_again("api_settings", values, problem.as_ref())
+}
+
+/// Also adds the API's scopes to the tenant.
+async fn save(visit: &Visit, editor: &Editor<'_>, name: &str) -> Shown {
+    let (entry, patch) = (visit.read_tenant().await?, editor.patch());
+    if visit.id.is_empty() && entry.tenant.settings.apis.contains_key(name) {
+        return Err(ApiProblem::name_taken());
+    }
+    editor.save(&visit.tenant_api(""), &json!({"settings": {"apis": {name: patch}}})).await?;
+    let missing = missing_scopes(&json!(*entry.scopes), &Vec::from_iter(texts_in(&patch["scopes"])));
+    if !missing.is_empty() {
+        visit.send(Method::PUT, &visit.tenant_api("/scopes?mode=merge"), &json!({"scopes": missing})).await?;
+    }
+    go_to(&visit.tenant_page(&format!("/apis/{}?done=saved", segment(name))))
+}
