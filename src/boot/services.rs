@@ -10,6 +10,7 @@ use hellojohn_config::Config;
 use hellojohn_config::cluster::WriteMode;
 use hellojohn_connectors::mail::{SmtpClient, Templates};
 use hellojohn_connectors::outbound::{AllowedAddresses, OutboundClient};
+use hellojohn_connectors::providers::ClientMetadataCache;
 use hellojohn_connectors::providers::directory::DirectoryClient;
 use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_crypto::sealed::Sealer;
@@ -286,6 +287,7 @@ impl Services {
             rng: Arc::clone(&rng),
         });
         let oauth = OAuthService::new(OAuthParts {
+            client_metadata: ClientMetadataCache::new(outbound.clone(), Arc::clone(&clock)),
             plane: plane.clone(),
             stores: stores.clone(),
             login_service: login_service.clone(),

@@ -59,6 +59,9 @@ pub struct ConsentPolicy {
 impl ConsentPolicy {
     /// Whether the client gets `scope` without asking. `known` is the person's earlier consent, which may be revoked.
     pub fn allows(&self, client: &Client, known: Option<&Consent>, scope: &ScopeName) -> bool {
+        if client.is_agent() {
+            return false;
+        }
         if client.first_party && !client.require_consent && !ALWAYS_ASKED.contains(&scope.as_str()) {
             return true;
         }

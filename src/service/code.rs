@@ -190,6 +190,8 @@ codes! {
     RequestUriNotSupported = "request_uri_not_supported", 3052, 400, 400 "request_uri_not_supported", "Request URIs are not supported";
     /// Clients cannot register themselves (OpenID Connect Core §3.1.2.6).
     RegistrationNotSupported = "registration_not_supported", 3053, 400, 400 "registration_not_supported", "Registration by a request is not supported";
+    /// No prepared client has a redirect URI of the agent that wants to register (RFC 7591 §3.2.2).
+    InvalidRedirectUri = "invalid_redirect_uri", 3090, 400, 400 "invalid_redirect_uri", "The redirect URIs cannot be registered";
     /// The login does not reach the level that the client requires (OpenID Connect Core Error Code, Unmet
     /// Authentication Requirements).
     UnmetAuthenticationRequirements = "unmet_authentication_requirements", 3058, 403, 400 "unmet_authentication_requirements", "The login is not as strong as the client insists on";

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::Serialize;
 
 use crate::documents::client::DEVICE_GRANT;
-use crate::documents::{Alg, DiscoveryEndpoints, IssuerMode, ScopeCatalogue, Tenant};
+use crate::documents::{Alg, DiscoveryEndpoints, IssuerMode, ScopeCatalogue, Tenant, TenantSettings};
 use crate::keyring::KeyRing;
 use crate::view::Issuer;
 
@@ -28,6 +28,10 @@ struct Discovery<'a> {
     scopes_supported: Vec<&'a str>,
     prompt_values_supported: Vec<&'a str>,
     id_token_signing_alg_values_supported: Vec<Alg>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    registration_endpoint: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    client_id_metadata_document_supported: Option<bool>,
     #[serde(flatten)]
     always: FixedMembers,
 }
@@ -112,15 +116,17 @@ const FIXED_MEMBERS: FixedMembers = FixedMembers {
     backchannel_logout_session_supported: true,
 };
 
-/// Renders the document of `issuer`, whose endpoints are below `base`. `registers` says whether people may register.
+/// Renders the document of `issuer`, whose endpoints are below `base`. The global issuer has no `settings`.
 fn render(
     issuer: &str,
     base: &str,
     jwks_uri: String,
     scopes: &ScopeCatalogue,
     keys: &KeyRing,
-    registers: bool,
+    settings: Option<&TenantSettings>,
 ) -> Bytes {
+    let registers = settings.is_none_or(|settings| settings.self_registration);
+    let has_agents = settings.is_some_and(TenantSettings::has_api_for_agents);
     let document = Discovery {
         issuer,
         authorization_endpoint: format!("{base}/oauth2/authorize"),
@@ -133,6 +139,8 @@ fn render(
         end_session_endpoint: format!("{base}/oauth2/logout"),
         scopes_supported: scopes.scopes.iter().map(|scope| scope.name.as_str()).collect(),
         id_token_signing_alg_values_supported: keys.algs(),
+        registration_endpoint: has_agents.then(|| format!("{base}/oauth2/register")),
+        client_id_metadata_document_supported: has_agents.then_some(true),
         prompt_values_supported: PROMPTS
             .into_iter()
             .filter(|one| registers || *one != REGISTRATION)
@@ -155,7 +163,7 @@ pub(crate) fn issuer_of(issuer: &Issuer, tenant: &Tenant) -> String {
 /// The document of the global issuer, with the scopes that every new tenant has.
 pub(crate) fn global(issuer: &Issuer, keys: &KeyRing) -> Bytes {
     let base = issuer.as_str();
-    render(base, base, format!("{base}/.well-known/jwks.json"), &ScopeCatalogue::standard(), keys, true)
+    render(base, base, format!("{base}/.well-known/jwks.json"), &ScopeCatalogue::standard(), keys, None)
 }
 
 pub(crate) fn tenant(
@@ -174,7 +182,7 @@ pub(crate) fn tenant(
             };
             let jwks_uri = format!("{root}/.well-known/jwks/{}.json", tenant.slug);
             let issuer = issuer_of(issuer, tenant);
-            Some(render(&issuer, &base, jwks_uri, scopes, keys, settings.self_registration))
+            Some(render(&issuer, &base, jwks_uri, scopes, keys, Some(settings)))
         }
     }
 }

@@ -5,6 +5,7 @@ mod uri;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::redirect::is_on_loopback_origin;
 pub use self::redirect::{is_below_localhost, redirect_uri_matches};
 use self::uri::Uri;
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};

@@ -21,6 +21,7 @@ const COLUMNS: &[(&str, &str)] = &[
     ("SCOPES", "/scopes"),
     ("ALLOWS", "/allow"),
     ("EVERYBODY", "/everybody"),
+    ("AGENTS", "/agents"),
 ];
 
 #[derive(Debug, Subcommand)]
@@ -80,6 +81,9 @@ pub struct PutApiArgs {
     /// Let every user of the tenant use the API
     #[arg(long, conflicts_with = "allow")]
     allow_everybody: bool,
+    /// Whether the tenant's MCP agents may request tokens for the API
+    #[arg(long, value_name = "BOOL")]
+    agents: Option<bool>,
     /// File with a JSON object to merge into the API, or - for standard input. Other options override it
     #[arg(long, value_name = "JSON")]
     file: Option<PathBuf>,
@@ -142,6 +146,7 @@ impl PutApiArgs {
         let given = [
             ("resource", json!(self.resource)),
             ("displayName", json!(self.display_name)),
+            ("agents", json!(self.agents)),
             ("scopes", json!((!self.scopes.is_empty()).then_some(&self.scopes))),
         ];
         for (field, value) in given.into_iter().filter(|(_, value)| !value.is_null()) {

@@ -95,11 +95,11 @@ pub(super) struct IssuerDocuments {
 
 /// One kind of document, by where it is.
 #[derive(Debug)]
-struct DocumentCache<T>(Mutex<HashMap<String, Arc<CachedIssuer<T>>>>);
+pub(super) struct DocumentCache<T>(Mutex<HashMap<String, Arc<CachedIssuer<T>>>>);
 
 /// The cached document of one issuer.
 #[derive(Debug)]
-struct CachedIssuer<T> {
+pub(super) struct CachedIssuer<T> {
     known: Mutex<CachedDocument<T>>,
     /// Held by the caller that fetches the document.
     turn: Semaphore,
@@ -122,7 +122,7 @@ impl<T> Default for DocumentCache<T> {
 }
 
 impl<T> DocumentCache<T> {
-    fn place(&self, issuer: &str) -> Arc<CachedIssuer<T>> {
+    pub(super) fn place(&self, issuer: &str) -> Arc<CachedIssuer<T>> {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(place) = kept.get(issuer) {
             return Arc::clone(place);
@@ -140,6 +140,16 @@ impl<T> DocumentCache<T> {
 impl<T> CachedIssuer<T> {
     fn known(&self) -> MutexGuard<'_, CachedDocument<T>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The last document, if it was fetched within `age`.
+    pub(super) fn fetched_within(&self, age: Duration, now: Timestamp) -> Option<Arc<T>> {
+        let (since, document) = self.known().document.clone()?;
+        (now < since.plus(age)).then_some(document)
+    }
+
+    pub(super) fn forget(&self) {
+        self.known().document = None;
     }
 
     /// The document if it will do, or an error if a fetch has just failed.
@@ -164,7 +174,7 @@ impl<T> CachedIssuer<T> {
     }
 
     /// The document; fetches it if it is old, or is the one that the caller found `useless`.
-    async fn get(
+    pub(super) async fn get(
         &self,
         what: &'static str,
         clock: &dyn Clock,

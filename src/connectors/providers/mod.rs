@@ -5,6 +5,7 @@
 //! an identity that the provider itself sent to us.
 
 mod apple;
+mod client_metadata;
 pub mod directory;
 mod github;
 mod google;
@@ -19,6 +20,7 @@ mod token_request;
 use std::fmt;
 use std::sync::Arc;
 
+pub use client_metadata::ClientMetadataCache;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{SocialKind, SocialProvider};
 use hellojohn_crypto::pkce::CodeChallenge;

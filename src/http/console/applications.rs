@@ -177,6 +177,7 @@ fn editor_of<'a>(visit: &'a Visit, OpenApplication { entry, client }: &OpenAppli
             .section("app_urls", &["redirect_uris", "post_logout_redirect_uris", "allowed_origins"])
             .section("app_rights", &["scopes", "grant_types", "first_party"])
             .fold("app_tokens", &["access_ttl_seconds", "refresh_ttl_seconds", "claim_sources"])
+            .fold("app_agent", &["metadata_url", "open_registration"])
     };
     editor
         .section("app_login", &["providers", "require_verified_email", "two_factor_roles"])

@@ -30,7 +30,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     let editor = Editor::new(&visit, &TENANT_API)
         .at(&format!("settings.apis.{name}"))
         .section("", &["resource", "displayName", "scopes"])
-        .section("api_access", &["allow", "everybody"]);
+        .section("api_access", &["allow", "everybody", "agents"]);
     let mut problem = None;
     if visit.is_post() {
         match Box::pin(save(&visit, &editor, &name)).await {

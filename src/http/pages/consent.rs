@@ -14,6 +14,7 @@ use hellojohn_service::oauth::{
 use hellojohn_service::{Code, Error, Result};
 use hellojohn_texts::{Language, fill, text};
 use minijinja::context;
+use url::Url;
 
 use super::csrf::{allow_same_origin_referrer, check_answer_form};
 use super::form_post::post_back;
@@ -120,6 +121,7 @@ impl ConsentPage {
             email => ask.email.as_str(),
             scopes,
             apis => ask.apis.clone(),
+            receiver => ask.redirect_uri.as_deref().map(|uri| describe_receiver(language, uri)),
             csrf_token => oauth.csrf_token(session.secret(), self.matter()),
             client => ask.client_name.as_str(),
             action => here.as_str(),
@@ -147,6 +149,14 @@ impl ConsentPage {
             }
         }
     }
+}
+
+/// Says who receives the code. Only an https host has proven its name. All other redirect URIs lead to the user's device.
+fn describe_receiver(language: Language, redirect_uri: &str) -> String {
+    let url = Url::parse(redirect_uri).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+    let host = url.as_ref().and_then(Url::host_str).unwrap_or(redirect_uri);
+    let name = if redirect_uri.starts_with("https:") { "consent_goes_to" } else { "consent_goes_to_device" };
+    fill(language, name, &[("host", host)])
 }
 
 /// The descriptions of scopes: our own texts for standard scopes, otherwise the tenant's. Who the person is comes first,

@@ -72,7 +72,14 @@ impl OAuthService {
     /// Before the redirect URI is checked: `client_not_found`, `client_disabled`, `tenant_not_found`,
     /// `tenant_suspended`, `invalid_parameter`. Later errors are part of the answer to the client.
     pub async fn authorize(&self, asked: &AuthorizeInput<'_>) -> Result<AuthorizeOutcome> {
-        let proven = self.check_client(asked.path.clone(), asked.params)?;
+        let proven = match self.check_client(asked.path.clone(), asked.params) {
+            Ok(proven) => proven,
+            // Only an agent can pass at the second try.
+            Err(_) => {
+                let found = self.find_enabled_client(asked.path.clone(), asked.params)?;
+                self.check_redirect(Box::pin(self.with_published_redirect_uris(found)).await?, asked.params)?
+            }
+        };
         let decided = self.decide(asked, &proven).await;
         Ok(decided.unwrap_or_else(|error| {
             AuthorizeOutcome::Refused(proven.respond(Vec::new()), proven.tenant_client.name(), error)
@@ -87,7 +94,7 @@ impl OAuthService {
     pub fn begin_anew(&self, asked: &AuthorizeInput<'_>) -> Result<ReturnTo> {
         self.return_to(
             asked,
-            &self.check_client(asked.path.clone(), asked.params)?.tenant_client,
+            &self.find_enabled_client(asked.path.clone(), asked.params)?,
             self.0.clock.now(),
         )
     }
@@ -115,13 +122,16 @@ impl OAuthService {
 
     /// Checks the client and the redirect URI.
     fn check_client(&self, path: Option<Slug>, params: &Params) -> Result<CheckedClient> {
+        self.check_redirect(self.find_enabled_client(path, params)?, params)
+    }
+
+    fn find_enabled_client(&self, path: Option<Slug>, params: &Params) -> Result<TenantClient> {
         let client_id = params
             .get("client_id")
             .ok_or_else(|| missing_parameter("client_id", "enter it in the application"))?;
-        let client_id = ClientId::parse(client_id)
-            .map_err(|error| Error::bad_input(Code::InvalidClientId, format!("client_id: {error}")))?;
         let named = params.get("tenant_id").map(str::to_owned);
         let whereabouts = TenantHint { path, named, token: None };
+        let client_id = self.parse_client_id(&whereabouts, client_id)?;
         let tenant_client = self.find_client(&whereabouts, &client_id)?;
         check_client(&tenant_client.entry, &tenant_client.client).map_err(|refusal| {
             let detail = match refusal {
@@ -130,6 +140,10 @@ impl OAuthService {
             };
             Error::from(refusal).detail(detail)
         })?;
+        Ok(tenant_client)
+    }
+
+    fn check_redirect(&self, tenant_client: TenantClient, params: &Params) -> Result<CheckedClient> {
         let sent = params.get("redirect_uri");
         let [address, challenge, state] =
             ["redirect_uri", "code_challenge", "state"].map(|name| params.get(name).unwrap_or_default());
@@ -228,7 +242,8 @@ impl OAuthService {
     /// What the mark signs: the tenant, the browser and the whole request.
     fn marked_text(&self, asked: &AuthorizeInput<'_>, tenant_client: &TenantClient) -> Vec<u8> {
         let (tenant, browser) = (&tenant_client.entry.tenant.slug, asked.browser.expose());
-        format!("{tenant}\n{browser}\n{}", query_of(asked.params, None)).into_bytes()
+        format!("{tenant}\n{browser}\n{}", query_of(asked.params, &tenant_client.client.client_id, None))
+            .into_bytes()
     }
 
     /// The login page's parameters. It leads back to this request.
@@ -262,7 +277,10 @@ impl OAuthService {
     ) -> Result<ReturnTo> {
         let mark = self.0.marker.sign(begun, &self.marked_text(asked, tenant_client));
         let below = asked.path.as_ref().map(|slug| format!("/t/{slug}")).unwrap_or_default();
-        let path = format!("{below}/oauth2/authorize?{}", query_of(asked.params, Some(&mark)));
+        let path = format!(
+            "{below}/oauth2/authorize?{}",
+            query_of(asked.params, &tenant_client.client.client_id, Some(&mark))
+        );
         path.parse().map_err(|_| {
             invalid_parameter("the request is too long to come back to after a login: 8192 bytes at most; shorten state in the application")
         })
@@ -353,7 +371,8 @@ impl OAuthService {
         let policy = self.0.login_service.consent_policy();
         let given = request.scope.iter().all(|scope| policy.allows(client, known.as_ref(), scope));
         let answered = asked.consent_answer == Some(true);
-        if !answered && (request.prompt.consent || !given) {
+        // A consent is for all APIs and redirect URIs of its client, and any local program can pose as an agent.
+        if !answered && (request.prompt.consent || !given || client.is_agent()) {
             if request.prompt.none {
                 return Err(Error::new(Code::ConsentRequired).detail(
                     "the person must consent: the application asks again without prompt=none, if it wants that",
@@ -412,6 +431,7 @@ impl OAuthService {
             client_name: client.name.clone(),
             scopes: described.map(|known| (known.name.clone(), known.description.clone())).collect(),
             apis: describe_apis(&entry.tenant, &request.resources),
+            redirect_uri: client.is_agent().then(|| proven.redirect_uri.clone()),
             email: user.label().to_owned(),
             locale: user.locale.clone(),
             below_tenant: asked.path.is_some(),
@@ -469,10 +489,13 @@ fn parse_response_mode(name: &str) -> Option<ResponseMode> {
     }
 }
 
-/// The parameters as a query, with `mark` in place of an old mark.
-fn query_of(params: &Params, mark: Option<&str>) -> String {
+/// The parameters as a query, with `mark` in place of an old mark. An agent's URL becomes the name of its client, which
+/// is what our pages know.
+fn query_of(params: &Params, client_id: &ClientId, mark: Option<&str>) -> String {
     let mut query = form_urlencoded::Serializer::new(String::new());
-    query.extend_pairs(params.iter().filter(|(name, _)| *name != BEGAN_PARAM));
+    for (name, value) in params.iter().filter(|(name, _)| *name != BEGAN_PARAM) {
+        query.append_pair(name, if name == "client_id" { client_id.as_str() } else { value });
+    }
     if let Some(mark) = mark {
         query.append_pair(BEGAN_PARAM, mark);
     }

@@ -71,6 +71,8 @@ pub struct ConsentPrompt {
     pub scopes: Vec<(ScopeName, String)>,
     /// The requested APIs of the tenant: name and URL.
     pub apis: Vec<(String, String)>,
+    /// Where the code goes, if the client is an agent.
+    pub redirect_uri: Option<String>,
     /// The person's e-mail address.
     pub email: String,
     /// The language of their profile.

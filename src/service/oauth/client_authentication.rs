@@ -6,6 +6,7 @@ use hellojohn_crypto::secret::SecretString;
 use sha2::{Digest as _, Sha256};
 use subtle::{Choice, ConstantTimeEq as _};
 
+use super::agents::is_metadata_url;
 use super::{OAuthService, TenantHint};
 use crate::access::{AccessRefusal, check_client};
 use crate::login::TenantClient;
@@ -60,6 +61,9 @@ impl OAuthService {
         whereabouts: &TenantHint,
         presented: &PresentedClient,
     ) -> Result<TenantClient> {
+        if is_metadata_url(&presented.client_id) {
+            return self.identify_agent(whereabouts, presented);
+        }
         let client_id =
             ClientId::parse(&presented.client_id).map_err(|_| invalid_client("its name is malformed"))?;
         let tenant_client =

@@ -17,7 +17,7 @@ use crate::{Error, Result};
 /// `invalid_parameter` for any other token, so a client learns nothing from another client's.
 pub(super) fn hinted_person(tenant_client: &TenantClient, token: &str) -> Result<UserId> {
     let hint = verify_hint(&tenant_client.view, &tenant_client.entry, token).ok();
-    let hint = hint.filter(|hint| hint.aud == tenant_client.client.client_id.as_str());
+    let hint = hint.filter(|hint| hint.aud == tenant_client.client.public_id());
     let user = hint.and_then(|hint| hint.sub.parse().ok());
     user.ok_or_else(|| {
         invalid_parameter("id_token_hint is no ID token of this client: have the application send its latest")
@@ -72,8 +72,9 @@ pub(super) fn read_logout_hint(view: &View, token: &str) -> Result<LogoutHint> {
     };
     let claimed = parse_id_token_hint(token).map_err(|_| none())?;
     let tenant = Slug::parse(&claimed.tid).map_err(|_| none())?;
-    let client_id = ClientId::parse(&claimed.aud).map_err(|_| none())?;
     let entry = view.tenant(&tenant).ok_or_else(none)?;
+    let of_agent = || entry.client_with_metadata_url(&claimed.aud).map(|client| client.client_id.clone());
+    let client_id = ClientId::parse(&claimed.aud).ok().or_else(of_agent).ok_or_else(none)?;
     let proven = match verify_hint(view, entry, token) {
         Ok(hint) => Some(hint),
         Err(TokenError::UnknownKey)

@@ -1,5 +1,6 @@
 //! Token introspection (RFC 7662). A token that the caller may not see is answered like one that does not exist.
 
+use hellojohn_control::documents::ClientType;
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::jwt::AccessClaims;
 use hellojohn_crypto::opaque_token::OpaqueToken;
@@ -94,7 +95,7 @@ impl OAuthService {
             IntrospectionCaller::Operator => None,
             IntrospectionCaller::Client(presented) => {
                 let tenant_client = self.authenticate_client(whereabouts, presented).await?;
-                if matches!(presented.proof, ClientProof::None) {
+                if tenant_client.client.client_type == ClientType::Public {
                     let detail =
                         "introspection needs a confidential client, because a public one proves nothing";
                     return Err(Error::new(Code::InvalidClient).detail(detail));

@@ -15,9 +15,9 @@ use hellojohn_domain::browser_session::BrowserSession;
 use super::authorization_request::invalid_parameter;
 use super::id_token_hint::{LogoutHint, read_logout_hint};
 use super::{AuthorizationResponse, OAuthService, PageTenant, Params, TenantHint};
+use crate::Result;
 use crate::audit::Requester;
 use crate::sessions::BrowserUser;
-use crate::{Code, Error, Result};
 
 /// A logout request with what the browser sent along.
 #[derive(Debug)]
@@ -65,7 +65,7 @@ impl OAuthService {
         let LogoutInput { requester, params, sessions, confirmed, .. } = *asked;
         let hint = params.get("id_token_hint").map(|token| read_logout_hint(&self.0.plane.view(), token));
         let hint = hint.transpose()?;
-        let (mut whereabouts, client_id) = named_tenant_and_client(asked, hint.as_ref())?;
+        let (mut whereabouts, client_id) = named_tenant_and_client(self, asked, hint.as_ref())?;
         if let (None, Some(client_id)) = (whereabouts.slug()?, &client_id) {
             whereabouts.path = self.only_tenant_with_logout_uri(client_id, params);
         }
@@ -152,22 +152,22 @@ impl OAuthService {
 
 /// The tenant and client that the request names.
 fn named_tenant_and_client(
+    oauth: &OAuthService,
     asked: &LogoutInput<'_>,
     hint: Option<&LogoutHint>,
 ) -> Result<(TenantHint, Option<ClientId>)> {
-    let named = asked.params.get("client_id").map(ClientId::parse).transpose();
-    let named =
-        named.map_err(|error| Error::bad_input(Code::InvalidClientId, format!("client_id: {error}")))?;
-    if named.as_ref().zip(hint).is_some_and(|(named, hint)| *named != hint.client_id) {
-        return Err(invalid_parameter(
-            "id_token_hint was given to another client than client_id: have the application send one of them",
-        ));
-    }
     let whereabouts = TenantHint {
         path: asked.path.clone(),
         named: asked.params.get("tenant_id").map(str::to_owned),
         token: hint.map(|hint| hint.tenant.clone()),
     };
+    let named =
+        asked.params.get("client_id").map(|text| oauth.parse_client_id(&whereabouts, text)).transpose()?;
+    if named.as_ref().zip(hint).is_some_and(|(named, hint)| *named != hint.client_id) {
+        return Err(invalid_parameter(
+            "id_token_hint was given to another client than client_id: have the application send one of them",
+        ));
+    }
     Ok((whereabouts, named.or_else(|| hint.map(|hint| hint.client_id.clone()))))
 }
 

@@ -3,6 +3,7 @@
 //! Decides what a client may ask for and which error it gets (RFC 6749 §4.1.2.1, §5.2). Answers only to registered
 //! redirect URIs. Grants without a person do not use the user database.
 
+mod agents;
 mod assertion;
 mod authorization_request;
 mod authorize;
@@ -20,6 +21,7 @@ mod logout;
 mod page_tenant;
 mod params;
 mod paserk;
+mod registration;
 mod revoke;
 mod rights;
 mod scope;
@@ -37,6 +39,7 @@ pub use client_authentication::{ClientProof, PresentedClient};
 pub use device::{DeviceCodes, device_user_code};
 use hellojohn_cluster::ControlPlane;
 use hellojohn_config::Config;
+use hellojohn_connectors::providers::ClientMetadataCache;
 use hellojohn_crypto::CipherFailure;
 use hellojohn_crypto::master_keys::MasterKeys;
 use hellojohn_crypto::secret::SecretString;
@@ -47,6 +50,7 @@ pub use introspect::{Introspection, IntrospectionCaller};
 pub use logout::{LogoutInput, LogoutOutcome};
 pub use page_tenant::PageTenant;
 pub use params::{ParameterError, Params};
+pub use registration::{AgentRegistration, AgentRegistrationRequest};
 pub use rights::{TokenRights, UserRights};
 pub use tenant_lookup::{NamedClient, TenantHint};
 pub use token_request::RequestedGrant;
@@ -85,6 +89,8 @@ impl OAuthSettings {
 pub struct OAuthParts {
     /// Tenants and clients.
     pub plane: ControlPlane,
+    /// The redirect URIs that agents publish.
+    pub client_metadata: ClientMetadataCache,
     /// The user databases.
     pub stores: UserStores,
     /// Knows login methods, and mails links.

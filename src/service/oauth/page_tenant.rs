@@ -14,7 +14,7 @@ use crate::{Code, Error, Result};
 /// The tenant of a hosted page, with the client if one is named.
 #[derive(Debug, Clone)]
 pub struct PageTenant {
-    entry: Arc<TenantEntry>,
+    pub(super) entry: Arc<TenantEntry>,
     client: Option<Arc<Client>>,
 }
 

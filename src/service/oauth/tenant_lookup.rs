@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use hellojohn_control::{ClientId, Slug, TenantEntry, View};
 
+use super::agents::is_metadata_url;
 use super::token_request::tenant_of_grant;
 use super::{OAuthService, Params};
 use crate::implied_tenant::tenants_of_client;
@@ -88,6 +89,9 @@ impl OAuthService {
         client_id: Option<&str>,
         params: &Params,
     ) -> Option<NamedClient> {
+        if let Some(url) = client_id.filter(|id| is_metadata_url(id)) {
+            return self.find_agent(whereabouts, url).ok().map(|agent| agent.name());
+        }
         let client_id = ClientId::parse(client_id?).ok()?;
         let of_token = tenant_of_grant(params);
         let whereabouts = self.with_tenant_of(whereabouts.clone(), client_id.as_str(), of_token).ok();
@@ -97,6 +101,18 @@ impl OAuthService {
             tenant_client
                 .map_or(NamedClient { tenant: None, client_id }, |tenant_client| tenant_client.name()),
         )
+    }
+
+    /// The name of the client that the parameter `client_id` stands for.
+    ///
+    /// # Errors
+    /// `invalid_client_id`, and those of [`Self::find_agent`].
+    pub(super) fn parse_client_id(&self, whereabouts: &TenantHint, text: &str) -> Result<ClientId> {
+        if is_metadata_url(text) {
+            return Ok(self.find_agent(whereabouts, text)?.client.client_id.clone());
+        }
+        ClientId::parse(text)
+            .map_err(|error| Error::bad_input(Code::InvalidClientId, format!("client_id: {error}")))
     }
 
     /// The client in the named tenant, or in the tenant that its name means.

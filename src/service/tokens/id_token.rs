@@ -31,7 +31,7 @@ impl TokenIssuer {
         // Many applications read roles only from the ID token.
         person.extend(rights);
         let alg = id_alg(entry, client);
-        let client_id = client.client_id.as_str().to_owned();
+        let client_id = client.public_id().to_owned();
         let claims = IdClaims {
             iss: view.issuer_of(entry),
             sub: user.id.to_string(),

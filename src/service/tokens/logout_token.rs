@@ -32,7 +32,7 @@ impl TokenIssuer {
     ) -> Result<SecretString> {
         let claims = LogoutClaims {
             iss: view.issuer_of(entry),
-            aud: client.client_id.as_str().to_owned(),
+            aud: client.public_id().to_owned(),
             iat: now.secs(),
             exp: now.plus(LIFE).secs(),
             jti: rng::uuid(self.rng.as_ref()).to_string(),

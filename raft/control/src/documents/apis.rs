@@ -23,13 +23,17 @@ object! {
         allow: Vec<String> [TextRule::Short("engineering")] = Vec::new();
         /// Whether every user of the tenant may use the API. `allow` must then be empty. Default: false.
         everybody: bool = false;
+        /// Whether the tenant's agents may request tokens for the API. An agent is a client with `metadata_url` or
+        /// `open_registration`. The tenant needs its own issuer and endpoints. Default: false.
+        agents: bool = false;
     }
 }
 
 impl TenantApi {
     /// Whether the client may request tokens for it.
     pub fn is_open_to(&self, client: &Client) -> bool {
-        client.resources.iter().any(|resource| is_same_resource(resource, &self.resource))
+        self.agents && client.is_agent()
+            || client.resources.iter().any(|resource| is_same_resource(resource, &self.resource))
     }
 }
 
@@ -69,6 +73,10 @@ impl TenantSettings {
             if let Some(scope) = api.scopes.iter().find(|scope| RESERVED_SCOPES.contains(&scope.as_str())) {
                 let message = format!("{scope} cannot belong to an API; add it to the scopes of the client");
                 errors.add(format!("{field}.scopes"), "reserved", message);
+            }
+            if api.agents && !self.can_serve_agents() {
+                let message = "needs the tenant's own issuer and endpoints; set issuerMode to path and discoveryEndpoints to tenant";
+                errors.add(format!("{field}.agents"), "invalid_value", message);
             }
             if api.everybody && !api.allow.is_empty() {
                 let message = "has no effect while everybody may use the API; set only one of the two";

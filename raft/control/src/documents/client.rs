@@ -12,7 +12,7 @@ use super::value::{TextRule, choices};
 use super::workloads::Workload;
 use super::{Alg, ClaimSource, ClientAccess, ClientJwks, Patch, Scope, SecretHash, TenantRole};
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, OIDC_FORMAT};
-use crate::validate::{DocumentError, DocumentErrors};
+use crate::validate::{DocumentError, DocumentErrors, is_on_loopback_origin};
 use crate::{ClientId, ScopeName, Timestamp, limits, redirect_uri_matches};
 
 /// Whether a client can keep a secret (RFC 6749 §2.1).
@@ -209,6 +209,14 @@ document! {
             /// The format of access tokens that are requested with a `resource`. `paseto` is PASETO `v4.public`, with one
             /// resource in each token. All other tokens are JWTs. Default: `jwt`.
             resource_token_format / "resourceTokenFormat": TokenFormat = TokenFormat::Jwt, since ACCESS_FORMAT;
+            /// The URL of an agent's client ID metadata document. The agent sends it as its `client_id`, and may also
+            /// use the document's redirect URIs. The client must be public, and always asks for consent.
+            metadata_url / "metadataUrl": Option<String>
+                [TextRule::WebUrl("https://agent.example.com/oauth/client.json")] = None, since ACCESS_FORMAT;
+            /// Whether an agent that registers one of the client's redirect URIs receives this client (RFC 7591). The
+            /// client must be public, and always asks for consent. Its redirect URIs `http://127.0.0.1` and
+            /// `http://localhost` match any port and path. Default: false.
+            open_registration / "openRegistration": bool = false, since ACCESS_FORMAT;
             /// The URL of the application's logo. The consent page shows it.
             logo_uri / "logoUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com/logo.png")] = None, since OIDC_FORMAT;
@@ -280,6 +288,8 @@ impl Client {
     /// public client on a loopback address the port may differ (RFC 8252 §7.3).
     pub fn allows_redirect_uri(&self, presented: &str) -> bool {
         self.is_registered(&self.redirect_uris, presented)
+            // Local agents choose their own paths. MCP's SDK for Python puts a hash of the issuer there.
+            || self.open_registration && self.redirect_uris.iter().any(|uri| is_on_loopback_origin(uri, presented))
     }
 
     /// As [`Client::allows_redirect_uri`], for [`Client::post_logout_redirect_uris`].
@@ -354,6 +364,7 @@ impl Client {
     /// [`Client::merged`].
     fn check(&self, errors: &mut DocumentErrors) {
         self.check_members("", errors);
+        self.check_agent(errors);
         if self.jwks.is_some() && self.token_endpoint_auth_method != AuthMethod::PrivateKeyJwt {
             errors.add("jwks", "invalid_value", "is for token_endpoint_auth_method private_key_jwt alone");
         }

@@ -1,6 +1,7 @@
 //! The documents of the control plane (tenants, clients, scopes, signing keys): their members, how a merge patch
 //! changes them, and when they are valid.
 
+mod agents;
 mod apis;
 mod budgets;
 mod claim_source;

@@ -41,6 +41,7 @@ impl Machine {
             None => Client::new(new.id, client_id.clone(), at),
         };
         let mut client = base.merged(patch, self.state.format()).map_err(invalid)?;
+        check_metadata_url(&client, &entry)?;
         check_scopes(&client, &entry)?;
         check_workload_issuer(&client, &entry.tenant)?;
         let secret_taken = client.client_type == ClientType::Confidential && client.secrets.is_empty();
@@ -124,6 +125,16 @@ impl Machine {
 
 fn new_secret(secret: &NewClientSecret, at: Timestamp) -> ClientSecret {
     ClientSecret { id: secret.id, hash: secret.hash, created_at: at, expires_at: None }
+}
+
+fn check_metadata_url(client: &Client, entry: &TenantEntry) -> Result<(), Reject> {
+    let mut errors = DocumentErrors::default();
+    let owner = client.metadata_url.as_deref().and_then(|url| entry.client_with_metadata_url(url));
+    if let Some(other) = owner.filter(|owner| owner.client_id != client.client_id) {
+        let message = format!("the client {} has this URL; change that client instead", other.client_id);
+        errors.add("metadata_url", "duplicate", message);
+    }
+    errors.into_result().map_err(invalid)
 }
 
 fn check_scopes(client: &Client, entry: &TenantEntry) -> Result<(), Reject> {

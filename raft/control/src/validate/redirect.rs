@@ -16,6 +16,11 @@ pub fn redirect_uri_matches(registered: &str, presented: &str) -> bool {
     }
 }
 
+/// Whether `registered` is a bare loopback origin such as `http://127.0.0.1`, and `presented` is any URL on that host.
+pub(crate) fn is_on_loopback_origin(registered: &str, presented: &str) -> bool {
+    loopback(presented).is_some_and(|(origin, _)| origin == registered)
+}
+
 /// Whether this is an `http` URL with a host such as `app.localhost`, which is loopback (RFC 6761 §6.3). It can be a redirect
 /// URI from [`crate::format::ACCESS_FORMAT`] on. URLs that a node calls cannot have it: its resolver may ask DNS.
 pub fn is_below_localhost(text: &str) -> bool {

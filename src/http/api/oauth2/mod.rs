@@ -6,6 +6,7 @@ mod client_credentials;
 mod device;
 mod introspect;
 mod parameters;
+mod register;
 mod revoke;
 mod token;
 mod userinfo;
@@ -29,6 +30,7 @@ pub fn surface() -> Surface<AppState> {
         .public(Post, tenant_paths!("/oauth2/device_authorization"), device::start)
         .public(Post, tenant_paths!("/oauth2/revoke"), revoke::revoke)
         .public(Post, tenant_paths!("/oauth2/introspect"), introspect::introspect)
+        .public(Post, tenant_paths!("/oauth2/register"), register::register)
         .public(Get, tenant_paths!("/userinfo"), userinfo::get)
         .public(Post, tenant_paths!("/userinfo"), userinfo::post)
 }

@@ -203,6 +203,8 @@ components:
         introspection_endpoint_auth_methods_supported: {type: array, items: {$ref: '#/components/schemas/AuthMethod'}}
         introspection_endpoint_auth_signing_alg_values_supported: {type: array, items: {$ref: '#/components/schemas/AssertionAlg'}}
         code_challenge_methods_supported: {type: array, items: {const: S256}}
+        registration_endpoint: {type: string, format: uri, description: Present if an API of the tenant is open to agents.}
+        client_id_metadata_document_supported: {type: boolean, description: Present if an API of the tenant is open to agents.}
         prompt_values_supported: {type: array, items: {enum: [none, login, consent, select_account, create]}}
         claim_types_supported: {type: array, items: {const: normal}}
         claims_supported: {type: array, items: {type: string}}

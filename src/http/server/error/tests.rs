@@ -27,6 +27,7 @@ fn every_code_has_an_oauth_name_of_the_rfcs() {
         "request_not_supported",
         "request_uri_not_supported",
         "registration_not_supported",
+        "invalid_redirect_uri",
         "unmet_authentication_requirements",
         "interaction_required",
         "invalid_token",

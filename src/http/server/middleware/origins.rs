@@ -118,12 +118,11 @@ fn is_for_applications(path: &str) -> bool {
     matches!(
         path,
         "oauth2/token"
-            | "oauth2/device_authorization"
             | "oauth2/revoke"
+            | "oauth2/register"
+            | "oauth2/device_authorization"
             | "userinfo"
             | "v1/me"
             | "v1/profile"
-    ) || [".well-known/", "v1/auth/", "v1/me/", "v1/mfa/"].iter().any(|area| path.starts_with(area))
-    matches!(path, "oauth2/token" | "oauth2/revoke" | "userinfo" | "v1/me" | "v1/profile")
-        || ["v1/auth/", "v1/me/", "v1/mfa/"].iter().any(|area| path.starts_with(area))
+    ) || ["v1/auth/", "v1/me/", "v1/mfa/"].iter().any(|area| path.starts_with(area))
 }

@@ -61,6 +61,8 @@ fn groups_and_access_wait_for_the_format() {
     for patch in [
         json!({"access": {}}),
         json!({"resource_token_format": "paseto"}),
+        json!({"metadata_url": "https://agent.example/client.json"}),
+        json!({"open_registration": true}),
         json!({"visible_groups": []}),
         json!({"grant_types": ["refresh_token", "device_code"]}),
         json!({"workload": {}}),

@@ -98,7 +98,9 @@ fn special(path: &str, is_client: bool, world: &World) -> Vec<(&'static str, Str
             pairs(&[("workload.issuer", "cluster"), ("workload.subject", "pod")])
         }
         "claim_sources" => pairs(&[("claim_sources.0.key", "email")]),
-        "client_type" => pairs(&[("client_type", "public"), ("grant_types", "authorization_code")]),
+        "client_type" | "metadata_url" | "open_registration" => {
+            pairs(&[("client_type", "public"), ("grant_types", "authorization_code")])
+        }
         "subjectMember" => pairs(&[("kind", "oauth2"), ("issuer", "")]),
         "settings.sms.kind" => pairs(&[("settings.sms.secret", "secret")]),
         "teamId" | "keyId" => {

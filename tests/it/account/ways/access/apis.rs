@@ -81,6 +81,7 @@ async fn an_api_has_no_reserved_scope_and_no_ambiguous_rule() {
     let world = world_with_apis().await;
     for (settings, code) in [
         (json!({"apis": {"wiki": {"scopes": ["sys:admin"]}}}), "reserved"),
+        (json!({"apis": {"wiki": {"agents": true}}}), "invalid_value"),
         (json!({"apis": {"wiki": {"everybody": true}}}), "invalid_value"),
         (json!({"apis": {"wiki": {"allow": ["a,b"]}}}), "invalid_name"),
         (json!({"apis": {"twin": {"resource": "https://wiki.example/"}}}), "duplicate"),

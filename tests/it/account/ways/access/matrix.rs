@@ -3,6 +3,8 @@
 //! The reasons are written straight into the database and the control plane. So no sweep ends a session, and only the decision at
 //! each place can refuse it.
 
+mod agent_rows;
+
 use std::time::Duration;
 
 use hellojohn_control::Command;
@@ -177,6 +179,7 @@ impl Matrix {
         browser.add_passkey(&passkey).await;
         drop(browser);
         let matrix = Self { mailing, company, passkey };
+        matrix.add_agent().await;
         for method in methods {
             let world = &matrix.mailing.world;
             assert!(matrix.log_in(method, "&client_id=app").await.is_some(), "{method:?}");
@@ -335,14 +338,14 @@ impl Matrix {
                 tenant(json!({"status": if holds { "suspended" } else { "active" }})).await;
             }
             AccessRefusal::ClientDisabled => {
-                for client in ["app", "wiki"] {
+                for client in ["agent", "app", "wiki"] {
                     world.put_client("acme", client, json!({"enabled": !holds})).await;
                 }
             }
             AccessRefusal::NotAllowed => {
                 let join = "INSERT INTO user_roles SELECT tenant, id, 'member', now() FROM users ON CONFLICT DO NOTHING";
                 world.sql(join).await;
-                for client in ["app", "wiki"] {
+                for client in ["agent", "app", "wiki"] {
                     world.put_client("acme", client, json!({"access": {"allow": ["member"]}})).await;
                 }
                 sql("DELETE FROM user_roles WHERE role = 'member'", join).await;
@@ -413,6 +416,7 @@ impl Matrix {
     async fn wrong_cells(&self, method: &FirstFactor, reason: Reason) -> Vec<String> {
         println!("{method:?} with {reason:?}");
         let (world, held) = (&self.mailing.world, self.credentials(method).await);
+        let of_agent = Box::pin(self.agent_credentials(&held.browser)).await;
         match reason {
             Reason::None => {}
             Reason::MfaForAll => world.set(json!({"logins": {"requireMfa": true}})).await,
@@ -423,13 +427,13 @@ impl Matrix {
                 }
             }
         }
+        let mut wrong = Box::pin(self.wrong_agent_cells(method, reason, &held.browser, &of_agent)).await;
         world.sql("DELETE FROM audit_events WHERE outcome = 'refused'").await;
         // Logins last, because they change the account.
         let mut points = AccessPoint::ALL;
         points.sort_by_key(|point| {
             [AccessPoint::TokenLogin, AccessPoint::BrowserLogin].iter().position(|login| login == point)
         });
-        let mut wrong = Vec::new();
         for point in points {
             if point == AccessPoint::BrowserLogin {
                 world.clock.advance(Duration::from_secs(61));

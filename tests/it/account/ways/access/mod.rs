@@ -1,5 +1,6 @@
 //! Who gets in, and what a session may do, where login methods, sources and administrators meet.
 
+mod agents;
 mod apis;
 mod budgets;
 mod company;
