@@ -1,14 +1,15 @@
 //! The applications that `--for`, the console and `docs/applications.md` know.
 
-use super::{Application, Step};
+use super::{Application, Step, agents};
 
 /// A web application, as most of them are.
-const WEB: Application = Application {
+pub(super) const WEB: Application = Application {
     name: "",
     title: "",
     run: None,
     url: "",
     public: false,
+    agent: None,
     redirect_uris: &[],
     logout_uris: &[],
     calls_from_browser: false,
@@ -107,6 +108,7 @@ kubectl create clusterrolebinding admins --clusterrole=cluster-admin --group=hel
                program such as kubelogin performs the login and gets the tokens through the redirect URI.",
         ..WEB
     },
+    &agents::MCP_LOCAL,
     &Application {
         name: "minio",
         title: "MinIO",
@@ -458,6 +460,11 @@ vault write auth/oidc/role/people user_claim=preferred_username groups_claim=rol
         ],
         ..WEB
     },
+    &agents::CHATGPT,
+    &agents::CLAUDE,
+    &agents::CLAUDE_CODE,
+    &agents::CODEX,
+    &agents::CURSOR,
     &Application {
         name: "gitlab",
         title: "GitLab",
@@ -630,4 +637,5 @@ PAPERLESS_SOCIAL_ACCOUNT_SYNC_GROUPS_CLAIM=roles"#,
         }],
         ..WEB
     },
+    &agents::VSCODE,
 ];

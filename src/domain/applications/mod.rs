@@ -1,10 +1,12 @@
 //! Well-known applications: the document of their client, and what to enter there. `--for` and the console offer them.
 
+mod agents;
 mod known;
 mod saml_presets;
 
 use serde_json::{Map, Value, json};
 
+pub use self::agents::AgentIdentity;
 pub use self::known::APPLICATIONS;
 pub use self::saml_presets::{SAML_PRESETS, SamlPreset};
 
@@ -36,6 +38,8 @@ pub struct Application {
     pub url: &'static str,
     /// Whether it cannot keep a secret.
     pub public: bool,
+    /// Set for an MCP agent.
+    pub agent: Option<AgentIdentity>,
     /// Where it wants authorization responses.
     pub redirect_uris: &'static [&'static str],
     /// Where it wants people after a logout.
@@ -176,12 +180,20 @@ impl Application {
             "client_type": if self.public { "public" } else { "confidential" },
             "redirect_uris": fill(self.redirect_uris),
             "scopes": self.scopes,
-            "first_party": true,
+            "first_party": self.agent.is_none(),
             "require_verified_email": self.knows_addresses,
             // Said here because older tenants have other defaults.
             "id_token_signed_response_alg": "RS256",
             "require_pkce": self.public,
         });
+        if let Some(agent) = self.agent {
+            // Libraries of MCP servers expect it by default.
+            client["access_token_signed_response_alg"] = json!("RS256");
+            match agent {
+                AgentIdentity::MetadataUrl(url) => client["metadata_url"] = json!(url),
+                AgentIdentity::Registration => client["open_registration"] = json!(true),
+            }
+        }
         if !self.logout_uris.is_empty() {
             client["post_logout_redirect_uris"] = json!(fill(self.logout_uris));
         }

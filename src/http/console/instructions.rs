@@ -112,7 +112,8 @@ pub(super) async fn read_metadata(
 /// The well-known application that a client was made for, and its URL. The client stores neither, so its names and
 /// redirect URIs have to tell.
 fn recognise(client: &Client) -> Option<(&'static Application, &str)> {
-    APPLICATIONS.iter().copied().find_map(|known| {
+    // Backwards, so that "Claude Code" is not taken for "Claude".
+    APPLICATIONS.iter().rev().copied().find_map(|known| {
         if !client.name.starts_with(known.title) && client.client_id.as_str() != known.name {
             return None;
         }

@@ -431,7 +431,9 @@ impl OAuthService {
             client_name: client.name.clone(),
             scopes: described.map(|known| (known.name.clone(), known.description.clone())).collect(),
             apis: describe_apis(&entry.tenant, &request.resources),
-            redirect_uri: client.is_agent().then(|| proven.redirect_uri.clone()),
+            redirect_uri: Some(&proven.redirect_uri)
+                .filter(|uri| client.is_agent() && client.allows_redirect_uri(uri))
+                .cloned(),
             email: user.label().to_owned(),
             locale: user.locale.clone(),
             below_tenant: asked.path.is_some(),

@@ -71,7 +71,7 @@ pub struct ConsentPrompt {
     pub scopes: Vec<(ScopeName, String)>,
     /// The requested APIs of the tenant: name and URL.
     pub apis: Vec<(String, String)>,
-    /// Where the code goes, if the client is an agent.
+    /// Where the code goes, if that is an agent's redirect URI.
     pub redirect_uri: Option<String>,
     /// The person's e-mail address.
     pub email: String,

@@ -48,9 +48,8 @@ async fn an_agent_logs_in_by_its_document_and_always_asks_for_consent() {
     let (world, host) = world_with_agent().await;
     world.make_user(ADA, true).await;
     let mut ada = world.visitor();
-    let asked = ada.open(&authorization_path(&host.url, &[("prompt", "login")])).await;
+    let asked = ada.open(&authorization_path(&host.url, &[])).await;
     let login = ada.follow(&asked).await;
-    world.clock.advance(Duration::from_secs(1));
     let entered = ada.submit_login(&login, ADA).await;
     let asked = ada.go_on(&entered).await;
     let consent = ada.follow(&asked).await;
