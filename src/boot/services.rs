@@ -14,6 +14,7 @@ use hellojohn_connectors::providers::ClientMetadataCache;
 use hellojohn_connectors::providers::directory::DirectoryClient;
 use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_crypto::sealed::Sealer;
+use hellojohn_crypto::sealed_state::StateSealer;
 use hellojohn_crypto::signed_timestamp::TimestampSigner;
 use hellojohn_crypto::signer::KeyOpener;
 use hellojohn_crypto::subject_key::SubjectHasher;
@@ -297,6 +298,7 @@ impl Services {
             tokens: Arc::clone(&tokens),
             settings: OAuthSettings::new(&config),
             marker,
+            proxy_sealer: StateSealer::new(&config.keys.secretbox_keys(), b"hellojohn/forward-auth/v1")?,
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
         });

@@ -4,10 +4,11 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::{Client, GrantType};
 use url::Url;
 
-/// The application's home page, else the start of its SAML login.
+/// The application's home page, else the start of its SAML login, else its first protected site.
 pub fn start_url(tenant: &Slug, client: &Client) -> Option<String> {
     let of_saml = || client.saml.is_some().then(|| format!("/t/{tenant}/saml/start/{}", client.client_id));
-    client.client_uri.clone().or_else(of_saml).filter(|_| is_for_users(client))
+    let of_proxy = || client.proxy.as_ref()?.origins.first().map(|origin| format!("{origin}/"));
+    client.client_uri.clone().or_else(of_saml).or_else(of_proxy).filter(|_| is_for_users(client))
 }
 
 /// As [`start_url`], else the origin of the first redirect URI that a browser can open.

@@ -336,7 +336,7 @@ pub fn person_of(principal: &Principal) -> Result<TokenPerson> {
     person(tenant, subject, session_id.as_deref(), token_id, *expires_at)
 }
 
-fn person_in(claims: &AccessClaims) -> Result<TokenPerson> {
+pub(super) fn person_in(claims: &AccessClaims) -> Result<TokenPerson> {
     let AccessClaims { tid, sub, sid, jti, exp, .. } = claims;
     person(tid, sub, sid.as_deref(), jti, Timestamp::from_secs(*exp))
 }

@@ -212,8 +212,12 @@ pub(crate) fn held_in(headers: &HeaderMap, name: &str, kind: TokenKind) -> Cooki
 /// The value of a cookie. None when the cookie occurs twice, because another host of the domain may have set one of
 /// them.
 pub fn value_of(headers: &HeaderMap, name: &str) -> Option<SecretString> {
-    let lines = headers.get_all(header::COOKIE).iter().filter_map(|line| line.to_str().ok());
-    let pairs = lines.flat_map(|line| line.split(';')).filter_map(|pair| pair.trim().split_once('='));
+    // The cookies of a protected site share the line with ours, and need not be ASCII.
+    let pairs =
+        headers.get_all(header::COOKIE).iter().flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let pairs = pairs
+        .filter(|pair| pair.is_ascii())
+        .filter_map(|pair| std::str::from_utf8(pair).ok()?.trim().split_once('='));
     let mut values = pairs.filter(|(found, _)| *found == name).map(|(_, value)| value);
     let value = values.next().filter(|value| value.len() <= MAX_VALUE)?;
     values.next().is_none().then(|| SecretString::from(value))

@@ -154,6 +154,19 @@ impl AccessPolicy {
         Box::pin(async { self.check(&mut stores.read(&request.entry.tenant).await?, request).await }).await
     }
 
+    /// As [`Self::check_alone`], for a caller that has just read the user's roles.
+    pub(crate) async fn check_with_roles(
+        &self,
+        stores: &UserStores,
+        request: &AccessRequest<'_>,
+        roles: HeldRoles,
+    ) -> Result<AccessVerdict> {
+        if has_sso_only_provider(&request.entry.tenant) {
+            return self.check_alone(stores, request).await;
+        }
+        Ok(self.decide(request, &AccountFacts { roles, providers: Vec::new() }))
+    }
+
     /// What a user who shows a second factor would meet at the client, for each login method of the tenant and each linked provider.
     pub(crate) async fn check_each_method(
         &self,

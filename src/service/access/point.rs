@@ -19,6 +19,8 @@ pub enum AccessPoint {
     Introspection,
     /// An assertion for a SAML application.
     Saml,
+    /// A reverse proxy's check of a request to a protected site.
+    ForwardAuth,
     /// The API for a user's own account.
     AccountApi,
     /// The administrators' API.
@@ -27,7 +29,7 @@ pub enum AccessPoint {
 }
 
 impl AccessPoint {
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::BrowserLogin,
         Self::TokenLogin,
         Self::AccountPages,
@@ -37,6 +39,7 @@ impl AccessPoint {
         Self::Userinfo,
         Self::Introspection,
         Self::Saml,
+        Self::ForwardAuth,
         Self::AccountApi,
         Self::AdminApi,
         Self::Console,

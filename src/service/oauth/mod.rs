@@ -15,6 +15,7 @@ mod csrf_token;
 mod current_login;
 mod device;
 mod exchange_code;
+mod forward_auth;
 mod id_token_hint;
 mod introspect;
 mod logout;
@@ -37,11 +38,13 @@ pub use authorize::AuthorizeInput;
 pub use authorize_outcome::{AuthorizationResponse, AuthorizeOutcome, ConsentPrompt, LoginPrompt};
 pub use client_authentication::{ClientProof, PresentedClient};
 pub use device::{DeviceCodes, device_user_code};
+pub use forward_auth::{ProtectedSite, ProxiedUser};
 use hellojohn_cluster::ControlPlane;
 use hellojohn_config::Config;
 use hellojohn_connectors::providers::ClientMetadataCache;
 use hellojohn_crypto::CipherFailure;
 use hellojohn_crypto::master_keys::MasterKeys;
+use hellojohn_crypto::sealed_state::StateSealer;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::signed_timestamp::TimestampSigner;
 use hellojohn_domain::clock::Clock;
@@ -107,6 +110,8 @@ pub struct OAuthParts {
     pub settings: OAuthSettings,
     /// Signs the time at which an authorization request began.
     pub marker: TimestampSigner,
+    /// Encrypts the cookies and states of forward auth.
+    pub proxy_sealer: StateSealer,
     /// The time.
     pub clock: Arc<dyn Clock>,
     /// Randomness.

@@ -15,6 +15,7 @@ use tokio::sync::oneshot;
 use tokio::task::yield_now;
 use tracing::Instrument as _;
 
+use super::proxy_status::ProxyStatusLookup;
 use super::refresh_rotation::{TokenLookup, TokenRotation};
 use super::token_status::ClaimedSession;
 use crate::database::Database;
@@ -51,6 +52,7 @@ pub(crate) trait BatchedQuery: fmt::Debug + Sized + Send + 'static {
 #[derive(Debug, Default)]
 pub(crate) struct QueryBatches {
     pub(super) standings: QueryBatch<ClaimedSession>,
+    pub(super) proxy_checks: QueryBatch<ProxyStatusLookup>,
     pub(super) exchanges: QueryBatch<TokenLookup>,
     pub(super) rotations: QueryBatch<Arc<TokenRotation>>,
 }
@@ -120,7 +122,9 @@ impl Database {
         }
         let lost =
             |_| Err(Arc::new(StoreError::unavailable(Outage::ShuttingDown, "together", "nobody asked")));
-        told.instrument(tracing::debug_span!("db", operation = Q::OPERATION)).await.unwrap_or_else(lost)
+        told.instrument(tracing::debug_span!("db.batched", operation = Q::OPERATION))
+            .await
+            .unwrap_or_else(lost)
     }
 }
 

@@ -57,17 +57,27 @@ impl FromRow<'_, PgRow> for TokenStatus {
     }
 }
 
+/// The statement, with more columns.
+///
 /// `IS TRUE` keeps the planner on the primary key. On a young table it chose the index of all sessions of the user.
-const STANDINGS: &str = concat!(
-    "SELECT n, u.*, EXISTS (SELECT 1 FROM denied_jti WHERE tenant = q_tenant AND jti = q_jti) AS denied, \
-    COALESCE(session_live, false) AS session_live, client_uuid, grant_type, amr \
-    FROM unnest($1::text[], $2::text[], $3::uuid[], $4::uuid[]) WITH ORDINALITY AS q (q_tenant, q_jti, q_session, q_user, n) \
-    JOIN LATERAL (SELECT ",
-    user_columns!(),
-    " FROM users WHERE tenant = q_tenant AND id = q_user) AS u ON true \
-    LEFT JOIN LATERAL (SELECT revoked_at IS NULL AS session_live, client_uuid, grant_type, amr FROM token_families \
-        WHERE tenant = q_tenant AND id = q_session AND (user_id = q_user) IS TRUE) AS f ON true"
-);
+macro_rules! standings {
+    ($more:literal) => {
+        concat!(
+            "SELECT n, u.*, EXISTS (SELECT 1 FROM denied_jti WHERE tenant = q_tenant AND jti = q_jti) AS denied, \
+            COALESCE(session_live, false) AS session_live, client_uuid, grant_type, amr",
+            $more,
+            " FROM unnest($1::text[], $2::text[], $3::uuid[], $4::uuid[]) WITH ORDINALITY AS q (q_tenant, q_jti, q_session, q_user, n) \
+            JOIN LATERAL (SELECT ",
+            user_columns!(),
+            " FROM users WHERE tenant = q_tenant AND id = q_user) AS u ON true \
+            LEFT JOIN LATERAL (SELECT revoked_at IS NULL AS session_live, client_uuid, grant_type, amr FROM token_families \
+                WHERE tenant = q_tenant AND id = q_session AND (user_id = q_user) IS TRUE) AS f ON true"
+        )
+    };
+}
+pub(super) use standings;
+
+const STANDINGS: &str = standings!("");
 
 impl BatchedQuery for ClaimedSession {
     type Answer = Option<TokenStatus>;
@@ -82,16 +92,24 @@ impl BatchedQuery for ClaimedSession {
         database: &Database,
         asked: &[Self],
     ) -> Result<Vec<BatchedAnswer<Option<TokenStatus>>>, StoreError> {
-        let tenants: Vec<&str> = asked.iter().map(|claimed| claimed.tenant.as_str()).collect();
-        let jtis: Vec<&str> = asked.iter().map(|claimed| claimed.jti.as_str()).collect();
-        let sessions: Vec<Uuid> = asked.iter().map(|claimed| claimed.session.0).collect();
-        let users: Vec<Uuid> = asked.iter().map(|claimed| claimed.user.0).collect();
-        let query = sqlx::query(STANDINGS).bind(tenants).bind(jtis).bind(sessions).bind(users);
-        let rows = database
-            .run_without_ping(Self::OPERATION, async |connection| query.fetch_all(connection).await)
-            .await?;
-        Ok(in_places(Self::OPERATION, asked.len(), &rows))
+        let asked: Vec<&Self> = asked.iter().collect();
+        ask_standings(database, Self::OPERATION, STANDINGS, &asked).await
     }
+}
+
+pub(super) async fn ask_standings<T: for<'r> FromRow<'r, PgRow>>(
+    database: &Database,
+    name: &'static str,
+    statement: &'static str,
+    asked: &[&ClaimedSession],
+) -> Result<Vec<BatchedAnswer<Option<T>>>, StoreError> {
+    let tenants: Vec<&str> = asked.iter().map(|claimed| claimed.tenant.as_str()).collect();
+    let jtis: Vec<&str> = asked.iter().map(|claimed| claimed.jti.as_str()).collect();
+    let sessions: Vec<Uuid> = asked.iter().map(|claimed| claimed.session.0).collect();
+    let users: Vec<Uuid> = asked.iter().map(|claimed| claimed.user.0).collect();
+    let query = sqlx::query(statement).bind(tenants).bind(jtis).bind(sessions).bind(users);
+    let rows = database.run_without_ping(name, async |connection| query.fetch_all(connection).await).await?;
+    Ok(in_places(name, asked.len(), &rows))
 }
 
 impl Database {

@@ -7,6 +7,7 @@ use uuid::Uuid;
 
 use super::claim_source::check_claims;
 use super::declare::document;
+use super::proxy::ClientProxy;
 use super::saml::SamlApplication;
 use super::value::{TextRule, choices};
 use super::workloads::Workload;
@@ -250,6 +251,8 @@ document! {
                 [TextRule::Short("finance")] = Vec::new(), since APPLICATIONS_FORMAT;
             /// The settings that make the client a SAML service provider (SP).
             saml: Option<SamlApplication> = None, since APPLICATIONS_FORMAT;
+            /// The sites that a reverse proxy protects with this client (forward auth).
+            proxy: Option<ClientProxy> = None, since ACCESS_FORMAT;
             /// Whether `/v1/auth` keeps the refresh token in an `HttpOnly` cookie, which scripts cannot read. Pages of
             /// `allowed_origins` may use the cookie. They must be on the same site as hellojohn. Default: false.
             refresh_cookie / "refreshCookie": bool = false, since ACCESS_FORMAT;
@@ -286,10 +289,12 @@ impl Client {
 
     /// Whether an authorization response may go to this address: it must equal one of [`Client::redirect_uris`]. For a
     /// public client on a loopback address the port may differ (RFC 8252 §7.3).
+    /// Each origin of [`Client::proxy`] adds its callback.
     pub fn allows_redirect_uri(&self, presented: &str) -> bool {
         self.is_registered(&self.redirect_uris, presented)
             // Local agents choose their own paths. MCP's SDK for Python puts a hash of the issuer there.
             || self.open_registration && self.redirect_uris.iter().any(|uri| is_on_loopback_origin(uri, presented))
+            || self.proxy.as_ref().is_some_and(|proxy| proxy.is_callback(presented))
     }
 
     /// As [`Client::allows_redirect_uri`], for [`Client::post_logout_redirect_uris`].
@@ -392,6 +397,9 @@ impl Client {
         }
         if let Some(saml) = &self.saml {
             saml.check_rules(errors);
+        }
+        if let Some(proxy) = &self.proxy {
+            proxy.check_rules(errors);
         }
         for (scope, sources) in &self.claim_sources {
             let field = format!("claim_sources.{scope}");

@@ -14,6 +14,7 @@ mod groups;
 mod logins;
 pub mod mail;
 pub mod patch;
+mod proxy;
 mod public_url;
 mod saml;
 mod schema;
@@ -43,6 +44,7 @@ pub use groups::{ClientAccess, ClientAccessPatch, Group, GroupPatch};
 pub use logins::{LoginRules, PasskeySettings, PasskeySettingsPatch, SmsKind, SmsSettings};
 pub use mail::{SmtpOAuth, SmtpOAuthPatch, SmtpPatch, SmtpTls, TenantSmtp};
 pub use patch::Patch;
+pub use proxy::{ClientProxy, ClientProxyPatch, PROXY_CALLBACK_PATH};
 pub use saml::{
     SamlApplication, SamlApplicationPatch, SamlBinding, SamlKey, SamlKeyPatch, SamlProvider,
     SamlProviderPatch, SamlSettings, SamlSettingsPatch, SamlSigning, SamlValue,

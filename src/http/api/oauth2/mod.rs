@@ -4,6 +4,7 @@
 mod authorize;
 mod client_credentials;
 mod device;
+pub(crate) mod forward_auth;
 mod introspect;
 mod parameters;
 mod register;
@@ -18,7 +19,7 @@ pub(crate) use token::{error_of_client, tenant_hint};
 
 use crate::server::router::tenant_paths;
 use crate::server::state::AppState;
-use crate::{Surface, Verb};
+use crate::{Auth, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
@@ -31,6 +32,7 @@ pub fn surface() -> Surface<AppState> {
         .public(Post, tenant_paths!("/oauth2/revoke"), revoke::revoke)
         .public(Post, tenant_paths!("/oauth2/introspect"), introspect::introspect)
         .public(Post, tenant_paths!("/oauth2/register"), register::register)
+        .route(Get, forward_auth::ROUTE, Plane::User, Auth::Public, forward_auth::check)
         .public(Get, tenant_paths!("/userinfo"), userinfo::get)
         .public(Post, tenant_paths!("/userinfo"), userinfo::post)
 }

@@ -9,6 +9,7 @@ use axum::response::{IntoResponse, Response};
 use hellojohn_service::{Code, RateLimit};
 
 use super::concurrency::is_probe;
+use crate::api::oauth2::forward_auth;
 use crate::server::edge::{Connection, Edge};
 use crate::server::error::ApiError;
 use crate::server::extract::{ClientInfo, client_info};
@@ -26,12 +27,12 @@ where
     F: Future<Output = Response>,
 {
     let passed_on = request.extensions().get::<forward::AlreadyForwarded>().is_some();
-    if passed_on || is_probe(request.uri().path()) {
-        return next(request).await;
-    }
     // The pattern, not the path, so that invented paths make no counters.
     let route = request.extensions().get::<MatchedPath>().cloned();
     let route = route.as_ref().map_or("unmatched", MatchedPath::as_str);
+    if passed_on || is_probe(request.uri().path()) || forward_auth::is_check(route, request.headers()) {
+        return next(request).await;
+    }
     let ip = ClientInfo::of(request.extensions()).ip;
     let through = unnamed_proxy(edge, &request);
     let response = match edge.limits().count_request(ip, route).await {
@@ -83,7 +84,7 @@ mod tests {
         let get = |surface: Surface<()>, path| {
             surface.route(Verb::Get, path, Plane::User, Auth::Public, async || "a")
         };
-        ["/a", "/livez", "/readyz", "/metrics"]
+        ["/a", "/livez", "/readyz", "/metrics", super::forward_auth::ROUTE]
             .into_iter()
             .fold(Surface::new(), get)
             .into_router(&edge_that_lets_ask(times), ())
@@ -101,6 +102,16 @@ mod tests {
                 let answer = send(&router, request("GET", path, &[], "")).await;
                 assert_eq!((answer.status.as_u16(), answer.header("ratelimit-limit")), (200, None), "{path}");
             }
+        }
+    }
+
+    #[tokio::test]
+    async fn forward_auth_is_limited_only_at_the_callback() {
+        let router = router(1);
+        let callback = "/_hellojohn/callback?code=x";
+        for (uri, status) in [("/", 200), (callback, 200), (callback, 429), ("/", 200)] {
+            let asked = request("GET", "/t/acme/oauth2/proxy/wiki", &[("x-forwarded-uri", uri)], "");
+            assert_eq!(send(&router, asked).await.status.as_u16(), status, "{uri}");
         }
     }
 

@@ -13,6 +13,7 @@ use hellojohn_texts::Language;
 
 use super::observe::method_label;
 use super::{limit, security_headers};
+use crate::api::oauth2::forward_auth;
 use crate::pages::language::RequestLanguage as _;
 use crate::pages::{self, ErrorPlace};
 use crate::server::edge::Edge;
@@ -97,7 +98,9 @@ where
     if let Some(chosen) = asker.reads.and_then(|_| Language::switched_to(&asker.uri)) {
         pages::keep_language(headers, Some(chosen), edge.settings().public_https);
     }
-    security_headers::add(headers, edge.settings().public_https);
+    // A browser gets these responses from a protected site, and would apply our HSTS to that host and its subdomains.
+    let is_for_site = asker.route.as_ref().is_some_and(|route| route.as_str() == forward_auth::ROUTE);
+    security_headers::add(headers, edge.settings().public_https && !is_for_site);
     response
 }
 

@@ -60,6 +60,7 @@ fn groups_and_access_wait_for_the_format() {
     ));
     for patch in [
         json!({"access": {}}),
+        json!({"proxy": {"origins": ["https://app.example"]}}),
         json!({"resource_token_format": "paseto"}),
         json!({"metadata_url": "https://agent.example/client.json"}),
         json!({"open_registration": true}),

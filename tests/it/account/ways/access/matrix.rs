@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use super::super::authenticator::SoftPasskey;
 use super::company::{CompanyProvider, START};
+use super::forward_auth::{SITE, ask_as_proxy, enter_site};
 use super::{ACME, ADA};
 use crate::account::mail::Mailing;
 use crate::account::oauth::device::TestDevice;
@@ -105,6 +106,7 @@ fn is_in_history(method: &FirstFactor, point: AccessPoint, reason: Reason) -> bo
         AccessPoint::AccountPages
         | AccessPoint::Userinfo
         | AccessPoint::Introspection
+        | AccessPoint::ForwardAuth
         | AccessPoint::AccountApi
         | AccessPoint::AdminApi => false,
     }
@@ -132,6 +134,7 @@ struct Credentials<'a> {
     code: String,
     tokens: TokenPair,
     paseto: String,
+    site_cookie: String,
 }
 
 struct Matrix {
@@ -169,6 +172,7 @@ impl Matrix {
                 json!({"grant_types": ["authorization_code", "refresh_token", "device_code"]}),
             )
             .await;
+        world.put_client("acme", "app", json!({"proxy": {"origins": [SITE]}})).await;
         let saml = json!({"entity_id": "wiki", "acs_urls": ["https://wiki.example/acs"]});
         world.put_client("acme", "wiki", json!({"saml": saml, "providers": ["password", "corp"]})).await;
         for method in [FirstFactor::Password, FirstFactor::Passkey, FirstFactor::MailCode] {
@@ -233,7 +237,15 @@ impl Matrix {
         let ask = encoded(&with(&ASK, &[("scope", SCOPE), ("resource", RESOURCE)]));
         let code = browser.open(&format!("/oauth2/authorize?{ask}")).await.sent("code").unwrap();
         let paseto = TokenPair::of(&world.redeem(&code, &[]).await).access;
-        Credentials { code: browser.code_for(SCOPE).await.unwrap(), browser, devices, tokens, paseto }
+        let site_cookie = Box::pin(enter_site(world, &mut browser)).await;
+        Credentials {
+            code: browser.code_for(SCOPE).await.unwrap(),
+            browser,
+            devices,
+            tokens,
+            paseto,
+            site_cookie,
+        }
     }
 
     /// Whether the place accepts the user; `None` if it does not have the method.
@@ -275,6 +287,13 @@ impl Matrix {
             AccessPoint::Saml => {
                 let begun = browser.open("/t/acme/saml/start/wiki").await;
                 begun.answer.status == 303 && browser.follow(&begun).await.text().contains("SAMLResponse")
+            }
+            AccessPoint::ForwardAuth => {
+                let by_cookie = ask_as_proxy(world, "/", &[("cookie", &held.site_cookie)]).await.status;
+                let by_token =
+                    ask_as_proxy(world, "/", &[("authorization", &format!("Bearer {access}"))]).await.status;
+                assert_eq!(by_cookie, by_token, "a cookie and a bearer token get the same decision");
+                by_cookie == 200
             }
             AccessPoint::AccountApi => world.get("/v1/mfa", access).await.status == 200,
             AccessPoint::AdminApi => world.get(ACME, access).await.status == 200,

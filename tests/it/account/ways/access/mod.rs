@@ -5,6 +5,7 @@ mod apis;
 mod budgets;
 mod company;
 mod factors;
+mod forward_auth;
 mod groups;
 mod guards;
 mod links;

@@ -1,0 +1,146 @@
+//! Forward auth: a reverse proxy asks whether a request may reach a site.
+//!
+//! The site's cookie names a token family of the client. Every check reads that family and asks for the access decision, so
+//! nothing has to expire after a logout or a change of the rules.
+
+mod login;
+
+use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::held_roles::visible_roles;
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::pg::proxy_status::ProxyStatus;
+use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::{NamedClient, OAuthService, TenantHint};
+use crate::access::{AccessPoint, AccessRefusal, AccessRequest, check_client};
+use crate::authenticator::{TokenPerson, invalid_token, person_in};
+use crate::login::TenantClient;
+use crate::{Code, Error, Result};
+
+/// The purpose of a sealed [`SiteSession`].
+const SESSION: &str = "session";
+
+/// The content of a site's cookie. The number is its expiry in seconds.
+type SiteSession = (UserId, FamilyId, i64);
+
+/// An origin, and the client that lists it in `proxy.origins`.
+#[derive(Debug)]
+pub struct ProtectedSite<'a> {
+    oauth: &'a OAuthService,
+    tenant_client: TenantClient,
+    origin: &'a str,
+}
+
+/// A user who may pass.
+#[derive(Debug)]
+pub struct ProxiedUser {
+    pub user: User,
+    /// The groups and roles that the client receives.
+    pub roles: Vec<Role>,
+}
+
+impl OAuthService {
+    /// # Errors
+    /// `tenant_not_found`, `client_not_found`; `invalid_header` for an origin that the client does not list.
+    pub fn protected_site<'a>(
+        &'a self,
+        tenant: Slug,
+        client_id: &ClientId,
+        origin: &'a str,
+    ) -> Result<ProtectedSite<'a>> {
+        let tenant_client =
+            self.find_client(&TenantHint { path: Some(tenant), ..TenantHint::default() }, client_id)?;
+        if !tenant_client.client.proxy.as_ref().is_some_and(|proxy| proxy.protects(origin)) {
+            let detail = "X-Hellojohn-Origin is missing, or is not in the client's proxy.origins: set the header in the \
+                proxy, or add the origin to the client";
+            return Err(Error::bad_input(Code::InvalidHeader, detail));
+        }
+        Ok(ProtectedSite { oauth: self, tenant_client, origin })
+    }
+}
+
+impl ProtectedSite<'_> {
+    pub fn origin(&self) -> &str {
+        self.origin
+    }
+
+    pub fn client_name(&self) -> NamedClient {
+        self.tenant_client.name()
+    }
+
+    /// The user of the site's cookie. `None` calls for a login, which also explains a refusal to the user.
+    ///
+    /// # Errors
+    /// `storage_unavailable`.
+    pub async fn check_cookie(&self, cookie: &SecretString) -> Result<Option<ProxiedUser>> {
+        let now = self.oauth.0.clock.now().secs();
+        let opened = self.open::<SiteSession>(SESSION, cookie.expose());
+        let Some((user, session, _)) = opened.filter(|(_, _, expiry)| now < *expiry) else { return Ok(None) };
+        let tenant = self.tenant_client.entry.tenant.slug.clone();
+        match self.check_session(ClaimedSession { tenant, jti: String::new(), session, user }).await {
+            Err(error) if error.code() == Code::InvalidToken => Ok(None),
+            checked => checked.map(Some),
+        }
+    }
+
+    /// The user of an access token that was issued to the client and is for it.
+    ///
+    /// # Errors
+    /// `invalid_token`, `storage_unavailable`.
+    pub async fn check_bearer(&self, bearer: &str) -> Result<ProxiedUser> {
+        let TenantClient { entry, client, .. } = &self.tenant_client;
+        let claims = self.oauth.0.authenticator.verify(bearer)?;
+        let TokenPerson { tenant, user, session, token_id: jti, .. } = person_in(&claims)?;
+        if tenant != entry.tenant.slug || !claims.aud.iter().any(|aud| aud == client.client_id.as_str()) {
+            return Err(invalid_token("the token is for another audience"));
+        }
+        self.check_session(ClaimedSession { tenant, jti, session, user }).await
+    }
+
+    async fn check_session(&self, claimed: ClaimedSession) -> Result<ProxiedUser> {
+        let (parts, TenantClient { entry, client, .. }) = (&self.oauth.0, &self.tenant_client);
+        let refused = |refusal: AccessRefusal| invalid_token(refusal.explanation());
+        // Before the look-up, because the database of a suspended tenant may be gone.
+        check_client(entry, client).map_err(refused)?;
+        let found = parts.stores.checked_database(&entry.tenant).await?.proxy_status(claimed).await?;
+        let ProxyStatus { status, roles: held } =
+            found.ok_or_else(|| invalid_token("the account is gone"))?;
+        let TokenStatus { denied, session_live, client_uuid, amr, user, .. } = status;
+        if denied || !session_live || client_uuid != Some(client.id) {
+            return Err(invalid_token("the session is over"));
+        }
+        let mut roles = visible_roles(&held.of_session(&entry.tenant, &amr), &entry.tenant, client);
+        roles.retain(|role| !role.is_system());
+        let request = AccessRequest {
+            point: AccessPoint::ForwardAuth,
+            entry,
+            client: Some(client),
+            user: &user,
+            amr: &amr,
+            resources: &[],
+        };
+        parts.access.check_with_roles(&parts.stores, &request, held).await?.map_err(refused)?;
+        Ok(ProxiedUser { user, roles })
+    }
+
+    /// A site sees its cookies, so they must open nothing else.
+    fn context<'a>(&'a self, purpose: &'a str) -> [&'a str; 4] {
+        let TenantClient { entry, client, .. } = &self.tenant_client;
+        [purpose, entry.tenant.slug.as_str(), client.client_id.as_str(), self.origin]
+    }
+
+    fn seal(&self, purpose: &str, content: &impl Serialize) -> Result<String> {
+        let (parts, content) = (&self.oauth.0, serde_json::to_vec(content).map_err(Error::internal)?);
+        parts.proxy_sealer.seal(parts.rng.as_ref(), &self.context(purpose), &content).map_err(Error::internal)
+    }
+
+    fn open<T: DeserializeOwned>(&self, purpose: &str, sealed: &str) -> Option<T> {
+        let content = self.oauth.0.proxy_sealer.open(&self.context(purpose), sealed)?;
+        serde_json::from_slice(content.expose()).ok()
+    }
+}
