@@ -2,12 +2,14 @@
 
 mod agents;
 mod known;
+mod proxies;
 mod saml_presets;
 
 use serde_json::{Map, Value, json};
 
 pub use self::agents::AgentIdentity;
 pub use self::known::APPLICATIONS;
+pub use self::proxies::{PROXY_PRESETS, PROXY_SCOPES, ProxyPreset, proxy_client};
 pub use self::saml_presets::{SAML_PRESETS, SamlPreset};
 
 /// Stands for a client's secret that is not known here.

@@ -52,6 +52,7 @@ impl<'a> ApplicationSummary<'a> {
             kind: match client.client_type {
                 _ if client.saml.is_some() => "saml_application",
                 _ if is_service(client) => "service",
+                _ if client.proxy.is_some() => "proxy",
                 ClientType::Confidential => "web",
                 ClientType::Public => "public",
             },
@@ -158,6 +159,7 @@ fn editor_of<'a>(visit: &'a Visit, OpenApplication { entry, client }: &OpenAppli
             .fold("app_workload", &["workload.issuer", "workload.subject", "workload"])
             .rest();
     }
+    let editor = if client.proxy.is_some() { editor.section("app_proxy", &["proxy"]) } else { editor };
     let editor = if client.saml.is_some() {
         editor
             .section(

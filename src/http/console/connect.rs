@@ -6,7 +6,7 @@ use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::TenantEntry;
 use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_domain::applications::{
-    APPLICATIONS, Application, ApplicationValues, SAML_PRESETS, SamlPreset, missing_scopes,
+    APPLICATIONS, Application, ApplicationValues, SAML_PRESETS, SamlPreset, missing_scopes, proxy_client,
 };
 use hellojohn_domain::config_warnings::find_warnings;
 use hellojohn_domain::first_factor::PASSWORD;
@@ -26,7 +26,7 @@ use super::offers::{posted_values, providers_of_new_application};
 use super::visit::{Visit, go_to};
 
 /// Kinds of applications that are not in the table.
-const PLAIN: [&str; 4] = ["web", "spa", "mobile", "service"];
+const PLAIN: [&str; 5] = ["web", "spa", "mobile", "service", "proxy"];
 
 pub(super) async fn choose(visit: Visit) -> Shown {
     visit.rights().check_task(AdminTask::Manage)?;
@@ -51,6 +51,8 @@ pub(super) async fn connect(visit: Visit) -> Shown {
     let mut problem = None;
     if visit.is_post() {
         match make_client(&visit, &entry, known).await {
+            // It has no secret to show.
+            Ok(_) if visit.id == "proxy" => return go_to(&setup_page(&visit)),
             Ok(values) => return visit.show("connected", values),
             Err(refusal) => problem = Some(refusal),
         }
@@ -137,10 +139,12 @@ async fn make_saml_client(
         visit.send(Method::PUT, &visit.tenant_api(""), &json!({"settings": {"saml": {}}})).await?;
     }
     create(visit, &client).await?;
-    Ok(visit.tenant_page(&format!(
-        "/applications/{}/setup?done=app_connected",
-        segment(visit.value("client_id"))
-    )))
+    Ok(setup_page(visit))
+}
+
+fn setup_page(visit: &Visit) -> String {
+    visit
+        .tenant_page(&format!("/applications/{}/setup?done=app_connected", segment(visit.value("client_id"))))
 }
 
 fn typed_url(visit: &Visit) -> Result<BaseUrl, Error> {
@@ -159,6 +163,7 @@ async fn make_client(
     let mut client: Value = match known {
         Some(known) if known.needs_url() => known.client(typed_url(visit)?.as_str()).into(),
         Some(known) => known.client("").into(),
+        None if visit.id == "proxy" => proxy_client(typed_url(visit)?.as_str()).into(),
         None => plain_client(&visit.id, visit.value("url")),
     };
     // It gives the application a tile on the account page.

@@ -25,6 +25,7 @@ const PATHS: &[(&str, &str)] = &[
     ("menu", "M4 6h16M4 12h16M4 18h16"),
     ("mobile", "M7 2h10v20H7zM11 18h2"),
     ("overview", "M5 20v-7M12 20V4M19 20V9"),
+    ("proxy", "M12 3l8 3v6c0 4-3 8-8 9-5-1-8-5-8-9V6z"),
     ("scopes", "M3 3h9l9 9-9 9-9-9zM8 8h.1"),
     ("search", "M3 10a7 7 0 1 0 14 0a7 7 0 1 0-14 0M15 15l6 6"),
     ("service", "M4 6l6 6-6 6M13 18h7"),

@@ -4,7 +4,7 @@ use hellojohn_control::ScopeName;
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::{Client, GrantType};
 use hellojohn_domain::applications::{
-    APPLICATIONS, Application, ApplicationValues, ProviderMetadata, SAML_PRESETS, SECRET,
+    APPLICATIONS, Application, ApplicationValues, PROXY_PRESETS, ProviderMetadata, SAML_PRESETS, SECRET,
 };
 use hellojohn_service::Error;
 use hellojohn_service::saml::saml_url;
@@ -96,7 +96,14 @@ pub(super) async fn show(visit: Visit) -> Shown {
         }
         instructions
     };
-    open.show_tab(&visit, "setup", json!({"instructions": instructions}), None)
+    let mut sites = Vec::new();
+    for origin in open.client.proxy.iter().flat_map(|proxy| &proxy.origins) {
+        sites.push((
+            origin,
+            PROXY_PRESETS.each_ref().map(|preset| (preset.title, preset.steps(origin, &visit.id, &provider))),
+        ));
+    }
+    open.show_tab(&visit, "setup", json!({"instructions": instructions, "sites": sites}), None)
 }
 
 pub(super) async fn read_metadata(

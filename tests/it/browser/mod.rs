@@ -7,6 +7,7 @@ mod app;
 mod console;
 mod double_tap;
 mod forgotten;
+mod forward_auth;
 mod framing;
 mod groups;
 mod history;

@@ -2,7 +2,9 @@
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use hellojohn_control::Slug;
-use hellojohn_domain::applications::{APPLICATIONS, Application, ProviderMetadata, SAML_PRESETS, SamlPreset};
+use hellojohn_domain::applications::{
+    APPLICATIONS, Application, PROXY_PRESETS, ProviderMetadata, ProxyPreset, SAML_PRESETS, SamlPreset,
+};
 
 use crate::cli::api::ApiClient;
 use crate::cli::error::CommandError;
@@ -12,16 +14,21 @@ use crate::cli::error::CommandError;
 pub(super) enum ClientPreset {
     Oidc(&'static Application),
     Saml(&'static SamlPreset),
+    Proxy(&'static ProxyPreset),
 }
 
 /// Reads the value of `--for`, and lists the known applications in the help.
 pub(super) fn known_application() -> impl TypedValueParser<Value = ClientPreset> {
     let names = APPLICATIONS.iter().map(|known| PossibleValue::new(known.name).help(known.title));
     let of_saml = SAML_PRESETS.iter().map(|known| PossibleValue::new(known.name).help(known.title));
-    PossibleValuesParser::new(names.chain(of_saml)).try_map(|name| {
+    let proxies = PROXY_PRESETS
+        .iter()
+        .map(|known| PossibleValue::new(known.name).help(format!("a site behind {}", known.title)));
+    PossibleValuesParser::new(names.chain(of_saml).chain(proxies)).try_map(|name| {
         let oidc = APPLICATIONS.iter().copied().find(|known| known.name == name).map(ClientPreset::Oidc);
         let saml = SAML_PRESETS.iter().find(|known| known.name == name).map(ClientPreset::Saml);
-        oidc.or(saml).ok_or("it is not known")
+        let proxy = PROXY_PRESETS.iter().find(|known| known.name == name).map(ClientPreset::Proxy);
+        oidc.or(saml).or(proxy).ok_or("it is not known")
     })
 }
 

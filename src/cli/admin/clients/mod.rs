@@ -2,6 +2,7 @@
 
 mod application;
 mod members;
+mod proxy_preset;
 mod saml_preset;
 
 use std::path::PathBuf;
@@ -178,6 +179,9 @@ impl PutClientArgs {
         }
         let application = match self.application {
             Some(ClientPreset::Oidc(application)) => application,
+            Some(ClientPreset::Proxy(preset)) => {
+                return Box::pin(self.put_proxy_preset(preset, given, context)).await;
+            }
             Some(ClientPreset::Saml(preset)) => {
                 return Box::pin(self.put_saml_preset(preset, given, context)).await;
             }
@@ -283,6 +287,7 @@ fn describe(answer: &ApiAnswer) -> String {
         ("providers", cell(body, "/providers")),
         ("allows only", allowed),
         ("origins", cell(body, "/allowed_origins")),
+        ("protects", cell(body, "/proxy/origins")),
         ("revision", cell(body, "/revision")),
         ("secret", cell(body, "/client_secret")),
     ]);

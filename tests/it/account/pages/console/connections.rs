@@ -144,6 +144,17 @@ async fn an_application_keeps_its_instructions_and_gets_a_test_user() {
 }
 
 #[tokio::test]
+async fn a_site_behind_a_proxy_is_connected_by_its_url() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let fields = [("client_id", "wiki"), ("who", "everybody"), ("url", "https://wiki.example/")];
+    root.fill_in("/tenants/acme/connect/proxy", &fields).await.says(200, "forward_auth");
+    assert_eq!(stored(&world, "/clients/wiki").await["proxy"]["origins"][0], "https://wiki.example");
+    root.visit("/tenants/acme/applications/wiki").await.says(200, "Stop using forward auth");
+    world.end().await;
+}
+
+#[tokio::test]
 async fn saml_applications_are_connected_by_their_values_or_a_preset() {
     const CONNECT: &str = "/tenants/acme/connect/saml";
     let world = World::with_console().await;
