@@ -13,6 +13,7 @@ pub mod lifecycle;
 pub mod listeners;
 mod node_list;
 pub mod private_postgres;
+mod process_metrics;
 mod raft;
 pub mod run;
 pub mod schema;

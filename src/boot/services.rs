@@ -59,7 +59,7 @@ use hellojohn_service::webhooks::WebhookService;
 use hellojohn_store::Pools;
 
 use super::file_limit::make_room_for_listeners;
-use super::{BootError, ProcessHandles, forwarding};
+use super::{BootError, ProcessHandles, forwarding, process_metrics};
 
 /// What the services of a node are built from.
 #[derive(Debug)]
@@ -332,6 +332,10 @@ impl Services {
             health,
             leader_redirects: redirects.clone(),
             metrics: process.metrics.clone(),
+            process_metrics: {
+                let (started, directory) = (clock.now(), config.control_plane.fs_root.clone());
+                Box::new(move || process_metrics::render(started, &directory))
+            },
             metrics_elsewhere: config.observability.metrics_addr.is_some(),
             dev_shutdown: config.flags.allow_dev_shutdown.then(|| process.stop.clone()),
         });

@@ -60,7 +60,8 @@ async fn metrics(State(state): State<HealthState>) -> Response {
 async fn figures(state: &HealthState) -> Response {
     gauges::publish(state.health(), state.build()).await;
     const TEXT: HeaderValue = HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
-    ([(header::CONTENT_TYPE, TEXT)], state.render_metrics()).into_response()
+    let process = state.render_process_metrics().await;
+    ([(header::CONTENT_TYPE, TEXT)], state.render_metrics() + process.as_str()).into_response()
 }
 
 /// Stops the process like SIGINT. Without `ALLOW_DEV_SHUTDOWN` the answer is 404.

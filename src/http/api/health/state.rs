@@ -21,6 +21,8 @@ pub struct HealthParts {
     pub leader_redirects: LeaderRedirects,
     /// The recorder of the process.
     pub metrics: PrometheusHandle,
+    /// Renders the metrics that come from the operating system. It may block.
+    pub process_metrics: Box<dyn Fn() -> String + Send + Sync>,
     /// Whether `/metrics` is served at `METRICS_ADDR` only.
     pub metrics_elsewhere: bool,
     /// Stops the process; only with `ALLOW_DEV_SHUTDOWN`.
@@ -67,6 +69,11 @@ impl HealthState {
 
     pub(super) fn dev_shutdown(&self) -> Option<&CancellationToken> {
         self.0.dev_shutdown.as_ref()
+    }
+
+    pub(super) async fn render_process_metrics(&self) -> String {
+        let parts = Arc::clone(&self.0);
+        tokio::task::spawn_blocking(move || (parts.process_metrics)()).await.unwrap_or_default()
     }
 
     pub(crate) fn render_metrics(&self) -> String {
