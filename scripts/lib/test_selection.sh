@@ -10,6 +10,7 @@ ONLY_IN_ALL=(
   applications::gitea:: applications::kubernetes:: applications::minio:: applications::oauth2_proxy::
   applications::upstreams:: applications::vault::
   account::pictures::a_bucket_
+  prometheus::
   chart:: cluster::relying_parties:: account::ways::directory:: account::ways::setup_link:: store::poolers::
   access::matrix::every_login_method access::budgets::a_directory_that access::sessions::the_token_of_a_directory
   access::lost_access::a_directory_

@@ -15,4 +15,5 @@ mod limits;
 mod manual;
 mod monitoring;
 mod openapi;
+mod prometheus;
 mod store;

@@ -11,15 +11,16 @@ use serde_yaml::Value;
 use crate::harness::cluster::{NAMES, ProcessCluster};
 use crate::harness::process::run;
 
-const ALERTS: &str = include_str!("../../deployments/prometheus/alerts.yaml");
+pub(crate) const ALERTS: &str = include_str!("../../deployments/prometheus/alerts.yaml");
+pub(crate) const DASHBOARD: &str = include_str!("../../deployments/grafana/hellojohn.json");
 const MANUAL: &str = include_str!("../../docs/alerts.md");
 
 /// The series of one histogram.
 const PARTS: [&str; 3] = ["_bucket", "_sum", "_count"];
 
 #[test]
-fn every_figure_of_the_alerts_is_exported() {
-    let (asked, exported) = (names(ALERTS), exported());
+fn every_figure_of_the_alerts_and_the_dashboard_is_exported() {
+    let (asked, exported) = (names(&[ALERTS, DASHBOARD].concat()), exported());
     assert!(asked.len() > 10, "{asked:?}");
     let unknown: Vec<&String> = asked.iter().filter(|name| !knows(&exported, name)).collect();
     assert!(unknown.is_empty(), "nothing exports {unknown:?}");

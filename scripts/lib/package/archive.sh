@@ -4,7 +4,7 @@
 # copy_tracked DIRECTORY PATHSPEC…: only what git knows, so that no secret in the checkout is shipped.
 copy_tracked() {
   mkdir -p "$1"
-  git -C "$HJ_ROOT" ls-files -z -- "${@:2}" | tar -C "$HJ_ROOT" --null -T - --mode=u+w,go=rX -c |
+  git -C "$HJ_ROOT" ls-files -z -- "${@:2}" | tar -C "$HJ_ROOT" --dereference --hard-dereference --null -T - --mode=u+w,go=rX -c |
     tar -C "$1" --no-same-owner -x
 }
 

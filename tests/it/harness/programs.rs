@@ -30,10 +30,8 @@ pub(crate) const VAULT: Packaged = Packaged { program: "vault", package: "vault=
 impl Packaged {
     /// The directory that has the program; `None` if there is no way to get it here.
     pub(crate) async fn find(&self) -> Option<PathBuf> {
-        let found = Command::new("which").arg(self.program).output().await.ok();
-        let path = found.filter(|found| found.status.success());
-        if let Some(path) = path.and_then(|found| String::from_utf8(found.stdout).ok()) {
-            return Path::new(path.trim()).parent().map(Path::to_owned);
+        if let Some(place) = on_path(self.program).await {
+            return Some(place);
         }
         if let Err(reason) = run(Command::new("micromamba").arg("--version")).await {
             skip(self.program, &format!("it is not on the PATH, and there is no micromamba ({reason})"));
@@ -51,6 +49,22 @@ impl Packaged {
         .await?;
         Some(place.join("bin"))
     }
+}
+
+async fn on_path(program: &str) -> Option<PathBuf> {
+    let found =
+        Command::new("which").arg(program).output().await.ok().filter(|found| found.status.success())?;
+    let path = String::from_utf8(found.stdout).ok()?;
+    Path::new(path.trim()).parent().map(Path::to_owned)
+}
+
+/// The directory of `prometheus` and `promtool`. The package of conda-forge lacks the second.
+pub(crate) async fn find_prometheus() -> Option<PathBuf> {
+    let place = on_path("prometheus").await.filter(|place| place.join("promtool").exists());
+    if place.is_none() {
+        skip("prometheus", "it is not on the PATH with promtool; `scripts/setup all` installs both");
+    }
+    place
 }
 
 /// The `app.ini` of a Gitea at `http://localhost:PORT` that needs no network.

@@ -1,0 +1,216 @@
+# A case for each alert of deployments/prometheus/alerts.yaml. tests/it/prometheus.rs makes two tests of promtool from it.
+#
+# With the values `quiet` in `series` the alert must never fire. With the values `firing` it must fire after the time
+# `after`, which is an hour by default. The series in `beside` are the same in both. Values are a minute apart.
+HellojohnDown:
+  series: up{job="hellojohn"}
+  quiet: '1x60'
+  firing: '0x60'
+HellojohnNotReady:
+  series: hellojohn_ready
+  quiet: '1x9 0 1x50'
+  firing: '0x60'
+HellojohnNobodyReady:
+  series: hellojohn_ready{instance="a"}
+  quiet: '1x60'
+  firing: '1x9 stale'
+  beside:
+    hellojohn_ready{instance="b"}: '0x9 stale'
+HellojohnNoLeader:
+  series: hellojohn_raft_role{role="leader"}
+  quiet: '1x60'
+  firing: '1x9 stale'
+  beside:
+    hellojohn_raft_role{role="follower"}: '1x60'
+HellojohnNoQuorum:
+  series: hellojohn_raft_quorum_ok
+  quiet: '1x9 0 1x50'
+  firing: '0x60'
+HellojohnServesOldState:
+  series: hellojohn_ready
+  quiet: '0x60'
+  firing: '1x60'
+  beside:
+    hellojohn_raft_quorum_silence_seconds: '0+60x60'
+HellojohnLeaderChanges:
+  series: hellojohn_raft_term
+  quiet: '1 2 3 4x57'
+  firing: '1+1x60'
+HellojohnPeerSilent:
+  series: hellojohn_raft_role{instance="a", role="leader"}
+  quiet: '0x60'
+  firing: '1x60'
+  beside:
+    hellojohn_raft_peer_last_contact_seconds{instance="a", peer="b"}: '0+60x60'
+HellojohnClockOff:
+  series: hellojohn_raft_peer_clock_ahead_seconds
+  quiet: '0.5x60'
+  firing: '-2x60'
+HellojohnBehind:
+  series: hellojohn_raft_applied_index{instance="b"}
+  quiet: '4500x60'
+  firing: '3000x60'
+  beside:
+    hellojohn_raft_commit_index{instance="a"}: '5000x60'
+HellojohnLearner:
+  series: hellojohn_raft_role{role="learner"}
+  quiet: '1x20 0x40'
+  firing: '1x60'
+HellojohnStateDiffers:
+  series: hellojohn_raft_state_differences_total
+  quiet: '0x60'
+  firing: '0x30 1x30'
+  beside:
+    hellojohn_raft_state_differs: '0x60'
+HellojohnFormatHeldUp:
+  series: hellojohn_raft_format
+  quiet: '5x1440 6x180'
+  firing: '5x1620'
+  after: 27h
+  beside:
+    hellojohn_raft_format_known: '6x1620'
+HellojohnConnectionsRefused:
+  series: hellojohn_raft_connections_refused_total
+  quiet: '3x60'
+  firing: '0+1x60'
+HellojohnCertificateEnds:
+  series: hellojohn_raft_certificate_not_after_seconds
+  quiet: '1300000x60'
+  firing: '1200000x60'
+HellojohnCertificateEndsVerySoon:
+  series: hellojohn_raft_certificate_not_after_seconds
+  quiet: '180000x60'
+  firing: '170000x60'
+HellojohnBackupOld:
+  series: hellojohn_backup_last_success_timestamp_seconds
+  quiet: '0x1600 96000x20'
+  firing: '1x1620'
+  after: 27h
+HellojohnNoBackup:
+  series: hellojohn_backup_last_success_timestamp_seconds
+  quiet: '0x1440 86400x180'
+  firing: '0x1620'
+  after: 27h
+HellojohnMasterKeyChangeUnfinished:
+  series: hellojohn_secondary_master_keys
+  quiet: '2x9000 0x1140'
+  firing: '2x10140'
+  after: 169h
+HellojohnRestarts:
+  series: process_start_time_seconds{job="hellojohn"}
+  quiet: '1 2 3 4x57'
+  firing: '0+60x60'
+HellojohnDescriptorsRunOut:
+  series: process_open_fds{job="hellojohn"}
+  quiet: '800x60'
+  firing: '1000x60'
+  beside:
+    process_max_fds{job="hellojohn"}: '1024x60'
+HellojohnDiskFills:
+  series: hellojohn_disk_available_bytes
+  quiet: '1900000000x60'
+  firing: '900000000x60'
+HellojohnSyncSlow:
+  series: hellojohn_raft_fsync_seconds_bucket{le="0.05"}
+  quiet: '0+100x60'
+  firing: '0+90x60'
+  beside:
+    hellojohn_raft_fsync_seconds_bucket{le="1"}: '0+100x60'
+    hellojohn_raft_fsync_seconds_bucket{le="+Inf"}: '0+100x60'
+HellojohnLogSpace:
+  series: hellojohn_raft_log_space_alarm
+  quiet: '1x10 0x50'
+  firing: '1x60'
+HellojohnFilesBehind:
+  series: hellojohn_fs_degraded
+  quiet: '0x60'
+  firing: '1x60'
+HellojohnFilesTouched:
+  series: hellojohn_fs_quarantined
+  quiet: '1x60'
+  firing: '1x30 2x30'
+HellojohnErrors:
+  series: hellojohn_http_requests_total{route="/v1/me", status="500"}
+  quiet: '0+1x60'
+  firing: '0+20x60'
+  beside:
+    hellojohn_http_requests_total{route="/v1/me", status="200"}: '0+1000x60'
+    hellojohn_http_requests_total{route="/readyz", status="503"}: '0+5000x60'
+HellojohnDatabaseUnavailable:
+  series: hellojohn_db_unavailable
+  quiet: '0x60'
+  firing: '1x60'
+HellojohnKeystoreFailed:
+  series: hellojohn_keystore_failed
+  quiet: '0x60'
+  firing: '1x60'
+HellojohnDatabaseConnectionsRefused:
+  series: hellojohn_db_connections_refused_total
+  quiet: '3x60'
+  firing: '0+1x60'
+HellojohnDatabaseBusy:
+  series: hellojohn_db_pool_connections{state="in_use"}
+  quiet: '19x60'
+  firing: '20x60'
+  beside:
+    hellojohn_db_pool_connections{state="open"}: '20x60'
+HellojohnHashingBusy:
+  series: hellojohn_hash_queue_waiting
+  quiet: '0x9 60 0x50'
+  firing: '20x60'
+HellojohnLoginsRefused:
+  series: hellojohn_auth_events_total{action="user.login", outcome="ok"}
+  quiet: '0+200x60'
+  firing: '_'
+  beside:
+    hellojohn_auth_events_total{action="user.login", outcome="refused"}: '0+100x60'
+HellojohnRateLimited:
+  series: hellojohn_rate_limited_total
+  quiet: '0+30x60'
+  firing: '0+90x60'
+HellojohnRedisDown:
+  series: hellojohn_redis_up
+  quiet: '_'
+  firing: '0x60'
+HellojohnMailWaits:
+  series: hellojohn_mail_oldest_waiting_seconds
+  quiet: '300x60'
+  firing: '0+60x60'
+HellojohnMailDropped:
+  series: hellojohn_mail_total{outcome="rejected"}
+  quiet: '1x30 3x30'
+  firing: '0+1x60'
+  beside:
+    hellojohn_mail_total{outcome="sent"}: '0+9x60'
+HellojohnSmsWaits:
+  series: hellojohn_sms_oldest_waiting_seconds
+  quiet: '5x60'
+  firing: '0x56 60+60x3'
+HellojohnSmsDropped:
+  series: hellojohn_sms_total{outcome="expired"}
+  quiet: '1x30 3x30'
+  firing: '0+1x60'
+  beside:
+    hellojohn_sms_total{outcome="sent"}: '0+9x60'
+HellojohnDirectoryFails:
+  series: hellojohn_directory_logins_total{outcome="provider_failed"}
+  quiet: '1x30 2x30'
+  firing: '0+1x60'
+  beside:
+    hellojohn_directory_logins_total{outcome="invalid_credentials"}: '0+9x60'
+HellojohnWebhookWaits:
+  series: hellojohn_webhook_oldest_waiting_seconds
+  quiet: '300x60'
+  firing: '3000+60x60'
+HellojohnWebhookDisabled:
+  series: hellojohn_webhooks_disabled
+  quiet: '0x60'
+  firing: '1x58 0 0'
+HellojohnWebhookDropped:
+  series: hellojohn_webhook_messages_total{outcome="dropped"}
+  quiet: '1x60'
+  firing: '1x30 2x30'
+HellojohnTokenReused:
+  series: hellojohn_auth_events_total{action="token.reuse"}
+  quiet: '1x60'
+  firing: '1x30 2x30'
