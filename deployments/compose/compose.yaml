@@ -4,6 +4,7 @@
 #   docker compose up -d --wait
 #   docker compose exec node1 hellojohn seed    # shows the administrator's password once
 #
+# The console is at http://localhost:9080.
 # Put further settings of the nodes into .env, and any of the values below that have a default.
 name: hellojohn
 
@@ -17,6 +18,8 @@ x-environment: &environment
   RAFT_TLS_KEY_FILE: /certs/node-key.pem
   RAFT_TLS_CA_FILE: /certs/ca.pem
   SERVER_PUBLIC_URL: ${SERVER_PUBLIC_URL:-http://localhost:${HELLOJOHN_PORT:-8080}}
+  UI_SERVER_ADDR: ":9080"
+  CONSOLE_PUBLIC_URL: ${CONSOLE_PUBLIC_URL:-http://localhost:${HELLOJOHN_CONSOLE_PORT:-9080}}
   TRUSTED_PROXIES: ${HELLOJOHN_NETWORK:-172.29.80}.10/32
   STORAGE_DSN: postgres://hellojohn:${POSTGRES_PASSWORD:?run ./setup first}@postgres:5432/hellojohn
   FLAGS_MIGRATE: "1"
@@ -72,7 +75,7 @@ services:
       NETWORK: ${HELLOJOHN_NETWORK:-172.29.80}
     volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro,z"]
     # It speaks plain HTTP, so only this machine reaches it.
-    ports: ["127.0.0.1:${HELLOJOHN_PORT:-8080}:8080"]
+    ports: ["127.0.0.1:${HELLOJOHN_PORT:-8080}:8080", "127.0.0.1:${HELLOJOHN_CONSOLE_PORT:-9080}:9080"]
     networks: { default: { ipv4_address: "${HELLOJOHN_NETWORK:-172.29.80}.10" } }
 
   postgres:

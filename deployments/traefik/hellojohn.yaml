@@ -31,8 +31,18 @@ http:
       tls: {}
       middlewares: [hellojohn-retry]
       service: hellojohn
+    # For nodes with UI_SERVER_ADDR=:9080.
+    hellojohn-console:
+      rule: Host(`console.example.net`)
+      entryPoints: [console]
+      tls: {}
+      middlewares: [hellojohn-administrators, hellojohn-retry]
+      service: hellojohn-console
 
   middlewares:
+    # Change: the networks of your administrators.
+    hellojohn-administrators:
+      ipAllowList: {sourceRange: [127.0.0.1, 10.0.0.0/8]}
     # Repeats only a request that reached no node. An attempt can go to the same dead node again, so there are many.
     hellojohn-retry:
       retry: {attempts: 10, initialInterval: 20ms}
@@ -55,6 +65,14 @@ http:
           - url: h2c://192.0.2.3:50051
         serversTransport: hellojohn
         healthCheck: {mode: grpc, interval: 1s, timeout: 2s}
+    # It has no health check, so it stays open while PostgreSQL is down.
+    hellojohn-console:
+      loadBalancer:
+        servers:
+          - url: http://192.0.2.1:9080
+          - url: http://192.0.2.2:9080
+          - url: http://192.0.2.3:9080
+        serversTransport: hellojohn
     # People and administrators: any node that is ready.
     hellojohn:
       loadBalancer:

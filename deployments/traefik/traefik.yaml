@@ -7,6 +7,8 @@ global:
 entryPoints:
   websecure:
     address: ":443"
+  console:
+    address: ":9443"
 
 providers:
   file:

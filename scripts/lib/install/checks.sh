@@ -27,5 +27,11 @@ log_in() {
   note "logged in at $url"
 }
 
+# see_console URL [COMMAND…]: its first page asks for the tenant.
+see_console() {
+  [[ $("${@:2}" curl -sS -m 30 "$1/login") == *'name="tenant"'* ]] || die "$1 does not show the console"
+  note "the console is at $1"
+}
+
 # answers URL [COMMAND…]: true when the answer is a success.
 answers() { "${@:2}" curl -fs -m 3 -o /dev/null "$1"; }

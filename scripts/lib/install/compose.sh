@@ -120,7 +120,7 @@ try_compose() {
   quietly podman load -i "$image_file"
   tar -C "$work" -xf "$packages"/hellojohn-*.tar.gz
   cd "$work"/hellojohn-*/share/hellojohn/deployments/compose || exit
-  printf '%s\n' "HELLOJOHN_PORT=$HJ_INSTALL_PORT" HELLOJOHN_NETWORK=172.29.81 \
+  printf '%s\n' "HELLOJOHN_PORT=$HJ_INSTALL_PORT" "HELLOJOHN_CONSOLE_PORT=$((HJ_INSTALL_PORT + 1))" HELLOJOHN_NETWORK=172.29.81 \
     POSTGRES_IMAGE=localhost/postgres:stand-in REDIS_IMAGE=localhost/redis:stand-in \
     HAPROXY_IMAGE=localhost/haproxy:stand-in >.env
   # Quick hashes, so that many logins meet the kill.
@@ -129,6 +129,7 @@ try_compose() {
   quietly compose up -d --wait
   compose exec -T node1 hellojohn seed --output json | keep_login
   log_in "$url"
+  see_console "http://localhost:$((HJ_INSTALL_PORT + 1))"
 
   expect "the status of /readyz at HAProxy" 403 "$(curl -s -m 10 -o /dev/null -w '%{http_code}' "$url/readyz")"
   # shellcheck disable=SC2016 # the container's shell expands it

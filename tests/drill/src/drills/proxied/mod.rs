@@ -1,5 +1,6 @@
 //! F26: a proxy in front of the nodes, with the configuration that ships.
 
+mod console;
 mod curl;
 mod outside;
 mod protocols;
@@ -51,8 +52,11 @@ pub(super) fn prepare(setup: &mut Setup, proxy: &Proxy) -> Result<(), String> {
     };
     setup.settings.set("TRUSTED_PROXIES", address);
     setup.settings.set("SERVER_PUBLIC_URL", &format!("https://{}:{PORT}", proxies::HOST));
+    let console_url = format!("https://{}:{}", proxies::HOST, console::proxy_port(PORT));
+    setup.settings.set("CONSOLE_PUBLIC_URL", &console_url);
     setup.settings.set("HTTP_SHUTDOWN_DELAY", DELAY);
     for node in 0..NODES {
+        setup.settings.set_own(node, "UI_SERVER_ADDR", &console::node_address(setup.place, node));
         setup.settings.set_own(node, "GRPC_ADDR", &protocols::grpc_address(setup.place, node));
     }
     if proxy.nodes_forward {
@@ -74,6 +78,7 @@ pub(super) fn behind<'a>(run: &'a mut DrillRun, proxy: &'a Proxy) -> LocalBoxFut
         outside::monitoring_is_hidden(run, &curl).await?;
         outside::address_is_true(run, &curl).await?;
         protocols::grpc_arrives(run, &curl).await?;
+        console::opens_for_listed_networks_only(run, PORT).await?;
         // HAProxy takes every node for the leader until it has asked.
         sleep(PAUSE).await;
         run.mark();

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use super::console;
 use super::protocols::grpc_address;
 use crate::net::{NODES, NodePlacement};
 use crate::run::DrillRun;
@@ -46,6 +47,7 @@ pub(in crate::drills) const HAPROXY: Proxy = Proxy {
         ("/run/haproxy/", "unix@"),
         ("/etc/haproxy/", "{directory}/"),
         ("bind :443", "bind 127.0.0.1:{port}"),
+        ("bind :9443", "bind 127.0.0.1:{console}"),
         ("abns@hellojohn-requests", "abns@hellojohn-drill-{port}"),
     ],
     nodes_forward: true,
@@ -62,6 +64,8 @@ pub(in crate::drills) const TRAEFIK: Proxy = Proxy {
     files: &[shipped!("traefik", "traefik.yaml"), shipped!("traefik", "hellojohn.yaml")],
     places: &[
         ("/etc/traefik/", "{directory}/"),
+        ("\":9443\"", "127.0.0.1:{console}"),
+        ("console.example.net", HOST),
         ("\":443\"", "127.0.0.1:{port}"),
         ("login.example.net", HOST),
     ],
@@ -77,6 +81,8 @@ pub(in crate::drills) const CADDY: Proxy = Proxy {
     places: &[
         ("/var/lib/caddy/", ""),
         ("/etc/caddy/", "{directory}/"),
+        (":9443 {", ":{console} {\n\tbind 127.0.0.1"),
+        ("console.example.net", HOST),
         ("login.example.net {", "login.example.net:{port} {\n\tbind 127.0.0.1"),
         ("login.example.net", HOST),
     ],
@@ -91,6 +97,8 @@ pub(in crate::drills) const NGINX: Proxy = Proxy {
     files: &[shipped!("nginx", "hellojohn.conf"), ("nginx.conf", include_str!("nginx.conf"))],
     places: &[
         ("/etc/nginx/", "{directory}/"),
+        ("listen 9443", "listen 127.0.0.1:{console}"),
+        ("console.example.net", HOST),
         ("listen 443", "listen 127.0.0.1:{port}"),
         ("login.example.net", HOST),
     ],
@@ -128,7 +136,12 @@ impl Proxy {
         write(&directory.join("hellojohn.pem"), &(read(&certificates.join(format!("{HOST}.pem")))? + &key))?;
         write(&directory.join("hellojohn-key.pem"), &key)?;
         let here = directory.display().to_string();
-        let fill = |text: &str| text.replace("{directory}", &here).replace("{port}", &port.to_string());
+        let console_port = console::proxy_port(port).to_string();
+        let fill = |text: &str| {
+            text.replace("{directory}", &here)
+                .replace("{port}", &port.to_string())
+                .replace("{console}", &console_port)
+        };
         for (name, text) in self.files_before(nodes, run.cluster.net.place())? {
             write(&directory.join(name), &fill(&text))?;
         }
@@ -151,7 +164,10 @@ impl Proxy {
         let nodes = nodes.iter().zip(1..).map(|(ours, node)| (format!("192.0.2.{node}:8080"), ours.as_str()));
         let grpc: Vec<String> = (0..NODES).map(|node| grpc_address(place, node)).collect();
         let grpc = grpc.iter().zip(1..).map(|(ours, node)| (format!("192.0.2.{node}:50051"), ours.as_str()));
-        for (shipped, ours) in places.chain(nodes).chain(grpc) {
+        let consoles: Vec<String> = (0..NODES).map(|node| console::node_address(place, node)).collect();
+        let consoles =
+            consoles.iter().zip(1..).map(|(ours, node)| (format!("192.0.2.{node}:9080"), ours.as_str()));
+        for (shipped, ours) in places.chain(nodes).chain(grpc).chain(consoles) {
             if !files.iter().any(|(_, text)| text.contains(&shipped)) {
                 return Err(format!("deployments/{} has no {shipped} any more", self.program));
             }
