@@ -12,7 +12,7 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::harness::process::run;
-use crate::harness::programs::HELM;
+use crate::harness::programs::{HELM, find_prometheus};
 
 const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/deployments/helm/hellojohn");
 
@@ -56,7 +56,8 @@ fn secret_data(secret: &Value) -> impl Iterator<Item = (String, String)> {
 async fn a_node_accepts_the_settings_keys_and_certificate_of_a_trial() {
     let Some(helm) = Helm::find().await else { return };
     let settings = json!({"RATE_MAX_REQUESTS": 1_000_000, "REGISTER_AUTO_LOGIN": false});
-    let objects = helm.render(&json!({"nodes": 5, "settings": settings})).unwrap();
+    let objects =
+        helm.render(&json!({"nodes": 5, "console": {"enabled": true}, "settings": settings})).unwrap();
     let directory = tempfile::tempdir().unwrap();
     let here = directory.path().to_str().unwrap();
     for (name, pem) in secret_data(&objects["Secret/hellojohn-certificate"]) {
@@ -129,11 +130,89 @@ async fn grpc_gets_a_service_and_its_certificates() {
 }
 
 #[tokio::test]
+async fn every_command_gets_the_secret_files_and_only_nodes_get_sidecars() {
+    let Some(helm) = Helm::find().await else { return };
+    let mut values = json!({
+        "trial": {"enabled": false}, "nodeCertificate": {"existingSecret": "node"}, "serviceAccount": {"create": true},
+        "secretFiles": {"volume": {"csi": {"driver": "vault"}}, "settings": ["STORAGE_DSN"]},
+        "firstAdministrator": {"email": "ann@example.com", "passwordSecret": "ann"},
+        "backup": {"schedule": "@daily", "existingClaim": "backups"},
+        "initContainers": [{"name": "agent"}], "sidecars": [{"name": "logs"}],
+    });
+    let fresh = helm.render(&values).unwrap();
+    values["restore"] = json!({"enabled": true, "extraArgs": ["--missing-only"]});
+    let restored = helm.render(&values).unwrap();
+    assert!(!restored.keys().any(|name| name.starts_with("Job/")));
+    let (job, cron) = (&fresh["Job/hellojohn-administrator"], &fresh["CronJob/hellojohn-backup"]);
+    assert_eq!(job["metadata"]["annotations"]["helm.sh/hook"], "post-install");
+    let owners = [&restored["StatefulSet/hellojohn"], job, &cron["spec"]["jobTemplate"]];
+    let [node, seed, backup] = owners.map(|owner| &owner["spec"]["template"]["spec"]);
+    let restore = &node["initContainers"][1];
+    assert_eq!(restore["args"], json!(["restore", "--at-start", "--missing-only"]));
+    assert_eq!(restore["image"], concat!("localhost/hellojohn-backup:", env!("CARGO_PKG_VERSION")));
+    assert_eq!(restore["env"], node["containers"][0]["env"]);
+    let has = |list: &Value, item: Value| list.as_array().unwrap().contains(&item);
+    for (pod, containers) in [(node, 2), (seed, 1), (backup, 1)] {
+        assert_eq!(pod["containers"].as_array().unwrap().len(), containers);
+        assert_eq!(pod["initContainers"][0]["name"], "agent");
+        assert_eq!(pod["serviceAccountName"], fresh["ServiceAccount/hellojohn"]["metadata"]["name"]);
+        assert!(has(&pod["volumes"], json!({"name": "hellojohn-secrets", "csi": {"driver": "vault"}})));
+        let file = json!({"name": "STORAGE_DSN_FILE", "value": "/run/hellojohn-secrets/STORAGE_DSN"});
+        assert!(has(&pod["containers"][0]["env"], file) && pod["containers"][0]["envFrom"].is_null());
+    }
+}
+
+#[tokio::test]
+async fn the_console_has_an_ingress_and_the_policy_opens_only_what_is_listed() {
+    let Some(helm) = Helm::find().await else { return };
+    let peers = json!([{"podSelector": {"matchLabels": {"app": "ingress"}}}]);
+    let values = json!({
+        "console": {"enabled": true, "publicUrl": "https://console.example.com", "ingress": {"enabled": true}},
+        "networkPolicy": {"enabled": true, "consoleFrom": peers},
+    });
+    let objects = helm.render(&values).unwrap();
+    assert_eq!(objects["Ingress/hellojohn-console"]["spec"]["rules"][0]["host"], "console.example.com");
+    let rules = json!([
+        {"ports": [{"port": 8200}], "from": [{"podSelector": objects["StatefulSet/hellojohn"]["spec"]["selector"]}]},
+        {"ports": [{"port": 8080}, {"port": 50051}]},
+        {"ports": [{"port": 9080}], "from": peers},
+    ]);
+    assert_eq!(objects["NetworkPolicy/hellojohn"]["spec"]["ingress"], rules);
+}
+
+#[tokio::test]
+async fn the_alerts_read_only_the_job_of_their_release() {
+    let (Some(helm), Some(place)) = (Helm::find().await, find_prometheus().await) else { return };
+    let values = json!({"monitoring": {"enabled": true, "disabledAlerts": ["HellojohnNoBackup"]}});
+    let objects = helm.render(&values).unwrap();
+    let monitor = &objects["ServiceMonitor/hellojohn"]["spec"];
+    for (label, value) in monitor["selector"]["matchLabels"].as_object().unwrap() {
+        assert_eq!(&objects["Service/hellojohn-peers"]["metadata"]["labels"][label], value);
+    }
+    let scope = format!("{{job={}", monitor["endpoints"][0]["relabelings"][0]["replacement"]);
+    let spec = &objects["PrometheusRule/hellojohn"]["spec"];
+    for rule in spec["groups"][0]["rules"].as_array().unwrap() {
+        let expr = text(&rule["expr"]);
+        assert_eq!(expr.matches(&scope).count(), expr.matches("hellojohn_").count().max(1), "{expr}");
+        assert_ne!(rule["alert"], "HellojohnNoBackup");
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, spec.to_string()).unwrap();
+    let checked =
+        Command::new(place.join("promtool")).args(["check", "rules"]).arg(file.path()).output().unwrap();
+    assert!(checked.status.success(), "{checked:?}");
+}
+
+#[tokio::test]
 async fn wrong_values_are_named() {
     let Some(helm) = Helm::find().await else { return };
     for (values, named) in [
         (json!({"nodes": 4}), "/nodes"),
         (json!({"grpc": {"mutualTls": true}}), "grpc.mutualTls needs grpc.tlsSecret"),
+        (json!({"backup": {"schedule": "@daily"}}), "backup.schedule needs a place"),
+        (json!({"restore": {"enabled": true}}), "restore.enabled needs an archive"),
+        (json!({"firstAdministrator": {"email": "ann@example.com"}}), "firstAdministrator needs both"),
+        (json!({"console": {"ingress": {"enabled": true}}}), "console.ingress needs"),
         (json!({"replicas": 5}), "replicas"),
         (json!({"publicUrl": ""}), "publicUrl is not set"),
         (json!({"publicUrl": "https://id.example.com/"}), "/publicUrl"),

@@ -14,8 +14,26 @@ image:
   pullSecrets: []
 
 # A Secret whose keys are settings: SIGNING_MASTER_KEY, SECRETBOX_MASTER_KEY, STORAGE_DSN, and others such as
-# SMTP_PASSWORD and REDIS_ADDR. Required unless `trial` is on. After a change: kubectl rollout restart.
+# SMTP_PASSWORD and REDIS_ADDR. Required without `secretFiles` or `trial`. After a change: kubectl rollout restart.
 existingSecret: ""
+
+# Secret settings as files, which keeps them out of the environment.
+secretFiles:
+  # A volume with a file for each setting, such as {secret: {secretName: hellojohn}} or {csi: …}.
+  volume: {}
+  # The names of those files, such as [SIGNING_MASTER_KEY, SECRETBOX_MASTER_KEY, STORAGE_DSN].
+  settings: []
+
+# `helm install` creates the tenant `local` with this administrator.
+firstAdministrator:
+  email: ""
+  # A Secret with the key `password`.
+  passwordSecret: ""
+
+# Each installation and upgrade creates the missing tenants, clients and users of a seed file.
+seed:
+  # A volume with the file seed.yaml, such as {configMap: {name: tenants}} or {secret: {secretName: tenants}}.
+  volume: {}
 
 # The certificate with which the nodes talk to each other. Set one of the two, unless `trial` is on. Anybody with a
 # certificate of that CA for that name can join the cluster, so give hellojohn a CA of its own. A renewed certificate
@@ -32,6 +50,7 @@ nodeCertificate:
 # `helm install`; tools that use `helm template` would make other keys each time.
 trial:
   enabled: false
+  # For backups, choose the major version of the tools in the backup image.
   postgresImage: docker.io/library/postgres:17
   postgresSize: 2Gi
 
@@ -56,6 +75,20 @@ service:
   port: 80
   annotations: {}
 
+console:
+  # Opens port 9080 inside the cluster, at a Service whose name ends in -console.
+  enabled: false
+  # The URL at which administrators reach it. The default suits `kubectl port-forward`.
+  publicUrl: http://localhost:9080
+  ingress:
+    enabled: false
+    # Choose a controller that only your own network reaches.
+    className: ""
+    annotations:
+      nginx.ingress.kubernetes.io/proxy-body-size: 11m
+      nginx.org/client-max-body-size: 11m
+    tlsSecret: ""
+
 grpc:
   # Opens port 50051 inside the cluster, at a Service whose name ends in -grpc.
   enabled: false
@@ -63,6 +96,48 @@ grpc:
   tlsSecret: ""
   # Callers need a certificate from the CA in that Secret's ca.crt. Do not use the CA of nodeCertificate.
   mutualTls: false
+
+# Retention and buckets are `settings`, whose names begin with BACKUP_.
+backup:
+  # When the CronJob runs, such as "17 3 * * *". Without it there are no backups.
+  schedule: ""
+  # A PersistentVolumeClaim for the archives, unless settings.BACKUP_LOCATION names a bucket.
+  existingClaim: ""
+  # The image with PostgreSQL's tools: image.repository with the suffix -backup unless set. Its tag is image.tag.
+  repository: ""
+
+restore:
+  # Nodes with empty volumes restore a backup, unless another node runs.
+  enabled: false
+  # An archive, as s3://BUCKET/KEY or /var/backups/hellojohn/FILE. The newest one unless set.
+  source: ""
+  # Options of `hellojohn restore`, such as [--missing-only].
+  extraArgs: []
+
+# A ServiceMonitor and a PrometheusRule. They need the Prometheus Operator.
+monitoring:
+  enabled: false
+  # The labels by which your Prometheus selects both, such as {release: kube-prometheus-stack}.
+  labels: {}
+  # Names of alerts to leave out.
+  disabledAlerts: []
+
+# Only the nodes reach the Raft port. Each list has peers of a NetworkPolicy, such as {namespaceSelector: …}.
+networkPolicy:
+  enabled: false
+  # HTTP and gRPC are open to all while this is empty.
+  apiFrom: []
+  # These two ports are closed while their list is empty.
+  consoleFrom: []
+  metricsFrom: []
+
+serviceAccount:
+  create: false
+  # With `create`, the name of the StatefulSet unless set. Without it, an existing account.
+  name: ""
+  annotations: {}
+  # hellojohn needs no token. A sidecar may.
+  mountToken: false
 
 # /readyz takes a node without PostgreSQL out of the Service, so in an outage of PostgreSQL nobody gets keys either.
 # /.well-known/jwks.json keeps it in: keys and discovery go on, and logins at that node are 503.
@@ -85,6 +160,8 @@ tolerations: []
 priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
+# The pods of the backup and seed Jobs get these in place of podAnnotations.
+jobPodAnnotations: {}
 
 podSecurityContext:
   runAsNonRoot: true
@@ -98,3 +175,10 @@ podSecurityContext:
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
+
+# They run in the pods of the nodes and of the Jobs, and before a restore.
+initContainers: []
+# Further containers in the pods of the nodes.
+sidecars: []
+# Further objects of the release, such as a SecretProviderClass.
+extraObjects: []

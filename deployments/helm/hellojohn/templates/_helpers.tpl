@@ -38,6 +38,10 @@ SERVER_ADDR: ":8080"
 SERVER_PUBLIC_URL: {{ .Values.publicUrl | quote }}
 TRUSTED_PROXIES: {{ join "," .Values.trustedProxies | quote }}
 METRICS_ADDR: ":9100"
+{{- if (.Values.console).enabled }}
+UI_SERVER_ADDR: ":9080"
+CONSOLE_PUBLIC_URL: {{ .Values.console.publicUrl | quote }}
+{{- end }}
 {{- if (.Values.grpc).enabled }}
 GRPC_ADDR: ":50051"
 {{- if .Values.grpc.tlsSecret }}

@@ -10,8 +10,8 @@
   {{- fail "nodeCertificate has existingSecret and issuerRef; set one of them" -}}
 {{- end -}}
 {{- if not .Values.trial.enabled -}}
-  {{- if not .Values.existingSecret -}}
-    {{- fail "existingSecret is not set; name a Secret with SIGNING_MASTER_KEY, SECRETBOX_MASTER_KEY and STORAGE_DSN, or set trial.enabled=true to try it out" -}}
+  {{- if not (or .Values.existingSecret (.Values.secretFiles).settings .Values.settings.SIGNING_MASTER_KEY_FILE) -}}
+    {{- fail "existingSecret is not set; name a Secret with SIGNING_MASTER_KEY, SECRETBOX_MASTER_KEY and STORAGE_DSN, use secretFiles, or set trial.enabled=true to try it out" -}}
   {{- end -}}
   {{- if not (or $certificate.existingSecret $certificate.issuerRef) -}}
     {{- fail "nodeCertificate is not set; give its existingSecret or its issuerRef, or set trial.enabled=true to try it out" -}}
@@ -28,12 +28,31 @@
 {{- if and (.Values.grpc).mutualTls (not (.Values.grpc).tlsSecret) -}}
   {{- fail "grpc.mutualTls needs grpc.tlsSecret; name a Secret with tls.crt, tls.key and ca.crt" -}}
 {{- end -}}
+{{- if and ((.Values.console).ingress).enabled (not (and .Values.console.enabled (hasPrefix "https://" (toString .Values.console.publicUrl)))) -}}
+  {{- fail "console.ingress needs console.enabled and an https URL in console.publicUrl" -}}
+{{- end -}}
+{{- if ne (empty (.Values.secretFiles).volume) (empty (.Values.secretFiles).settings) -}}
+  {{- fail "secretFiles needs both volume and settings; name a volume, and the settings that it has files for" -}}
+{{- end -}}
+{{- if ne (empty (.Values.firstAdministrator).email) (empty (.Values.firstAdministrator).passwordSecret) -}}
+  {{- fail "firstAdministrator needs both email and passwordSecret; name a Secret with the key password" -}}
+{{- end -}}
+{{- $location := or (.Values.backup).existingClaim .Values.settings.BACKUP_LOCATION -}}
+{{- if and (.Values.backup).schedule (not $location) -}}
+  {{- fail "backup.schedule needs a place for the archives; set backup.existingClaim, or a bucket in settings.BACKUP_LOCATION" -}}
+{{- end -}}
+{{- if and (.Values.restore).enabled (not (or $location (.Values.restore).source)) -}}
+  {{- fail "restore.enabled needs an archive; set backup.existingClaim, settings.BACKUP_LOCATION or restore.source" -}}
+{{- end -}}
+{{- if and (.Values.monitoring).enabled (.Values.networkPolicy).enabled (not (.Values.networkPolicy).metricsFrom) -}}
+  {{- fail "networkPolicy.metricsFrom is empty, so Prometheus could not scrape the nodes; name Prometheus' namespace or pods" -}}
+{{- end -}}
 {{- $own := concat (include "hellojohn.ownSettings" . | fromYaml | keys) (list "NODE_ID" "CLUSTER_NODES" "LEADER_REDIRECTS" "SERVER_TLS_CERT_FILE") -}}
 {{- range $name, $_ := .Values.settings -}}
   {{- if has $name $own -}}
-    {{- fail (printf "settings.%s is decided by the chart; remove it, and see publicUrl, trustedProxies, nodes, grpc and nodeCertificate" $name) -}}
+    {{- fail (printf "settings.%s is decided by the chart; remove it, and see publicUrl, trustedProxies, nodes, console, grpc and nodeCertificate" $name) -}}
   {{- end -}}
-  {{- if regexMatch "(_MASTER_KEY|_SECRET|_PASS|_PASSWORD|_DSN|^DATABASE_URL)$" $name -}}
+  {{- if regexMatch "(_MASTER_KEY|_SECRET|_PASS|_PASSWORD|_DSN|^DATABASE_URL|^BACKUP_S3_SECRET_ACCESS_KEY)$" $name -}}
     {{- fail (printf "settings.%s is a secret; put it into the Secret that existingSecret names" $name) -}}
   {{- end -}}
 {{- end -}}

@@ -18,6 +18,7 @@ kind: Service
 metadata:
   name: {{ $name }}-peers
   labels: {{- include "hellojohn.labels" . | nindent 4 }}
+    app.kubernetes.io/component: peers
 spec:
   clusterIP: None
   # A node becomes ready only after its peers have reached it.

@@ -1,5 +1,6 @@
 {{- $name := include "hellojohn.name" . -}}
 {{- $selector := include "hellojohn.selector" (list . "node") -}}
+{{- $restore := .Values.restore | default dict -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -22,19 +23,10 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      automountServiceAccountToken: false
-      # A Service named smtp would set SMTP_PORT=tcp://… in the pod.
-      enableServiceLinks: false
+      {{- include "hellojohn.pod" . | nindent 6 }}
       # Longer than HTTP_SHUTDOWN_DELAY and HTTP_SHUTDOWN_GRACE together.
       terminationGracePeriodSeconds: 60
-      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ quote . }}
-        {{- end }}
-      {{- end }}
-      {{- range $key := list "topologySpreadConstraints" "nodeSelector" "tolerations" "priorityClassName" "affinity" }}
+      {{- range $key := list "topologySpreadConstraints" "affinity" }}
       {{- with get $.Values $key }}
       {{- dict $key . | toYaml | nindent 6 }}
       {{- end }}
@@ -49,15 +41,33 @@ spec:
                 labelSelector:
                   matchLabels: {{- $selector | nindent 20 }}
       {{- end }}
+      {{- if or .Values.initContainers $restore.enabled }}
+      initContainers:
+        {{- with .Values.initContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if $restore.enabled }}
+        - name: restore
+          image: {{ include "hellojohn.backupImage" . }}
+          args: {{ concat (list "restore" "--at-start" $restore.source) ($restore.extraArgs | default list) | compact | toJson }}
+          {{- include "hellojohn.container" . | nindent 10 }}
+          env:
+            - name: NODE_ID
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- include "hellojohn.env" . | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            {{- include "hellojohn.mounts" . | nindent 12 }}
+            {{- if (.Values.backup).existingClaim }}
+            - {name: hellojohn-backups, mountPath: /var/backups/hellojohn, readOnly: true}
+            {{- end }}
+        {{- end }}
+      {{- end }}
       containers:
         - name: hellojohn
-          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          image: {{ include "hellojohn.image" . }}
           args: [serve]
-          # The node and the commands of `kubectl exec` find config.yaml here.
-          workingDir: /etc/hellojohn
-          securityContext: {{- include "hellojohn.containerSecurity" . | nindent 12 }}
-          resources: {{- toYaml .Values.resources | nindent 12 }}
+          {{- include "hellojohn.container" . | nindent 10 }}
           ports:
             - {name: http, containerPort: 8080}
             - {name: raft, containerPort: 8200}
@@ -65,34 +75,19 @@ spec:
             {{- if (.Values.grpc).enabled }}
             - {name: grpc, containerPort: 50051}
             {{- end }}
-          envFrom:
-            {{- if .Values.trial.enabled }}
-            - secretRef: {name: {{ $name }}-trial}
-            {{- end }}
-            {{- with .Values.existingSecret }}
-            - secretRef: {name: {{ quote . }}}
+            {{- if (.Values.console).enabled }}
+            - {name: console, containerPort: 9080}
             {{- end }}
           env:
             - name: NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            {{- $settings := merge (include "hellojohn.ownSettings" . | fromYaml) .Values.settings }}
-            {{- if not (hasKey $settings "FLAGS_MIGRATE") }}
-            {{- $_ := set $settings "FLAGS_MIGRATE" "1" }}
-            {{- end }}
-            {{- range $setting, $value := $settings }}
-            {{- /* Helm reads numbers as floats, and would write 1000000 as 1e+06. Kubernetes expands $(NAME). */}}
-            - name: {{ $setting }}
-              value: {{ ternary (int64 $value) $value (kindIs "float64" $value) | toString | replace "$" "$$" | quote }}
-            {{- end }}
-            {{- with .Values.extraEnv }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
-          # A rollout goes on only when the new pod can serve people. It may wait long for its peers or for PostgreSQL.
+            {{- include "hellojohn.env" . | nindent 12 }}
+          # A rollout goes on only when the new pod can serve users. It has a day for its peers, PostgreSQL and migrations.
           startupProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 1
             timeoutSeconds: 3
-            failureThreshold: 3600
+            failureThreshold: 86400
           readinessProbe:
             httpGet: {path: {{ .Values.readinessPath }}, port: http}
             periodSeconds: 2
@@ -105,32 +100,15 @@ spec:
             failureThreshold: 3
           volumeMounts:
             - {name: data, mountPath: /data}
-            - {name: nodes, mountPath: /etc/hellojohn, readOnly: true}
-            - {name: certificate, mountPath: /run/certificate, readOnly: true}
-            {{- if (.Values.grpc).tlsSecret }}
-            - {name: grpc, mountPath: /run/grpc, readOnly: true}
-            {{- end }}
-            {{- with .Values.extraVolumeMounts }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
-      volumes:
-        - name: nodes
-          configMap: {name: {{ $name }}-nodes}
-        - name: certificate
-          secret:
-            secretName: {{ include "hellojohn.certificateSecret" . | quote }}
-            # 0440
-            defaultMode: 288
-            items:
-              - {key: tls.crt, path: tls.crt}
-              - {key: tls.key, path: tls.key}
-              - {key: ca.crt, path: ca.crt}
-        {{- with (.Values.grpc).tlsSecret }}
-        - name: grpc
-          secret: {secretName: {{ quote . }}, defaultMode: 288}
-        {{- end }}
-        {{- with .Values.extraVolumes }}
+            {{- include "hellojohn.mounts" . | nindent 12 }}
+        {{- with .Values.sidecars }}
         {{- toYaml . | nindent 8 }}
+        {{- end }}
+      volumes:
+        {{- include "hellojohn.volumes" . | nindent 8 }}
+        {{- if and $restore.enabled (.Values.backup).existingClaim }}
+        - name: hellojohn-backups
+          persistentVolumeClaim: {claimName: {{ quote .Values.backup.existingClaim }}}
         {{- end }}
   # Claims outlive their pods: a node is scaled away before it is removed, and until then its vote may be needed again.
   volumeClaimTemplates:
