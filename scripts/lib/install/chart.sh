@@ -167,16 +167,17 @@ remove_chart() {
   if (($1)) && [[ -e $work/kubernetes/ready ]]; then
     kubectl get pods >&2 || true
     in_pod hellojohn-0 cluster status --all >&2 || true
-    kubectl logs --selector app.kubernetes.io/component=node --prefix --tail 2000 | grep -E 'WARN|ERROR|^\S+ error' |
-      cut -c 1-400 | tail -n 30 >&2 || true
+    kubectl logs --selector app.kubernetes.io/name=hellojohn --all-containers --ignore-errors --prefix --tail 2000 |
+      grep -E 'WARN|ERROR|^\S+ error' | cut -c 1-400 | tail -n 30 >&2 || true
   fi
   touch "$work/stop"
   stop_kubernetes
   podman_remove_all 0
 }
 
-try_chart() {
-  local chart traffic
+# with_kubernetes COMMAND: runs it with a node that has the images, and with the archive's chart in $chart.
+with_kubernetes() {
+  local chart
   find_kubernetes || return 0
   use_podman chart || return 0
   trap 'remove_chart $?' EXIT
@@ -188,6 +189,13 @@ try_chart() {
   step "a Kubernetes node" start_kubernetes
   load_image "$image_file"
   load_image postgres.tar
+  "$1"
+}
+
+try_chart() { with_kubernetes install_and_disrupt; }
+
+install_and_disrupt() {
+  local traffic
   step "trial" try_trial
   step "install" install_with_secrets
 
