@@ -77,7 +77,7 @@ impl RelyingPartyFixture {
         Self::start_on(cluster).await
     }
 
-    async fn start_on(mut cluster: ProcessCluster) -> Self {
+    pub(super) async fn start_on(mut cluster: ProcessCluster) -> Self {
         let front = RoundRobin::before(&mut cluster).await;
         // Administrators also use the load balancer.
         cluster.set("CLUSTER_WRITE_MODE", "forward");

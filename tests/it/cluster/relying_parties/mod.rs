@@ -10,6 +10,7 @@ mod fixture;
 mod generated_clients;
 mod grpc;
 mod guide;
+mod mcp;
 mod new_services;
 mod node;
 mod paseto;
