@@ -3,6 +3,7 @@
 mod disk;
 mod format;
 mod inspect;
+pub(super) mod key_check;
 mod lost_writes;
 mod members;
 mod recover;

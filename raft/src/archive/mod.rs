@@ -147,6 +147,11 @@ impl Archive {
         Ok(snapshot::encode(path, fields, &payload, MAX_BYTES)?)
     }
 
+    /// The documents and keys.
+    pub fn image(&self) -> &Image {
+        &self.image
+    }
+
     /// The index of the last entry that is inside; 0 for the state before any.
     pub fn index(&self) -> u64 {
         self.meta.last_log_id.map_or(0, |id| id.index)

@@ -7,6 +7,7 @@ use hellojohn_cluster::offline::{Archive, Disk, DiskReport, TailEntry};
 use serde_json::{Value, json};
 
 use super::disk::{lines, refused, refused_archive, scratch, state, to_json};
+use super::key_check::{check_given_master_keys, key_check_line};
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
 
@@ -15,7 +16,8 @@ const SHOWN: usize = 20;
 
 /// Verify an archive or the disk of a stopped node, and show its contents
 ///
-/// The command reads all data and changes nothing. The exit code is 1 if it finds damage.
+/// The command reads all data and changes nothing. The exit code is 1 if it finds damage. It is 2 if master keys are
+/// configured that do not open an archive.
 ///
 /// To choose the survivor after a loss of quorum, compare the last log entries of the disks. Choose the highest
 /// term. If the terms are equal, choose the highest index.
@@ -40,8 +42,12 @@ impl Inspect {
 fn of_file(path: &Path, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
     let file = Archive::read_file(path).map_err(refused_archive)?;
     let summary = file.archive.summary().map_err(|error| CommandError::failed(error.to_string()))?;
+    let keys_checked = check_given_master_keys(&file.archive, context)?;
     let name = path.display().to_string();
-    let json = json!({ "file": name, "size": file.size, "sha256": file.sha256, "state": to_json(&summary)? });
+    let json = json!({
+        "file": name, "size": file.size, "sha256": file.sha256, "state": to_json(&summary)?,
+        "master_keys_checked": keys_checked,
+    });
     context.terminal.show(&json, || {
         let mut shown = vec![
             ("file", name),
@@ -51,6 +57,7 @@ fn of_file(path: &Path, context: &mut CommandContext<'_>) -> Result<ExitKind, Co
             ("created", summary.created_at.to_string()),
         ];
         shown.extend(state(&summary));
+        shown.push(key_check_line(keys_checked));
         lines(&shown)
     })?;
     Ok(ExitKind::Ok)

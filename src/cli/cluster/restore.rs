@@ -9,6 +9,7 @@ use hellojohn_domain::rng;
 use serde_json::json;
 
 use super::disk::{lines, refused, refused_archive, scratch, state, to_json};
+use super::key_check::{check_given_master_keys, key_check_line};
 use super::lost_writes::LostWrites;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
@@ -19,7 +20,7 @@ const ALONE: &str = "single";
 /// Restore an archive as a new cluster of one node
 ///
 /// The command verifies all data before it writes. The new cluster has the archive's tenants, clients, scopes and
-/// keys. It gets a new cluster id.
+/// keys. It gets a new cluster id. If master keys are configured, they must open the archive.
 ///
 /// Stop the old cluster, because the two are not synchronised. Start the restored node with the old master keys and
 /// with CLUSTER_MODE=off or embedded. Start additional nodes with empty disks.
@@ -52,6 +53,7 @@ fn node_name(text: &str) -> Result<NodeName, String> {
 impl Restore {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let archive = self.archive(context)?;
+        let keys_checked = check_given_master_keys(&archive, context)?;
         let node = self.node(context)?;
         let data = context.directory.join(&self.data);
         let (cluster_id, now) = (rng::uuid(context.rng.as_ref()), context.clock.now());
@@ -62,11 +64,12 @@ impl Restore {
         let json = json!({
             "data": at, "node": restored.node, "raft_id": restored.raft_id,
             "cluster_id": restored.cluster_id, "state": to_json(&restored.state)?,
-            "lost": lost.to_json(),
+            "lost": lost.to_json(), "master_keys_checked": keys_checked,
         });
         context.terminal.show(&json, || {
             let mut shown = vec![("restored into", at)];
             shown.extend(state(&restored.state));
+            shown.push(key_check_line(keys_checked));
             shown.push((
                 "next",
                 format!(

@@ -11,6 +11,7 @@ use super::{make_acme, wait_everywhere};
 use crate::harness::api::NodeAnswer;
 use crate::harness::cluster::{NAMES, ProcessCluster, tree};
 use crate::harness::process::{BINARY, run, start_process};
+use crate::harness::silent_server::dead_dsn;
 
 /// The key sets that relying parties fetch.
 pub(super) const JWKS: [&str; 2] = ["/.well-known/jwks.json", "/.well-known/jwks/acme.json"];
@@ -99,6 +100,38 @@ fn kill_all(cluster: &mut ProcessCluster) {
 
 fn marker(data: &Path) -> Value {
     serde_json::from_slice(&std::fs::read(data.join("raft/identity.json")).unwrap()).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn inspect_and_restore_refuse_master_keys_that_do_not_open_the_archive() {
+    let (mut cluster, token) = ProcessCluster::start_without_database().await;
+    let with_secret = json!({"settings": {"userStore": {"dsn": dead_dsn()}}});
+    let index = cluster.put(&token, "/v1/admin/tenants/acme?force=1", &with_secret).await;
+    wait_everywhere(&cluster, index).await;
+    let [file, data] = ["keys.snap", "new"].map(|name| cluster.dir.path().join(name).display().to_string());
+    let mut env = cluster.env("node1");
+    env.insert("HELLOJOHN_BEARER".to_owned(), token);
+    let snapshot = |args: &[&str], env: &BTreeMap<String, String>| {
+        run(&[&["--env", "--output", "json", "cluster", "snapshot"], args].concat(), env)
+    };
+    json_output(&snapshot(&["save", &file, "--without-quorum"], &env));
+    kill_all(&mut cluster);
+
+    assert_eq!(json_output(&inspect(Path::new(&file)))["master_keys_checked"], false);
+    assert_eq!(json_output(&snapshot(&["inspect", &file], &env))["master_keys_checked"], true);
+    for setting in ["SIGNING_MASTER_KEY", "SECRETBOX_MASTER_KEY"] {
+        let mut wrong = env.clone();
+        wrong.insert(setting.to_owned(), "YW5vdGhlciBtYXN0ZXIga2V5LCAzMiBieXRlcyBsb24=".to_owned());
+        let inspected = snapshot(&["inspect", &file], &wrong);
+        // The keys are checked although the other settings are incomplete.
+        wrong.remove("CLUSTER_NODES");
+        for refused in [inspected, snapshot(&["restore", &file, "--data", &data], &wrong)] {
+            let error = error_output(&refused);
+            assert_eq!(refused.status.code(), Some(2), "{error}");
+            assert!(error.contains(&format!("{setting} does not open")), "{error}");
+        }
+    }
+    assert!(!Path::new(&data).exists());
 }
 
 /// The restored cluster has the same bytes in JWKS and files, but a new cluster id. It leads alone and takes
