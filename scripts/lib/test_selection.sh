@@ -9,8 +9,8 @@ ONLY_IN_ALL=(
   browser::groups:: browser::instant_logout:: browser::keyboard:: browser::look:: browser::ways::
   applications::gitea:: applications::kubernetes:: applications::minio:: applications::oauth2_proxy::
   applications::upstreams:: applications::vault::
-  account::pictures::a_bucket_
   prometheus::
+  account::pictures::a_bucket_ cluster::backups::a_bucket_
   chart:: cluster::relying_parties:: account::ways::directory:: account::ways::setup_link:: store::poolers::
   access::matrix::every_login_method access::budgets::a_directory_that access::sessions::the_token_of_a_directory
   access::lost_access::a_directory_

@@ -1,6 +1,6 @@
 //! `hellojohn cluster …`: how the nodes are doing, who is a member, certificates for them, and what is done to their disks.
 
-mod disk;
+pub(super) mod disk;
 mod format;
 mod inspect;
 pub(super) mod key_check;
@@ -9,7 +9,7 @@ mod members;
 mod recover;
 mod reset_promise;
 mod restore;
-mod snapshot;
+pub(super) mod snapshot;
 mod wait;
 
 use std::collections::BTreeMap;

@@ -6,6 +6,7 @@
 pub mod admin;
 pub mod api;
 pub mod args;
+pub mod backup;
 pub mod certs;
 pub mod changes;
 pub mod cluster;
@@ -125,6 +126,8 @@ fn dispatch(command: TopCommand, context: &mut CommandContext<'_>) -> Result<Exi
         TopCommand::Healthcheck(check) => block_on(check.run(context)),
         TopCommand::Migrate(migrate) => block_on(migrate.run(context)),
         TopCommand::Seed(seed) => block_on(seed.run(context)),
+        TopCommand::Backup(backup) => block_on(backup.run(context)),
+        TopCommand::Restore(restore) => block_on(restore.run(context)),
         TopCommand::Keys(keys) => block_on(keys.run(context)),
         TopCommand::Admin(admin) => block_on(admin.run(context)),
         TopCommand::Users(users) => block_on(users.run(context)),

@@ -62,6 +62,11 @@ impl<'a> Terminal<'a> {
             .map_err(|error| CommandError::new(ExitKind::Failed, format!("cannot write the output: {error}")))
     }
 
+    /// The output, for a result that is no text.
+    pub fn stream(&mut self) -> &mut dyn Write {
+        &mut *self.out
+    }
+
     /// Writes a note to standard error.
     pub fn note(&mut self, text: &str) {
         drop(writeln!(self.err, "{}", printable(text)));

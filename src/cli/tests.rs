@@ -7,11 +7,11 @@ use clap::{Command, CommandFactory as _};
 use super::tree::Cli;
 use super::*;
 
-/// The commands at the ends of the tree, with their words.
+/// The commands that can be run, with their words.
 fn leaves(command: &Command, words: &str) -> Vec<(String, Command)> {
     let mut found = Vec::new();
     let subcommands: Vec<&Command> = command.get_subcommands().filter(|c| c.get_name() != "help").collect();
-    if subcommands.is_empty() {
+    if !command.is_subcommand_required_set() {
         found.push((words.to_owned(), command.clone()));
     }
     for subcommand in subcommands {

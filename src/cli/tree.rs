@@ -9,6 +9,7 @@ use clap::{Args, CommandFactory as _, Parser, Subcommand};
 use hellojohn_config::{Flag, Options};
 
 use super::admin::AdminCommand;
+use super::backup::{CreateBackup, RestoreBackup};
 use super::changes::ChangesCommand;
 use super::cluster::ClusterCommand;
 use super::completions::Completions;
@@ -88,6 +89,8 @@ pub enum TopCommand {
     New(NewService),
     Migrate(Migrate),
     Seed(Seed),
+    Backup(CreateBackup),
+    Restore(RestoreBackup),
     /// List, rotate and retire signing keys
     #[command(subcommand)]
     Keys(KeysCommand),

@@ -183,6 +183,15 @@ impl Sealing {
         Ok(SecretString::from(String::from_utf8_lossy(bytes.expose()).into_owned()))
     }
 
+    /// Seals the connection string of a tenant's own database.
+    ///
+    /// # Errors
+    /// [`SealFailure::Secret`] when it is too long.
+    pub fn seal_dsn(&self, slug: &Slug, dsn: &str) -> Result<Sealed, SealFailure> {
+        let aad = Aad { purpose: Purpose::UserStoreDsn, tenant: Some(slug), field: DSN_FIELD };
+        Ok(self.secretbox.seal(self.rng.as_ref(), &aad, dsn.as_bytes())?)
+    }
+
     /// Opens the connection string of a tenant's own database.
     ///
     /// # Errors

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 
+use super::backup::BackupConfig;
 use super::cluster::ClusterSettings;
 use super::error::{ConfigError, ConfigErrors, ErrorKind, Warning};
 use super::grpc::GrpcConfig;
@@ -114,6 +115,8 @@ pub struct Config {
     pub smtp: SmtpConfig,
     /// Uploaded pictures and logos.
     pub pictures: PicturesConfig,
+    /// Backup and restore.
+    pub backup: BackupConfig,
     /// Password policy.
     pub password: PasswordConfig,
     /// Password hashing.
@@ -240,6 +243,7 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
     let mut email = EmailConfig::read(intake);
     let smtp = SmtpConfig::read(intake);
     let pictures = PicturesConfig::read(intake);
+    let backup = BackupConfig::read(intake);
     let password = PasswordConfig::read(intake);
     let argon2 = Argon2Config::read(intake);
     let cache = CacheConfig::read(intake);
@@ -334,6 +338,7 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
         email: email?,
         smtp: smtp?,
         pictures: pictures?,
+        backup: backup?,
         password: password?,
         argon2: argon2?,
         cache: cache?,

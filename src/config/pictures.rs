@@ -67,7 +67,7 @@ fn store_kind(raw: &RawValue) -> Result<PictureStore, Invalid> {
     }
 }
 
-fn plain_name(raw: &RawValue) -> Result<String, Invalid> {
+pub(super) fn plain_name(raw: &RawValue) -> Result<String, Invalid> {
     let text = raw.text()?;
     if text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte)) {
         return Ok(text.to_owned());
@@ -78,6 +78,6 @@ fn plain_name(raw: &RawValue) -> Result<String, Invalid> {
     ))
 }
 
-fn credential(raw: &RawValue) -> Result<Secret, Invalid> {
+pub(super) fn credential(raw: &RawValue) -> Result<Secret, Invalid> {
     raw.text().map(Secret::new)
 }

@@ -1,5 +1,6 @@
 //! The one table of all settings, in the order of the documentation.
 
+use super::backup::BackupConfig;
 use super::cluster::ClusterSettings;
 use super::grpc::GrpcConfig;
 use super::pictures::PicturesConfig;
@@ -32,6 +33,7 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = &[
     ("Emails to users.", EmailConfig::SETTINGS),
     ("Mail server of tenants without their own.", SmtpConfig::SETTINGS),
     ("Uploaded pictures and logos.", PicturesConfig::SETTINGS),
+    ("Backup and restore.", BackupConfig::SETTINGS),
     ("Password policy.", PasswordConfig::SETTINGS),
     ("Password hashing (Argon2id).", Argon2Config::SETTINGS),
     ("Counters of the rate limits.", CacheConfig::SETTINGS),

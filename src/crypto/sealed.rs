@@ -53,6 +53,8 @@ pub enum Purpose {
     RecoveryCodeKey,
     /// DSN of a tenant's own user store.
     UserStoreDsn,
+    /// The random key of one backup; the field is the version of its layout.
+    BackupKey,
     /// Password of a tenant's mail server.
     SmtpPassword,
     /// Client secret of a social provider; the field is the provider's name.
@@ -84,6 +86,7 @@ impl Purpose {
             Purpose::SigningKey => "signing-key",
             Purpose::RecoveryCodeKey => "recovery-code-key",
             Purpose::UserStoreDsn => "user-store-dsn",
+            Purpose::BackupKey => "backup-key",
             Purpose::SmtpPassword => "smtp-password",
             Purpose::ProviderSecret => "provider-secret",
             Purpose::SmsSecret => "sms-secret",

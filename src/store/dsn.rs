@@ -83,6 +83,15 @@ impl Dsn {
         Ok(hosts)
     }
 
+    pub(super) fn parts(&self) -> &DsnParts {
+        &self.0.parts
+    }
+
+    /// The host that gave the last connection, with its port.
+    pub(super) fn last_host(&self) -> Option<&(String, u16)> {
+        self.0.parts.hosts.get(self.0.last_host.load(Ordering::Relaxed))
+    }
+
     /// Notes the host that gave a connection.
     pub(super) fn found_host(&self, place: usize) {
         if self.0.last_host.swap(place, Ordering::Relaxed) != place

@@ -9,6 +9,7 @@ mod connection_pool;
 pub mod database;
 pub mod dsn;
 mod dsn_parts;
+mod dump_schema;
 pub mod error;
 pub mod limiter;
 pub mod migrate;
@@ -21,6 +22,7 @@ pub mod unit_of_work;
 
 pub use database::Database;
 pub use dsn::{Dsn, InvalidDsn};
+pub use dump_schema::DumpSchema;
 pub use error::{Outage, StoreError};
 pub use migrate::{MigrationError, MigrationState};
 pub use pools::{PoolSettings, Pools};

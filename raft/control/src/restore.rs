@@ -6,7 +6,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use crate::image::Image;
-use crate::state::{Formation, MemberIdentity};
+use crate::state::{Formation, MemberIdentity, MemberRole};
 
 /// An image cannot become the state of another cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -45,6 +45,15 @@ impl Image {
         let formation = Formation { cluster_id, next_raft_id, members, ..Formation::clone(before) };
         let formation = Some(Arc::new(formation));
         Ok(RestoredImage { image: Self { formation, ..self }, raft_id, incarnation })
+    }
+
+    /// Adds members that have not joined yet. Like nodes that lost their disks, they get a vote without an operator.
+    pub fn expect_voters(&mut self, names: &[String]) {
+        let Some(formation) = self.formation.as_mut().map(Arc::make_mut) else { return };
+        let expected = MemberIdentity { role: MemberRole::Voter, ..MemberIdentity::expected() };
+        for name in names {
+            formation.members.entry(name.clone()).or_insert(expected);
+        }
     }
 }
 

@@ -15,8 +15,9 @@ pub use summary::{ArchiveSummary, MemberSummary};
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use hellojohn_control::{Image, ImageError, Issuer, Timestamp};
+use hellojohn_control::{Image, ImageError, Issuer, Sealed, Slug, Timestamp};
 use sha2::{Digest as _, Sha256};
 
 use crate::durable;
@@ -150,6 +151,15 @@ impl Archive {
     /// The documents and keys.
     pub fn image(&self) -> &Image {
         &self.image
+    }
+
+    /// Replaces the DSN of a tenant that has its own database, for a restore at another place.
+    pub fn move_user_store(&mut self, slug: &Slug, dsn: Sealed) {
+        if let Some(entry) = self.image.tenants.iter_mut().find(|entry| entry.tenant.slug == *slug)
+            && let Some(store) = &mut Arc::make_mut(&mut entry.tenant).settings.user_store
+        {
+            store.dsn = Some(dsn);
+        }
     }
 
     /// The index of the last entry that is inside; 0 for the state before any.

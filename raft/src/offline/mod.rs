@@ -23,4 +23,4 @@ pub(crate) use raft_dir::replace_raft_dir;
 pub use recover::{RecoveredMember, recover};
 pub use report::{DiskReport, LogReport, SnapshotReport, TailEntry};
 pub use reset::reset_promise;
-pub use restore::{Restored, restore};
+pub use restore::{Restored, is_disk_in_use, restore, restore_with_peers};

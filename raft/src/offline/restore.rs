@@ -7,7 +7,7 @@ use hellojohn_control::Timestamp;
 use uuid::Uuid;
 
 use super::OfflineError;
-use super::raft_dir::{NewCluster, install, path_aside, path_exists};
+use super::raft_dir::{NewCluster, install, path_aside, path_exists, refuse_root};
 use crate::archive::{Archive, ArchiveSummary};
 use crate::identity::{DirLock, DiskState, data_in, read_marker};
 
@@ -36,7 +36,20 @@ pub fn restore(
     cluster_id: Uuid,
     now: Timestamp,
 ) -> Result<Restored, OfflineError> {
-    let founded = NewCluster::new(archive, cluster_id, name, None, now)?;
+    restore_with_peers(archive, data, name, &[], cluster_id, now)
+}
+
+/// As [`restore`]. The nodes in `peers` may join with empty disks, and each gets a vote when it has caught up.
+pub fn restore_with_peers(
+    archive: Archive,
+    data: &Path,
+    name: &str,
+    peers: &[String],
+    cluster_id: Uuid,
+    now: Timestamp,
+) -> Result<Restored, OfflineError> {
+    let mut founded = NewCluster::new(archive, cluster_id, name, None, now)?;
+    founded.archive.image.expect_voters(peers);
     let state = founded.archive.summary()?;
     let raft_dir = data.join("raft");
     let unused = path_exists(&raft_dir)?;
@@ -50,6 +63,22 @@ pub fn restore(
         tracing::warn!(%error, path = %empty.display(), "the empty raft/ that was there stays behind; remove it");
     }
     Ok(Restored { cluster_id, node: founded.name, raft_id: founded.raft_id, state })
+}
+
+/// Whether a node runs on the data directory `data`, or has used it. Fails if this user may not restore into it.
+pub fn is_disk_in_use(data: &Path) -> Result<bool, OfflineError> {
+    let raft_dir = data.join("raft");
+    if path_exists(&raft_dir)? {
+        match refuse_used(&raft_dir) {
+            Ok(_) => {}
+            Err(OfflineError::Occupied { .. } | OfflineError::Identity(_)) => return Ok(true),
+            Err(error) => return Err(error),
+        }
+    }
+    if path_exists(data)? {
+        refuse_root(data)?;
+    }
+    Ok(false)
 }
 
 /// Refuses a `raft/` that a node has used.

@@ -10,13 +10,13 @@ use crate::cli::error::{CommandError, ExitKind};
 use crate::cli::terminal::pairs;
 
 /// A temporary directory for copies of files that are only read.
-pub(super) fn scratch(context: &CommandContext<'_>) -> PathBuf {
+pub(in crate::cli) fn scratch(context: &CommandContext<'_>) -> PathBuf {
     let named = context.env.get("TMPDIR").map(|dir| dir.trim()).filter(|dir| !dir.is_empty());
     context.directory.join(named.unwrap_or("/tmp"))
 }
 
 /// The error for a refused operation on a disk. Its text names the file and the remedy.
-pub(super) fn refused(error: &OfflineError) -> CommandError {
+pub(in crate::cli) fn refused(error: &OfflineError) -> CommandError {
     let exit = match error {
         OfflineError::NoNode { .. } | OfflineError::NoLog { .. } => ExitKind::Usage,
         OfflineError::Occupied { .. }

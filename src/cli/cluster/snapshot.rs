@@ -88,7 +88,10 @@ impl Save {
         }
         let (archive, bytes) = match self.disk.dir() {
             Some(dir) => of_disk(&context.directory.join(dir), &path, context)?,
-            None => self.of_node(&path, context).await?,
+            None => {
+                let api = self.connection.authorised(context).await?;
+                download(&api, &path, self.without_quorum).await?
+            }
         };
         write_new(&path, &bytes).map_err(refused_archive)?;
         let summary = archive.summary().map_err(|error| CommandError::failed(error.to_string()))?;
@@ -96,38 +99,35 @@ impl Save {
         context.terminal.show(&json, || human)?;
         Ok(ExitKind::Ok)
     }
+}
 
-    async fn of_node(
-        &self,
-        path: &Path,
-        context: &CommandContext<'_>,
-    ) -> Result<(Archive, Vec<u8>), CommandError> {
-        let api = self.connection.authorised(context).await?;
-        let newest = if self.without_quorum { None } else { newest(&api).await? };
-        let longest = usize::try_from(MAX_BYTES).unwrap_or(usize::MAX);
-        let (bytes, index) = api.fetch("/v1/admin/cluster/snapshot", longest, DOWNLOAD).await?;
-        let archive = Archive::decode(path, bytes.clone()).map_err(|error| {
-            refused_archive(error)
-                .while_doing(format!("what {} sent cannot be used, nothing was written", api.base()))
-                .remedy("try again; if it stays, save from another node")
-        })?;
-        if index != Some(archive.index()) {
-            let what = format!(
-                "{} sent a state that does not match its description; nothing was written",
-                api.base()
-            );
-            return Err(
-                CommandError::failed(what).remedy("does --url point to a node or to its load balancer?")
-            );
-        }
-        if newest.is_some_and(|newest| archive.index() < newest) {
-            let what =
-                format!("{} sent a state that is older than its last write; nothing was written", api.base());
-            return Err(CommandError::new(ExitKind::Unavailable, what)
-                .remedy("try again, or name one node with --url"));
-        }
-        Ok((archive, bytes))
+/// The checked state of a running node, and its bytes. `path` is only for errors.
+pub(in crate::cli) async fn download(
+    api: &ApiClient,
+    path: &Path,
+    without_quorum: bool,
+) -> Result<(Archive, Vec<u8>), CommandError> {
+    let newest = if without_quorum { None } else { newest(api).await? };
+    let longest = usize::try_from(MAX_BYTES).unwrap_or(usize::MAX);
+    let (bytes, index) = api.fetch("/v1/admin/cluster/snapshot", longest, DOWNLOAD).await?;
+    let archive = Archive::decode(path, bytes.clone()).map_err(|error| {
+        refused_archive(error)
+            .while_doing(format!("what {} sent cannot be used, nothing was written", api.base()))
+            .remedy("try again; if it stays, save from another node")
+    })?;
+    if index != Some(archive.index()) {
+        let what =
+            format!("{} sent a state that does not match its description; nothing was written", api.base());
+        return Err(CommandError::failed(what).remedy("does --url point to a node or to its load balancer?"));
     }
+    if newest.is_some_and(|newest| archive.index() < newest) {
+        let what =
+            format!("{} sent a state that is older than its last write; nothing was written", api.base());
+        return Err(
+            CommandError::new(ExitKind::Unavailable, what).remedy("try again, or name one node with --url")
+        );
+    }
+    Ok((archive, bytes))
 }
 
 /// The index up to which a state has every acknowledged write. A quorum confirmed it.

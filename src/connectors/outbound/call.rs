@@ -260,7 +260,7 @@ fn judged(error: &reqwest::Error) -> OutboundError {
 }
 
 /// The causes in one line. The error itself contains the URL, whose query may be secret.
-fn told(error: &reqwest::Error) -> String {
+pub(super) fn told(error: &reqwest::Error) -> String {
     if error.is_timeout() {
         return format!("no answer within {} s", WHOLE.as_secs());
     }

@@ -6,12 +6,14 @@
 //! repeat what a call sends.
 
 mod allowed_addresses;
+mod backup_bucket;
 mod call;
 pub mod oauth_error;
 mod s3_bucket;
 pub mod sms_gateway;
 
 pub use allowed_addresses::{AllowedAddresses, ForbiddenAddress};
+pub use backup_bucket::{BackupBucket, BackupBucketError, BucketUpload};
 pub use call::{OutboundCall, OutboundClient, OutboundError, OutboundResponse};
 pub use s3_bucket::{S3Bucket, S3Error};
 

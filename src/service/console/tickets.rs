@@ -48,7 +48,7 @@ pub(super) enum TicketPurpose<'a> {
     Code { challenge: &'a str },
     /// The session, in the console's cookie.
     Cookie,
-    /// The bearer token of the console's own calls. It never leaves the nodes.
+    /// The bearer token of the console's own calls, and of `hellojohn backup`.
     Api,
     /// A value in a form. The place names the session, the page and the control.
     Form { place: &'a str },
@@ -99,6 +99,16 @@ impl ConsoleTickets {
     /// `internal` when nothing can be sealed.
     pub fn link(&self, node: &str, subject: &str, now: Timestamp) -> Result<SecretString> {
         self.seal(TicketPurpose::Link { node }, subject, now.plus(LINK_LIFE))
+    }
+
+    /// A bearer token of the admin API for a command that has the master key, but no node's disk with signing keys.
+    /// It lives as long as a link.
+    ///
+    /// # Errors
+    /// `internal` when nothing can be sealed.
+    pub fn host_token(&self, subject: &str, now: Timestamp) -> Result<SecretString> {
+        let sealed = self.seal(TicketPurpose::Api, Holder::Host(subject.to_owned()), now.plus(LINK_LIFE))?;
+        Ok(SecretString::from(format!("{}{}", super::TOKEN_PREFIX, sealed.expose())))
     }
 
     pub(super) fn seal(

@@ -1,7 +1,5 @@
 //! Uploaded pictures and logos, in PostgreSQL and in a bucket.
 
-use std::path::Path;
-use std::process::Stdio;
 use std::time::Duration;
 
 use axum::Router;
@@ -9,18 +7,16 @@ use axum::body::Body;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
-use tokio::process::{Child, Command};
 
 use super::import_cli::{ran, serve};
 use super::world::{Choice, ISSUER, TestAnswer, World, call, send, slug, text_of};
-use crate::harness::process::free_port;
+use crate::harness::minio::{S3_SECRET, start_minio};
 use crate::harness::programs::MINIO;
 
 pub(super) const PHOTO: &[u8] = include_bytes!("../../../src/service/pictures/testdata/turned.jpg");
 const MINE: &str = "/v1/me/picture";
 const LOGOS: &str = "/v1/admin/tenants/acme/user-store/logos";
 const PICTURES: &str = "SELECT count(*) FROM pictures";
-const S3_SECRET: &str = "secret/of+a-test";
 
 fn in_postgres() -> Choice {
     Choice { env: vec![("PICTURES_STORE", "postgres".to_owned())], ..Choice::default() }
@@ -124,40 +120,11 @@ async fn the_command_sets_a_logo_that_outlasts_unused_ones() {
     world.end().await;
 }
 
-/// MinIO takes a directory for a bucket, and has an entry in it for each object.
-async fn start_minio(programs: &Path, data: &Path) -> (Child, String) {
-    std::fs::create_dir(data.join("pictures")).unwrap();
-    let [api, console] = [free_port(), free_port()].map(|port| format!("127.0.0.1:{port}"));
-    let server = Command::new(programs.join("minio"))
-        .args(["server", "--address", &api, "--console-address", &console])
-        .arg(data)
-        .envs([
-            ("MINIO_ROOT_USER", "root"),
-            ("MINIO_ROOT_PASSWORD", S3_SECRET),
-            ("MINIO_UPDATE", "off"),
-            ("MINIO_BROWSER", "off"),
-        ])
-        .stdout(Stdio::null())
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
-    drop(rustls::crypto::ring::default_provider().install_default());
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
-    let health = format!("http://{api}/minio/health/cluster");
-    let ready = async {
-        while !client.get(&health).send().await.is_ok_and(|answer| answer.status() == 200) {
-            tokio::time::sleep(Duration::from_millis(100)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(90), ready).await.unwrap();
-    (server, format!("http://{api}"))
-}
-
 #[tokio::test]
 async fn a_bucket_checks_signatures_and_keeps_only_pictures_in_use() {
     let Some(programs) = MINIO.find().await else { return };
     let data = tempfile::tempdir().unwrap();
-    let (_server, endpoint) = start_minio(&programs, data.path()).await;
+    let (_server, endpoint) = start_minio(&programs, data.path(), "pictures").await;
     let with_secret = |secret: &str| {
         let env = [
             ("PICTURES_STORE", "s3"),

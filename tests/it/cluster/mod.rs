@@ -5,6 +5,7 @@
 mod account_at_every_node;
 mod audit;
 mod availability;
+mod backups;
 mod bad_input;
 mod blacklist;
 mod certificates;

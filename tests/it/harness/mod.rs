@@ -9,6 +9,7 @@ pub(crate) mod identity_provider;
 pub(crate) mod install;
 pub(crate) mod logs;
 pub(crate) mod markup;
+pub(crate) mod minio;
 pub(crate) mod node;
 pub(crate) mod pgbouncer;
 pub(crate) mod postgres;

@@ -98,7 +98,7 @@ impl TestDb {
             .map_or_else(|| self.direct_dsn(), |pooler| pooler.dsn(&self.name) + "&pgbouncer=true")
     }
 
-    fn direct_dsn(&self) -> String {
+    pub(crate) fn direct_dsn(&self) -> String {
         self.server.postgres.dsn(&self.name)
     }
 
@@ -120,6 +120,15 @@ impl TestDb {
     /// A connection without any of our settings, for looking and meddling.
     pub(crate) async fn connection(&self) -> sqlx::PgConnection {
         <sqlx::PgConnection as sqlx::Connection>::connect(&self.direct_dsn()).await.unwrap()
+    }
+
+    /// Drops the database, and creates an empty one with its name.
+    pub(crate) async fn replace_by_empty(&self) {
+        let dsn = self.server.postgres.dsn("postgres");
+        let mut other = <sqlx::PgConnection as sqlx::Connection>::connect(&dsn).await.unwrap();
+        let command = format!("DROP DATABASE {} WITH (FORCE)", self.name);
+        sqlx::raw_sql(sqlx::AssertSqlSafe(command)).execute(&mut other).await.unwrap();
+        assert!(self.server.postgres.ensure_database(&self.name, None).await.unwrap());
     }
 
     /// Ends all connections and refuses new ones, like a database that is down.

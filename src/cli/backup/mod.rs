@@ -1,0 +1,42 @@
+//! `hellojohn backup`, `backup verify` and `restore`: the control plane and all databases in one encrypted archive.
+
+mod archive;
+mod create;
+mod databases;
+mod folder;
+mod programs;
+mod restore;
+mod verify;
+
+use std::fmt::Display;
+
+pub use create::CreateBackup;
+use hellojohn_config::Config;
+use hellojohn_config::value::duration;
+pub use restore::RestoreBackup;
+
+use super::error::{CommandError, ExitKind};
+use crate::boot::assemble::sealers;
+
+/// Runs `work` within `BACKUP_TIMEOUT`.
+async fn in_time<T>(
+    config: &Config,
+    work: impl Future<Output = Result<T, CommandError>>,
+) -> Result<T, CommandError> {
+    tokio::time::timeout(config.backup.timeout, work).await.unwrap_or_else(|_| {
+        let what = format!("not finished within {}", duration::show(config.backup.timeout));
+        Err(CommandError::new(ExitKind::Unavailable, what)
+            .remedy("raise BACKUP_TIMEOUT if the databases are large"))
+    })
+}
+
+/// The ids of this host's master keys, the secondary ones included.
+fn held_key_ids(config: &Config) -> Result<Vec<String>, CommandError> {
+    let (signing, secretbox) = sealers(config).map_err(failed)?;
+    let all = [Some(&*signing), signing.secondary(), Some(&*secretbox), secretbox.secondary()];
+    Ok(all.into_iter().flatten().map(|sealer| sealer.key_id().to_owned()).collect())
+}
+
+fn failed(error: impl Display) -> CommandError {
+    CommandError::failed(error.to_string())
+}

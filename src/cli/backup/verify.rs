@@ -1,0 +1,120 @@
+//! `hellojohn backup verify`, which is also the first step of a restore.
+
+use std::fs::File;
+use std::io;
+
+use clap::Args;
+use hellojohn_cluster::offline::Archive;
+use hellojohn_config::Config;
+use hellojohn_config::backup::BackupLocation;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::archive::{BackupManifest, DumpedDatabase, joined, verify_archive};
+use super::folder::{BackupFolder, cannot, is_stream};
+use super::{failed, held_key_ids, in_time};
+use crate::cli::cluster::disk::scratch;
+use crate::cli::context::CommandContext;
+use crate::cli::error::{CommandError, ExitKind};
+use crate::cli::terminal::pairs;
+
+/// Check that a backup is whole and that the configured master keys open it
+///
+/// The command decrypts every byte and changes nothing. It needs no node and no database. The exit code is 1 for a
+/// damaged or incomplete archive, and 2 for other master keys.
+#[derive(Debug, Args)]
+#[command(after_long_help = "Examples:
+  hellojohn backup verify                 # the newest archive in BACKUP_LOCATION
+  hellojohn backup verify today.backup")]
+pub(super) struct VerifyBackup {
+    #[command(flatten)]
+    source: BackupSource,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct BackupSource {
+    /// An archive, - for standard input, or a directory or s3://bucket/prefix for its newest archive [default:
+    /// BACKUP_LOCATION]
+    #[arg(value_name = "SOURCE", value_parser = BackupLocation::parse)]
+    location: Option<BackupLocation>,
+}
+
+/// An archive whose every byte is authentic.
+pub(super) struct VerifiedBackup {
+    pub(super) folder: BackupFolder,
+    pub(super) name: String,
+    pub(super) manifest: BackupManifest,
+    pub(super) snapshot: Archive,
+    /// Holds the copy of standard input, because a restore reads the archive twice.
+    _copy: Option<TempDir>,
+}
+
+impl VerifyBackup {
+    pub(super) async fn run(
+        &self,
+        config: &Config,
+        context: &mut CommandContext<'_>,
+    ) -> Result<ExitKind, CommandError> {
+        let backup = in_time(config, Box::pin(self.source.verify(config, context))).await?;
+        let (json, lines) =
+            describe(&backup.folder.place_of(&backup.name), &backup.manifest, &backup.snapshot)?;
+        context.terminal.show(&json, || pairs(&lines))?;
+        Ok(if backup.manifest.missing.is_empty() { ExitKind::Ok } else { ExitKind::Failed })
+    }
+}
+
+impl BackupSource {
+    pub(super) async fn verify(
+        &self,
+        config: &Config,
+        context: &mut CommandContext<'_>,
+    ) -> Result<VerifiedBackup, CommandError> {
+        let (folder, name, copy) = if is_stream(self.location.as_ref()) {
+            let (scratch, name) = (scratch(context), "standard-input");
+            let copy = tempfile::tempdir_in(&scratch).map_err(cannot("write into", &scratch))?;
+            File::create(copy.path().join(name))
+                .and_then(|mut file| io::copy(&mut io::stdin(), &mut file))
+                .map_err(cannot("write into", &scratch))?;
+            (BackupFolder::Directory(copy.path().to_owned()), name.to_owned(), Some(copy))
+        } else {
+            let (folder, name) = BackupFolder::locate(self.location.as_ref(), &config.backup, context)?;
+            let name = match name {
+                Some(name) => name,
+                None => folder.newest().await?,
+            };
+            (folder, name, None)
+        };
+        let (manifest, snapshot) = verify_archive(&folder, &name, config).await?;
+        let held = held_key_ids(config)?;
+        for id in manifest.key_ids.iter().filter(|id| !held.contains(id)) {
+            context.terminal.note(&format!(
+                "warning: this backup was made during a change of master keys, and its databases may need the key {id}; \
+                 set that key as a secondary one"
+            ));
+        }
+        Ok(VerifiedBackup { folder, name, manifest, snapshot, _copy: copy })
+    }
+}
+
+type NamedValues = Vec<(&'static str, String)>;
+
+/// An archive as JSON, and as names with values.
+pub(super) fn describe(
+    place: &str,
+    manifest: &BackupManifest,
+    snapshot: &Archive,
+) -> Result<(Value, NamedValues), CommandError> {
+    let state = snapshot.summary().map_err(failed)?;
+    let databases: Vec<String> = manifest.databases.iter().map(DumpedDatabase::label).collect();
+    let lines = vec![
+        ("archive", place.to_owned()),
+        ("made", format!("{} by hellojohn {}", manifest.made_at, manifest.release)),
+        (
+            "control plane",
+            format!("{} tenants, {} clients, {} keys", state.tenants, state.clients, state.keys),
+        ),
+        ("databases", if databases.is_empty() { "none".to_owned() } else { databases.join("; ") }),
+        ("lacks the users of", joined(&manifest.missing)),
+    ];
+    Ok((json!({"place": place, "backup": manifest, "state": state}), lines))
+}
