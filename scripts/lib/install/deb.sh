@@ -7,6 +7,25 @@
 machine_apt() { quietly run_on_machine "DEBIAN_FRONTEND=noninteractive apt-get -y $*"; }
 settings_sum() { run_on_machine 'sha256sum </etc/hellojohn/node.env'; }
 
+# The timer's service makes a backup. It brings back the disk and the database, as the manual tells it.
+back_up_and_restore() {
+  quietly on_machine bash -e <<'END'
+cd /
+systemctl enable --now hellojohn-backup.timer
+systemctl stop hellojohn-backup.timer
+systemctl start hellojohn-backup || { journalctl -n 20 -o cat -u hellojohn-backup; exit 1; }
+systemctl stop hellojohn
+find /var/lib/hellojohn -mindepth 1 -delete
+runuser -u postgres -- dropdb --force hellojohn
+runuser -u postgres -- createdb -O hellojohn hellojohn
+runuser -u hellojohn -- hellojohn --env-file /etc/hellojohn/node.env restore
+systemctl start hellojohn
+END
+  wait_for_node
+  log_in http://localhost:8080 on_machine
+  note "the timer's backup brings back disk and database"
+}
+
 try_deb() {
   local process settings deb='/packages/hellojohn_*.deb'
   use_podman deb || return 0
@@ -23,6 +42,7 @@ try_deb() {
 
   machine_apt install "$deb"
   first_start
+  back_up_and_restore
   process=$(node_process) settings=$(settings_sum)
 
   # dpkg takes the steps of an upgrade for the same version, too.
@@ -32,7 +52,7 @@ try_deb() {
   note "an upgrade keeps the settings, and the node runs on"
 
   machine_apt purge hellojohn
-  expect "directories that the purge says it keeps" 2 "$(grep -c 'is kept' "$work/said")"
+  expect "directories that the purge says it keeps" 3 "$(grep -c 'is kept' "$work/said")"
   run_on_machine "test ! -e /proc/$process" || die "the node runs after a purge"
   expect "links to the unit after a purge" '' "$(run_on_machine 'find /etc/systemd -name "hellojohn*"')"
   expect "the settings after a purge" "$settings" "$(settings_sum)"

@@ -12,7 +12,7 @@ copy_tracked() {
 fill_prefix() {
   local prefix=$1 program=$work/hellojohn
   install -D "$program" "$prefix/bin/hellojohn"
-  install -Dm644 "$HJ_ROOT/deployments/systemd/hellojohn.service" "$prefix/lib/systemd/system/hellojohn.service"
+  install -Dm644 -t "$prefix/lib/systemd/system" "$HJ_ROOT"/deployments/systemd/*.{service,timer}
   install -Dm644 "$HJ_ROOT/deployments/systemd/sysusers.conf" "$prefix/lib/sysusers.d/hellojohn.conf"
 
   mkdir -p "$prefix/share/man/man1"
