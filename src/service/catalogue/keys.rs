@@ -104,7 +104,13 @@ impl CatalogueService {
         let ring = view.keys(&set);
         let mut algs = match (rotation.alg, ring) {
             (Some(alg), _) => vec![alg],
-            (None, Some(ring)) if !ring.is_empty() => ring.algs(),
+            (None, Some(ring)) if !ring.is_empty() => {
+                // The first key of an algorithm verifies tokens while it waits, and may be stolen too.
+                let is_urgent = rotation.activate == ActivationTime::Now;
+                let is_replaced =
+                    |alg: &Alg| ring.active(*alg).is_some() || (is_urgent && ring.next(*alg).is_some());
+                Alg::ALL.into_iter().filter(is_replaced).collect()
+            }
             // The state machine says why there is nothing to rotate.
             (None, _) => vec![Alg::EdDsa],
         };

@@ -26,6 +26,7 @@ mod import_round_trip;
 mod instant_logout;
 mod invitations;
 mod key_import;
+mod key_leak;
 mod limits;
 mod login;
 mod login_cli;
