@@ -35,7 +35,7 @@ pub enum KeysCommand {
   hellojohn keys rotate --grace-seconds 3600
   hellojohn keys rotate --tenant acme
   hellojohn keys rotate --alg RS256 --prepublish-seconds 86400
-  hellojohn keys rotate --activate now --grace-seconds 0     # after a compromise")]
+  hellojohn keys rotate --all --activate now --grace-seconds 0     # after a compromise")]
     Rotate(Rotate),
     /// Sign with an existing private key of another system
     ///
@@ -125,6 +125,9 @@ pub struct Rotate {
     /// Tenant that has its own keys [default: the global keys]
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Option<Slug>,
+    /// Rotate the keys of every tenant that has any, and then the global keys
+    #[arg(long, conflicts_with_all = ["tenant", "alg"])]
+    all: bool,
     /// Seconds that the old key stays published [default: until its tokens expire]
     #[arg(long, value_name = "N")]
     grace_seconds: Option<u32>,
@@ -213,6 +216,10 @@ impl KeysCommand {
                     now: rotate.activate == Some(ActivationChoice::Now),
                     alg: rotate.alg.map(Alg::from),
                 };
+                if rotate.all {
+                    Box::pin(rotate_tenants(&api, &wanted, context)).await?;
+                }
+                // The global keys come last, because they may have signed the caller's token.
                 self::rotate(&api, rotate.tenant.as_ref(), &wanted, context).await
             }
             KeysCommand::Import(import) => import.run(context).await,
@@ -246,6 +253,34 @@ pub(super) async fn rotate(
     wanted: &RotationRequest,
     context: &mut CommandContext<'_>,
 ) -> Result<ExitKind, CommandError> {
+    let answer = request_rotation(api, tenant, wanted).await?;
+    show_rotation(&answer, context)
+}
+
+/// Includes tenants that went back to the global issuer. They keep their keys, and may sign with them again.
+async fn rotate_tenants(
+    api: &ApiClient,
+    wanted: &RotationRequest,
+    context: &mut CommandContext<'_>,
+) -> Result<(), CommandError> {
+    let tenants = api.list("/v1/admin/tenants").await?;
+    for tenant in tenants {
+        let slug =
+            Slug::parse(&cell(&tenant, "/slug")).map_err(|error| CommandError::failed(error.to_string()))?;
+        let keys = api.list(&path(Some(&slug))).await?;
+        if !keys.is_empty() {
+            request_rotation(api, Some(&slug), wanted).await?;
+            context.terminal.note(&format!("rotated the keys of the tenant {slug}"));
+        }
+    }
+    Ok(())
+}
+
+async fn request_rotation(
+    api: &ApiClient,
+    tenant: Option<&Slug>,
+    wanted: &RotationRequest,
+) -> Result<Value, CommandError> {
     let mut body = Map::new();
     if let Some(grace) = wanted.grace_seconds {
         body.insert("graceSeconds".to_owned(), json!(grace));
@@ -263,7 +298,7 @@ pub(super) async fn rotate(
     let answer = api.post(&path, &Value::Object(body)).await.map_err(|error| {
         CommandError::from(error).while_doing(format!("cannot rotate the keys of {}", named(tenant)))
     })?;
-    show_rotation(&answer.body, context)
+    Ok(answer.body)
 }
 
 fn show_rotation(body: &Value, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {

@@ -384,6 +384,12 @@ fn keys_commands(machine: &DevMachine) {
     let import = ["keys", "import", file.to_str().unwrap(), "--kid", "-old-key-1"];
     assert_eq!(machine.command(&import).status.code(), Some(2), "the global keys are no default");
     assert_eq!(machine.json(&[&import[..], &["--tenant", "acme"]].concat())["kid"], "-old-key-1");
+
+    let global = machine.json(&["keys", "rotate", "--all"]);
+    assert!(machine.says(&["keys", "list"]).contains(global["kid"].as_str().unwrap()));
+    let keys = machine.json(&["keys", "list", "--tenant", "acme"]);
+    let imported = keys["items"].as_array().unwrap().iter().find(|key| key["kid"] == "-old-key-1").unwrap();
+    assert_eq!(imported["state"], "retiring");
 }
 
 /// `admin audit` shows what happened, page after page.
