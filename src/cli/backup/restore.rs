@@ -12,7 +12,7 @@ use serde_json::json;
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
-use super::archive::{BackupReader, DumpedDatabase};
+use super::archive::{BackupReader, DumpedDatabase, joined};
 use super::databases::{TenantDsnFiles, TenantDsns, connect_global, record_backup};
 use super::folder::create_private_directory;
 use super::in_time;
@@ -145,7 +145,12 @@ impl RestoreBackup {
         lines.extend(
             with_disk.then(|| ("next", "start this node, and all others with empty disks".to_owned())),
         );
-        context.terminal.show(&json, || pairs(&lines))
+        context.terminal.show(&json, || pairs(&lines))?;
+        if backup.manifest.missing.is_empty() || !config.backup.databases {
+            return Ok(());
+        }
+        Err(CommandError::failed(format!("the archive lacks the users of {}", joined(&backup.manifest.missing)))
+            .remedy("if their database is lost, run 'hellojohn restore OLDER_ARCHIVE --missing-only' before you migrate it"))
     }
 
     /// Where a dump belongs.

@@ -260,6 +260,7 @@ async fn only_a_good_backup_counts_and_replaces_older_ones() {
     own.refuse_connections().await;
     assert_refused(&command(&cluster, &["backup"], &[]), 1, "lacks the users of beta");
     assert_eq!(command(&cluster, &["backup", "verify"], &[]).status.code(), Some(1));
+    assert_refused(&command(&cluster, &["restore", "--missing-only"], &[]), 1, "lacks the users of beta");
 
     let global = cluster.db.as_ref().unwrap().database();
     assert_eq!(json!(global.last_backup().await.unwrap()), third["backup"]["made_at"]);
