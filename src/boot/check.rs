@@ -65,12 +65,18 @@ pub fn check(config: &Config, clock: &Arc<dyn Clock>) -> Findings {
 }
 
 impl Findings {
-    /// Adds what depends on this machine: the node's disk, and the IP addresses of its listeners.
-    pub async fn inspect_host(&mut self, config: &Config, clock: &Arc<dyn Clock>) {
+    /// Adds what depends on this machine: the node's disk, and the IP addresses of its listeners. `scratch` takes
+    /// temporary files.
+    pub async fn inspect_host(&mut self, config: &Config, clock: &Arc<dyn Clock>, scratch: &Path) {
         let Ok((signing, secretbox)) = sealers(config) else { return };
         let settings = raft::settings(config, &signing, &secretbox, Arc::clone(clock)).await;
-        if let Some(settings) = self.attempt(settings) {
-            self.attempt(hellojohn_raft::check_disk(&settings).map_err(BootError::from));
+        if let Some(settings) = self.attempt(settings)
+            && let Some(Some(unread)) =
+                self.attempt(hellojohn_raft::check_disk(&settings, scratch).map_err(BootError::from))
+        {
+            self.warnings.push(format!(
+                "CLUSTER_MODE is unchecked, because the Raft log cannot be read in a copy; if the node runs, try again: {unread}"
+            ));
         }
         self.check_writable(&config.control_plane.fs_root);
         for (setting, addr) in [

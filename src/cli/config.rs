@@ -5,6 +5,7 @@ use hellojohn_config::setting::Fallback;
 use hellojohn_config::{ConfigError, ConfigErrors, ErrorKind, Loaded, ShownSetting, Warning, example};
 use serde_json::{Value, json};
 
+use super::cluster::disk::scratch;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::printable;
@@ -44,7 +45,7 @@ impl ConfigCommand {
             ConfigCommand::Check { offline } => match boot::load_config(&context.inputs()?) {
                 Ok(loaded) => {
                     let mut findings = boot::check::check(&loaded.config, &context.clock);
-                    findings.inspect_host(&loaded.config, &context.clock).await;
+                    findings.inspect_host(&loaded.config, &context.clock, &scratch(context)).await;
                     if !offline && findings.refusals.is_empty() {
                         findings.ask_database(&loaded.config).await;
                     }

@@ -1,22 +1,42 @@
 //! The checks of a start that need neither a lock nor a write, so that they work beside a running node.
 
+use std::path::Path;
+
+use super::member::check_is_alone;
 use super::state::LifecycleState;
 use crate::identity::{data_in, master_keys, read_own_marker};
+use crate::offline::{Disk, OfflineError};
 use crate::raft_instance::NodeStartError;
-use crate::settings::NodeSettings;
+use crate::settings::{NodeMode, NodeSettings};
 
-/// Checks that the disk is unused, or belongs to this node and its master keys. Blocks on the disk.
+/// Checks that the disk is unused, or belongs to this node, its master keys and its mode. Blocks on the disk.
+///
+/// The log of a single node is read in a copy in `scratch`. If that fails, the reason is returned, and the mode is unchecked.
 ///
 /// # Errors
 /// The error with which the node would refuse to start.
-pub fn check_disk(settings: &NodeSettings) -> Result<(), NodeStartError> {
+pub fn check_disk(settings: &NodeSettings, scratch: &Path) -> Result<Option<OfflineError>, NodeStartError> {
     let raft_dir = settings.root.join("raft");
     let marker = read_own_marker(&raft_dir, &settings.name)?;
     master_keys::compare(&raft_dir, &settings.fingerprints, settings.secondary_fingerprints.as_ref())?;
-    let Some(marker) = marker else { return Ok(()) };
+    let Some(marker) = marker else { return Ok(None) };
     let state = LifecycleState::of(&marker).map_err(NodeStartError::Storage)?;
     if matches!(state, LifecycleState::Member { .. }) && data_in(&raft_dir)?.is_none() {
         return Err(NodeStartError::LostLog { dir: raft_dir.display().to_string() });
     }
-    Ok(())
+    if !matches!(settings.mode, NodeMode::Single) {
+        return Ok(None);
+    }
+    let members = match state {
+        LifecycleState::Pristine => return Ok(None),
+        LifecycleState::Promised(founding) => founding.members.into_keys().collect(),
+        LifecycleState::Joining { .. } | LifecycleState::Member { .. } => {
+            match Disk::read_members(raft_dir, scratch) {
+                Ok(members) => members,
+                Err(unread) => return Ok(Some(unread)),
+            }
+        }
+    };
+    check_is_alone(members).map_err(NodeStartError::Settings)?;
+    Ok(None)
 }

@@ -82,6 +82,11 @@ async fn refuse_several_voters(
     });
     let mut members = members.await.map_err(|e| e.to_string())?;
     members.extend(founding.into_iter().flat_map(|founding| founding.members.keys().cloned()));
+    check_is_alone(members)
+}
+
+/// Checks that a disk with these cluster members may run with `CLUSTER_MODE=off`.
+pub(super) fn check_is_alone(members: BTreeSet<String>) -> Result<(), String> {
     if members.len() <= 1 {
         return Ok(());
     }

@@ -1,5 +1,6 @@
 //! Reads the `raft/` of a stopped node without changing it.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -53,6 +54,22 @@ impl Disk {
     pub fn read(dir: &Path, scratch: &Path) -> Result<Self, OfflineError> {
         let raft_dir = raft_dir(dir)?;
         let lock = DirLock::take_to_read(&raft_dir)?;
+        Self::read_with_lock(raft_dir, scratch, lock)
+    }
+
+    /// The names of the cluster members after the last entry. It takes no lock, so beside a running node the copy of the
+    /// log can be unusable.
+    pub(crate) fn read_members(raft_dir: PathBuf, scratch: &Path) -> Result<BTreeSet<String>, OfflineError> {
+        let disk = Self::read_with_lock(raft_dir, scratch, None)?;
+        let replica = disk.replay(disk.last())?;
+        Ok(replica.membership().membership().nodes().map(|(_, node)| node.name.clone()).collect())
+    }
+
+    fn read_with_lock(
+        raft_dir: PathBuf,
+        scratch: &Path,
+        lock: Option<DirLock>,
+    ) -> Result<Self, OfflineError> {
         let identity = read_marker(&raft_dir)?;
         let snapshots = snapshots(&raft_dir)?;
         let log_dir = raft_dir.join("log");

@@ -263,6 +263,13 @@ async fn a_single_node_is_made_from_a_copy_of_a_members_raft_directory() {
     let (keys, files) = (jwks(&cluster, "node3").await, tree(&cluster.root("node3")));
     kill_all(&mut cluster);
     let root = cluster.root("node3");
+    for (mode, exit, words) in [("embedded", 0, "is valid"), ("off", 2, "a cluster of node1, node2, node3")] {
+        let mut env = cluster.env("node3");
+        env.insert("CLUSTER_MODE".to_owned(), mode.to_owned());
+        let checked = run(&["--env", "config", "check"], &env);
+        assert_eq!(checked.status.code(), Some(exit), "{checked:?}");
+        assert!(String::from_utf8_lossy(&checked.stdout).contains(words), "{checked:?}");
+    }
     start_on(&mut cluster, "node3", &root, &[("CLUSTER_MODE", "off")]);
     let mut refused = cluster.processes.remove("node3").unwrap();
     assert!(refused.wait(crate::harness::cluster::PATIENCE).is_some());
