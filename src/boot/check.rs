@@ -13,11 +13,13 @@ use hellojohn_service::limits::RateLimiter;
 use hellojohn_store::migrate::test_connection;
 use hellojohn_store::{MigrationError, MigrationState};
 use nix::unistd::{AccessFlags, access};
+use tokio::runtime::Handle;
 
 use super::assemble::{blacklist, dsn, hash_params, sealers, templates};
 use super::grpc_tls::GrpcTls;
 use super::services::mail_server;
 use super::tls::ServerTls;
+use super::traces::Traces;
 use super::{BootError, languages, raft};
 
 /// What the start would report.
@@ -79,6 +81,8 @@ impl Findings {
             ));
         }
         self.check_writable(&config.control_plane.fs_root);
+        self.attempt(Traces::check(config, &Handle::current()).map_err(BootError::Traces));
+        let mut earlier: Vec<(&str, &ListenAddr)> = Vec::new();
         for (setting, addr) in [
             ("SERVER_ADDR", Some(&config.server.addr)),
             ("UI_SERVER_ADDR", config.console.addr.as_ref()),
@@ -86,7 +90,16 @@ impl Findings {
             ("GRPC_ADDR", config.grpc.addr.as_ref()),
             ("RAFT_ADDR", config.cluster.embedded.as_ref().map(|embedded| &embedded.raft_addr)),
         ] {
-            let Some(addr) = addr.filter(|addr| addr.host.is_some()) else { continue };
+            let Some(addr) = addr else { continue };
+            if let Some((other, _)) = earlier.iter().find(|(_, taken)| share_port(addr, taken)) {
+                let text =
+                    format!("{setting}: {other} has the port {} too; give each listener its own", addr.port);
+                self.refusals.push(BootError::Failed(text));
+            }
+            earlier.push((setting, addr));
+            if addr.host.is_none() {
+                continue;
+            }
             // The running node has the port itself.
             let any_port = ListenAddr { host: addr.host.clone(), port: 0 };
             if let Err(error) = TcpListener::bind(any_port.to_string()) {
@@ -142,6 +155,12 @@ impl Findings {
     fn attempt<T>(&mut self, result: Result<T, BootError>) -> Option<T> {
         result.map_err(|refusal| self.refusals.push(refusal)).ok()
     }
+}
+
+fn share_port(one: &ListenAddr, other: &ListenAddr) -> bool {
+    one.port != 0
+        && one.port == other.port
+        && (one.host == other.host || one.host.is_none() || other.host.is_none())
 }
 
 #[cfg(test)]

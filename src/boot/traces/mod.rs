@@ -16,7 +16,7 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::filter::{FilterExt as _, LevelFilter, dynamic_filter_fn, filter_fn};
 use tracing_subscriber::registry::LookupSpan;
 
-use self::conventions::{COMMIT, DATABASE, REQUEST, WithoutProbes};
+use self::conventions::{BATCHED, COMMIT, DATABASE, REQUEST, WithoutProbes};
 use self::exporter::OtlpExporter;
 
 /// How long the last spans may hold up the end of the process.
@@ -44,13 +44,22 @@ impl Traces {
         Ok(Some(Self(provider.build())))
     }
 
+    /// Fails where [`Self::of`] would, and starts no thread.
+    pub(super) fn check(config: &Config, runtime: &Handle) -> reqwest::Result<()> {
+        let Some(url) = &config.observability.traces_url else { return Ok(()) };
+        // Fails only if the process has a provider already.
+        drop(rustls::crypto::ring::default_provider().install_default());
+        OtlpExporter::new(url, Vec::new(), runtime.clone()).map(drop)
+    }
+
     /// Takes the spans of requests. Log lines stay out, because they name users.
     pub(super) fn layer<S>(&self) -> impl Layer<S> + use<S>
     where
         S: Subscriber + for<'a> LookupSpan<'a>,
     {
-        let known = filter_fn(|site| site.is_span() && [REQUEST, DATABASE, COMMIT].contains(&site.name()))
-            .with_max_level_hint(LevelFilter::DEBUG);
+        let known =
+            filter_fn(|site| site.is_span() && [REQUEST, DATABASE, BATCHED, COMMIT].contains(&site.name()))
+                .with_max_level_hint(LevelFilter::DEBUG);
         // Each statement of a job would be a trace of its own.
         let in_request =
             dynamic_filter_fn(|site, context| site.name() == REQUEST || context.lookup_current().is_some())

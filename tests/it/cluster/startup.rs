@@ -39,6 +39,14 @@ impl SingleNode {
         start_process(BINARY, &["serve", "--env"], &self.env, &self.dir.path().join("log"))
     }
 
+    /// Runs `config check`, which must refuse the settings with these words.
+    #[track_caller]
+    fn assert_check_refuses(&self, words: &str) {
+        let checked = run(&["--env", "config", "check"], &self.env);
+        assert_eq!(checked.status.code(), Some(2), "{checked:?}");
+        assert!(String::from_utf8_lossy(&checked.stdout).contains(words), "{checked:?}");
+    }
+
     /// Starts the node, which must fail, and returns its log.
     fn fails(&self) -> String {
         let mut process = self.start();
@@ -190,6 +198,57 @@ async fn config_check_refuses_what_the_next_start_would_refuse() {
     process.kill9().unwrap();
     std::fs::remove_file(root.join("raft/identity.json")).unwrap();
     check(&[], 2, "identity.json is missing");
+}
+
+#[test]
+fn config_check_and_the_start_refuse_the_same_hosts() {
+    let (port, empty) = (free_port(), tempfile::tempdir().unwrap());
+    let https = format!("https://127.0.0.1:{}", dead_port());
+    let without_authorities = || {
+        SingleNode::new()
+            .with("SSL_CERT_FILE", "/dev/null")
+            .with("SSL_CERT_DIR", empty.path().to_str().unwrap())
+    };
+    let one_port = SingleNode::new()
+        .with("SERVER_ADDR", &format!("127.0.0.1:{port}"))
+        .with("UI_SERVER_ADDR", &format!(":{port}"));
+    let bucket = without_authorities()
+        .with("PICTURES_STORE", "s3")
+        .with("PICTURES_S3_ENDPOINT", &https)
+        .with("PICTURES_S3_BUCKET", "pictures")
+        .with("PICTURES_S3_ACCESS_KEY_ID", "key")
+        .with("PICTURES_S3_SECRET_ACCESS_KEY", "secret");
+    for (node, words) in [
+        (one_port, "UI_SERVER_ADDR"),
+        // Without an interface, no machine can listen on a link-local address.
+        (SingleNode::new().with("METRICS_ADDR", "[fe80::1]:9100"), "METRICS_ADDR: cannot listen"),
+        (without_authorities().with("TRACES_URL", &https), "TRACES_URL"),
+        (bucket, "no CA certificates"),
+    ] {
+        node.assert_check_refuses(words);
+        let log = node.fails();
+        assert!(log.contains(words), "{log}");
+    }
+}
+
+#[tokio::test]
+async fn config_check_refuses_a_schema_of_another_build() {
+    let db = TestDb::new().await;
+    let alter = "UPDATE _sqlx_migrations SET checksum = 'other'";
+    sqlx::query(alter).execute(&mut db.connection().await).await.unwrap();
+    SingleNode::new().with("STORAGE_DSN", &db.dsn()).assert_check_refuses("migration");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn config_check_refuses_a_member_without_its_log() {
+    let node = SingleNode::new();
+    let mut process = node.start();
+    ready_says(&node, &process, 200, "ready").await;
+    // A node writes its files only after it has become a member.
+    until_there(&node.dir.path().join("data/keys/_global"), &process).await;
+    process.kill9().unwrap();
+    std::fs::remove_dir_all(node.dir.path().join("data/raft/log")).unwrap();
+    node.assert_check_refuses("the log was lost");
 }
 
 /// Other nodes could not open what a node with another master key seals.
