@@ -1,5 +1,6 @@
 //! The machine: applies commands to the state. Pure and deterministic; the same log gives the same state.
 
+mod apis;
 mod clients;
 mod cluster;
 mod keys;

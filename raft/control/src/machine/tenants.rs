@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
+use super::apis::check_removed_apis;
 use super::keys::check_new_key;
 use super::workloads::check_removed_issuers;
 use super::{Machine, check, invalid, limit};
@@ -48,6 +49,7 @@ impl Machine {
             check_deleted_groups(entry, &tenant)?;
         }
         if let Some(entry) = &existing {
+            check_removed_apis(entry, &tenant)?;
             check_removed_issuers(entry, &tenant)?;
         }
         let old_keys = existing.as_ref().map_or_else(KeyRing::default, |entry| entry.keys.clone());

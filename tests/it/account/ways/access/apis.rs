@@ -53,6 +53,19 @@ async fn only_an_allowed_user_gets_and_keeps_tokens_for_an_api() {
 }
 
 #[tokio::test]
+async fn the_rule_of_an_api_stays_while_a_client_lists_its_url() {
+    let world = world_with_apis().await;
+    for wiki in [json!(null), json!({"resource": "https://moved.example"})] {
+        let answer = world.try_set(json!({"apis": {"wiki": wiki}})).await;
+        assert_eq!(answer.json()["errors"][0]["code"], "api_in_use", "{}", answer.text());
+    }
+    world.set(json!({"apis": {"mail": null, "wiki": null, "renamed": {"resource": WIKI.1}}})).await;
+    world.put_client("acme", "app", json!({"resources": []})).await;
+    world.set(json!({"apis": {"renamed": null}})).await;
+    world.end().await;
+}
+
+#[tokio::test]
 async fn the_scopes_of_an_api_come_only_with_that_api() {
     let world = world_with_apis().await;
     let cookie = world.log_in_browser(ADA).await;
