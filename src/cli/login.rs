@@ -91,7 +91,8 @@ impl LoginCommand {
         );
         CommandError::new(ExitKind::NotAuthorised, what).remedy(format!(
             "as sys:admin, run once: hellojohn admin scopes put --tenant {tenant} sys:admin && hellojohn admin clients put \
-             --tenant {tenant} {client} --grant-type device_code --grant-type refresh_token --scope openid --scope sys:admin"
+             --tenant {tenant} {client} --grant-type device_code --grant-type refresh_token \
+             --scope openid --scope profile:read --scope sys:admin"
         ))
     }
 }
