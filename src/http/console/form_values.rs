@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use hellojohn_control::documents::ClientJwks;
 use hellojohn_crypto::public_key_pem::read_public_key;
 use serde_json::{Map, Value, json};
 
@@ -59,12 +60,16 @@ impl PostedForm {
         json!(items)
     }
 
-    /// The keys whose boxes are still checked, and the pasted one. An unreadable key becomes `null`: it may be a private
+    /// The keys whose boxes are still checked, and the pasted ones. An unreadable key becomes `null`: it may be a private
     /// key, and must go no further.
     fn read_keys(&self, name: &str) -> Value {
         let mut keys: Vec<Value> = self.all(name).iter().filter_map(|key| key.parse().ok()).collect();
         let (pem, kid) = (self.text(&format!("{name}.pem")), self.text(&format!("{name}.kid")));
-        if !pem.is_empty() {
+        if let Ok(set) = serde_json::from_str::<ClientJwks>(pem) {
+            let pasted: Vec<Value> = set.keys.iter().map(|key| json!(key)).collect();
+            keys.retain(|key| !pasted.contains(key));
+            keys.extend(pasted);
+        } else if !pem.is_empty() {
             let mut key = json!(read_public_key(pem));
             if key.is_object() && !kid.is_empty() {
                 key["kid"] = json!(kid);

@@ -15,7 +15,7 @@ use crate::harness::sweeps::make_due;
 
 const SAVED: &str = "Your changes are saved";
 
-async fn stored(world: &World, below: &str) -> Value {
+pub(super) async fn stored(world: &World, below: &str) -> Value {
     world.get(&format!("/v1/admin/tenants/acme{below}"), &world.root()).await.json()
 }
 

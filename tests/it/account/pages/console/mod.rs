@@ -20,6 +20,7 @@ mod tenant_list;
 mod trials;
 mod users;
 mod webhooks;
+mod workloads;
 
 use hellojohn::boot::{Services, console_service};
 use url::Url;
