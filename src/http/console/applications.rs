@@ -53,6 +53,7 @@ impl<'a> ApplicationSummary<'a> {
                 _ if client.saml.is_some() => "saml_application",
                 _ if is_service(client) => "service",
                 _ if client.proxy.is_some() => "proxy",
+                _ if is_device(client) => "device",
                 ClientType::Confidential => "web",
                 ClientType::Public => "public",
             },
@@ -103,6 +104,12 @@ pub(super) fn shown_tenant(entry: &TenantEntry) -> Value {
 /// Whether no user logs in to it.
 pub(super) fn is_service(client: &Client) -> bool {
     client.saml.is_none() && client.grant_types == [GrantType::ClientCredentials]
+}
+
+/// Whether its logins begin at a device, and never in a browser.
+fn is_device(client: &Client) -> bool {
+    client.grant_types.contains(&GrantType::DeviceCode)
+        && !client.grant_types.contains(&GrantType::AuthorizationCode)
 }
 
 pub(super) fn administers(client: &Client) -> bool {

@@ -26,7 +26,7 @@ use super::offers::{posted_values, providers_of_new_application};
 use super::visit::{Visit, go_to};
 
 /// Kinds of applications that are not in the table.
-const PLAIN: [&str; 5] = ["web", "spa", "mobile", "service", "proxy"];
+const PLAIN: [&str; 6] = ["web", "spa", "mobile", "device", "service", "proxy"];
 
 pub(super) async fn choose(visit: Visit) -> Shown {
     visit.rights().check_task(AdminTask::Manage)?;
@@ -51,8 +51,8 @@ pub(super) async fn connect(visit: Visit) -> Shown {
     let mut problem = None;
     if visit.is_post() {
         match make_client(&visit, &entry, known).await {
-            // It has no secret to show.
-            Ok(_) if visit.id == "proxy" => return go_to(&setup_page(&visit)),
+            // These have no secret to show.
+            Ok(_) if matches!(visit.id.as_str(), "proxy" | "device") => return go_to(&setup_page(&visit)),
             Ok(values) => return visit.show("connected", values),
             Err(refusal) => problem = Some(refusal),
         }
@@ -205,6 +205,10 @@ fn plain_client(kind: &str, redirect_uri: &str) -> Value {
     match kind {
         "service" => {
             return json!({"client_type": "confidential", "grant_types": ["client_credentials"], "scopes": []});
+        }
+        "device" => {
+            let scopes = ["openid", "profile", "email", "offline_access"];
+            return json!({"grant_types": ["device_code", "refresh_token"], "scopes": scopes});
         }
         "web" => client["client_type"] = json!("confidential"),
         "spa" => {

@@ -16,6 +16,7 @@ const PATHS: &[(&str, &str)] = &[
     ),
     ("companies", "M3 21h18M5 21V4h9v17M14 10h5v11M9 8h1M9 12h1M9 16h1"),
     ("copy", "M9 9h11v11H9zM5 15H4V4h11v1"),
+    ("device", "M3 4h18v12H3zM12 16v4M8 20h8"),
     ("groups", "M6 8a3 3 0 1 0 6 0a3 3 0 1 0-6 0M3 20a6 6 0 0 1 12 0M16 5a3 3 0 0 1 0 6M18 15a6 6 0 0 1 3 5"),
     ("keys", "M4 16a4 4 0 1 0 8 0a4 4 0 1 0-8 0M11 13l9-9M17 7l3 3"),
     ("log_out", "M10 4H4v16h6M10 12h11M17 8l4 4-4 4"),

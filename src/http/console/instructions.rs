@@ -2,7 +2,7 @@
 
 use hellojohn_control::ScopeName;
 use hellojohn_control::TenantEntry;
-use hellojohn_control::documents::{Client, GrantType};
+use hellojohn_control::documents::{Client, ClientType, GrantType};
 use hellojohn_domain::applications::{
     APPLICATIONS, Application, ApplicationValues, PROXY_PRESETS, ProviderMetadata, SAML_PRESETS, SECRET,
 };
@@ -27,6 +27,12 @@ const OIDC_URLS: [(&str, &str); 5] = [
 /// The same for SAML, below the tenant's `/saml`.
 const SAML_URLS: [(&str, &str); 3] =
     [("saml_metadata", "metadata"), ("saml_sso", "sso"), ("saml_slo", "slo")];
+
+const DEVICE_LOGIN: &str = r#"curl <device> -d client_id=<client>
+
+# Open verification_uri_complete in a browser, and allow the device. Then send the device_code:
+curl <token> -d client_id=<client> \
+  -d grant_type=urn:ietf:params:oauth:grant-type:device_code -d "device_code=$DEVICE_CODE""#;
 
 /// The value `instructions` of templates.
 #[derive(Default, Serialize)]
@@ -91,7 +97,12 @@ pub(super) async fn show(visit: Visit) -> Shown {
         let mut instructions = SetupInstructions::for_oidc(known, &values);
         if open.client.grant_types.contains(&GrantType::DeviceCode) {
             let base = format!("{}/t/{}", visit.public_url(), open.entry.tenant.slug);
-            instructions.urls.push(("device", format!("{base}/oauth2/device_authorization")));
+            let endpoint = format!("{base}/oauth2/device_authorization");
+            if open.client.client_type == ClientType::Public {
+                let lines = values.fill(DEVICE_LOGIN).replace("<device>", &endpoint);
+                instructions.steps.push(("a shell, to try the login of a device", lines));
+            }
+            instructions.urls.push(("device", endpoint));
             instructions.urls.push(("device_page", format!("{base}/device")));
         }
         instructions

@@ -155,6 +155,19 @@ async fn a_site_behind_a_proxy_is_connected_by_its_url() {
 }
 
 #[tokio::test]
+async fn a_device_is_connected_without_a_url_and_gets_its_codes() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let setup =
+        root.fill_in("/tenants/acme/connect/device", &[("client_id", "tv"), ("who", "everybody")]).await;
+    setup.says(200, "device_authorization -d client_id=tv");
+    assert!(!setup.text().contains(">Try it<"));
+    let codes = world.form("/t/acme/oauth2/device_authorization", &[], &[("client_id", "tv")]).await;
+    assert!(codes.json()["user_code"].is_string(), "{}", codes.text());
+    world.end().await;
+}
+
+#[tokio::test]
 async fn saml_applications_are_connected_by_their_values_or_a_preset() {
     const CONNECT: &str = "/tenants/acme/connect/saml";
     let world = World::with_console().await;
