@@ -113,7 +113,7 @@ fn add_access(visit: &Visit, client: &mut Value) -> Result<(), Error> {
     Ok(())
 }
 
-async fn create(visit: &Visit, client: &Value) -> Result<Value, ApiProblem> {
+pub(super) async fn create(visit: &Visit, client: &Value) -> Result<Value, ApiProblem> {
     let path = visit.tenant_api(&format!("/clients/{}", segment(visit.value("client_id"))));
     Ok(visit.call(Method::PUT, &path, client, WriteCondition::Absent).await?.body)
 }
@@ -142,7 +142,7 @@ async fn make_saml_client(
     Ok(setup_page(visit))
 }
 
-fn setup_page(visit: &Visit) -> String {
+pub(super) fn setup_page(visit: &Visit) -> String {
     visit
         .tenant_page(&format!("/applications/{}/setup?done=app_connected", segment(visit.value("client_id"))))
 }

@@ -41,6 +41,7 @@ const PATHS: &[(&str, &str)] = &[
     ("warning", "M12 3l10 18H2zM12 10v4M12 17v.1"),
     ("web", "M3 4h18v6H3zM3 14h18v6H3zM7 7h.1M7 17h.1"),
     ("webhooks", "M14 2L5 14h6l-1 8 9-12h-6z"),
+    ("workload", "M12 3l8 4v10l-8 4-8-4V7zM4 7l8 4 8-4M12 11v10"),
 ];
 
 /// The icon as an element that screen readers skip.

@@ -15,6 +15,7 @@ use super::Shown;
 use super::api::ApiProblem;
 use super::applications::{OpenApplication, shown_tenant};
 use super::visit::Visit;
+use super::workload_steps::workload_steps;
 
 /// What any application of OpenID Connect may ask for, by the name of its text.
 const OIDC_URLS: [(&str, &str); 5] = [
@@ -95,6 +96,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
             provider: &provider,
         };
         let mut instructions = SetupInstructions::for_oidc(known, &values);
+        instructions.steps.extend(workload_steps(&visit, &open.client, &values));
         if open.client.grant_types.contains(&GrantType::DeviceCode) {
             let base = format!("{}/t/{}", visit.public_url(), open.entry.tenant.slug);
             let endpoint = format!("{base}/oauth2/device_authorization");

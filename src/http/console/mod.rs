@@ -59,6 +59,8 @@ mod tenant_list;
 mod trial;
 mod visit;
 mod webhooks;
+mod workload_steps;
+mod workloads;
 
 use std::sync::Arc;
 
@@ -163,6 +165,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .page(Get, "/tenants/{slug}/applications/{id}/activity", Administrator, applications::activity)
         .form("/tenants/{slug}/applications/{id}/try", ToOpen(VisitParts::is_post), trial::try_it)
         .page(Get, "/tenants/{slug}/connect", Administrator, connect::choose)
+        .form("/tenants/{slug}/connect/workload", EVERY_WRITE, workloads::connect)
         .form("/tenants/{slug}/connect/{id}", Never, connect::connect)
         .form("/tenants/{slug}/people", ToWrite(people::changes_access), people::list)
         .form("/tenants/{slug}/people/{id}", ToWrite(person::changes_access), person::show)

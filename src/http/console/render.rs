@@ -56,6 +56,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "connect",
     "connect_access",
     "connect_saml",
+    "connect_workload",
     "connected",
     "disable_users",
     "domain",

@@ -13,6 +13,7 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
     judge_page(walk, "/companies", "Companies").await;
     judge_page(walk, "/companies?new=1", "New company").await;
     judge_page(walk, "/connect/saml", "SAML application").await;
+    judge_page(walk, "/connect/workload", "Pod or pipeline").await;
     judge_page(walk, "/applications/grafana/activity", "Grafana").await;
     judge_page(walk, "/scopes", "Scopes").await;
     judge_page(walk, "/scopes/email", "email").await;

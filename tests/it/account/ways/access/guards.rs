@@ -73,6 +73,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
         "/applications/{id}",
         "/applications/{id}/access",
         "/applications/{id}/try",
+        "/connect/workload",
         "/people",
         "/people/{id}",
         "/invite",
