@@ -344,6 +344,11 @@ impl OAuthService {
                     let prompt = self.login_prompt(asked, proven, request, begun.unwrap_or(now))?;
                     return Ok(AuthorizeOutcome::NotAllowed(prompt, error));
                 }
+                // No application can show this error to the user of a device.
+                AccessRefusal::ApiNotAllowed if device_user_code(asked.params).is_some() => {
+                    let prompt = self.login_prompt(asked, proven, request, begun.unwrap_or(now))?;
+                    return Ok(AuthorizeOutcome::NotAllowed(prompt, refusal.into()));
+                }
                 AccessRefusal::MfaRequired if request.prompt.none => {
                     let detail = "the user needs a second factor: ask again without prompt=none";
                     return Err(Error::new(Code::LoginRequired).detail(detail));

@@ -2,6 +2,7 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use hellojohn_control::documents::GrantType;
 use hellojohn_texts::fill;
 use minijinja::context;
 
@@ -14,8 +15,11 @@ pub(super) async fn show(page: AccountPage) -> ApiResult<Response> {
     // The hint would offer the refused account again.
     let mut request = page.request;
     request.login_hint = None;
-    let Some((client, access)) =
-        page.tenant.client().and_then(|client| Some((client, client.access.as_ref()?)))
+    // The user of a device also comes here if an API refuses them.
+    let Some(client) = page
+        .tenant
+        .client()
+        .filter(|client| client.access.is_some() || client.grant_types.contains(&GrantType::DeviceCode))
     else {
         return Ok(redirect(&request.target())?);
     };
@@ -27,7 +31,7 @@ pub(super) async fn show(page: AccountPage) -> ApiResult<Response> {
     };
     let values = context! {
         text => fill(request.language, "denied_text", &[("email", page.login.user.label()), ("client", &client.name)]),
-        contact => access.contact.as_deref(),
+        contact => client.access.as_ref().and_then(|access| access.contact.as_deref()),
         another => request.link_to("login"),
         again => request.target(),
         account => request.link_and_return("account", None, None),

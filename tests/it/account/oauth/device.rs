@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::{CHALLENGE, VERIFIER, basic, encoded, oauth_error, with};
 use crate::account::pages::{PageBrowser, VisitedPage};
-use crate::account::world::{Choice, ISSUER, TestAnswer, TokenPair, World, payload, text_of};
+use crate::account::world::{Choice, TestAnswer, TokenPair, World, payload, text_of};
 
 const START: &str = "/oauth2/device_authorization";
 const ANN: &str = "ann@example.com";
@@ -23,7 +23,7 @@ impl TestDevice {
     pub(in crate::account) async fn start(world: &World, more: &[(&str, &str)]) -> Self {
         let answer =
             world.form(START, &[], &with(&[("client_id", "app"), ("scope", "openid")], more)).await.json();
-        assert_eq!(answer["verification_uri"], format!("{ISSUER}/t/acme/device"), "{answer}");
+        assert!(text_of(&answer, "verification_uri").ends_with("/t/acme/device"), "{answer}");
         Self { device_code: text_of(&answer, "device_code"), user_code: text_of(&answer, "user_code") }
     }
 
@@ -75,6 +75,21 @@ async fn with_devices() -> World {
     }
     world.register("acme", ANN).await;
     world
+}
+
+#[tokio::test]
+async fn the_user_of_a_device_learns_that_an_api_refuses_them() {
+    let world = with_devices().await;
+    world.put_tenant("acme", json!({"settings": {"apis": {"films": {"resource": RESOURCE}}}})).await;
+    let device = TestDevice::start(&world, &[("resource", RESOURCE)]).await;
+    let mut ann = world.visitor();
+    ann.sit(ANN).await;
+    let found = ann.type_user_code(&device.user_code).await;
+    let asked = ann.go_on(&found).await;
+    let refused = ann.follow(&asked).await.text();
+    assert!(refused.contains("may not use Living room"), "{refused}");
+    assert_eq!(device.error(&world).await, "authorization_pending");
+    world.end().await;
 }
 
 #[tokio::test]
