@@ -206,9 +206,31 @@ impl Sessions {
         let (successor, now) = (TokenHash(successor.hash()), self.0.clock.now());
         // Locks the account first, to prevent a deadlock with code that ends all its sessions.
         work.users().find_for_update(session.user_id).await?;
+        Box::pin(self.close_protected_sites(&mut work, &session, &successor)).await?;
         if work.browser_sessions().replace(&session, &successor, now).await? {
             let event = logout_event(requester, &session.tenant, session.user_id, session.id);
             self.0.stores.commit_with_audit(work, &[event]).await?;
+        }
+        Ok(())
+    }
+
+    /// When another user takes the browser over, no later logout reaches the former user's cookies of forward auth.
+    async fn close_protected_sites(
+        &self,
+        work: &mut UnitOfWork,
+        former: &BrowserSession,
+        successor: &TokenHash,
+    ) -> Result<()> {
+        let (view, now) = (self.0.plane.view(), self.0.clock.now());
+        let Some(entry) = view.tenant(&former.tenant) else { return Ok(()) };
+        let sites: Vec<_> =
+            entry.clients.values().filter(|client| client.proxy.is_some()).map(|client| client.id).collect();
+        if sites.is_empty() {
+            return Ok(());
+        }
+        let successor = work.browser_sessions().find(successor, now).await?;
+        if successor.is_none_or(|successor| successor.user_id != former.user_id) {
+            work.refresh_tokens().revoke_of_clients_in_browser(former.sid, &sites, now).await?;
         }
         Ok(())
     }

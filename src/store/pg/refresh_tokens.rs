@@ -144,6 +144,14 @@ const REVOKE_OF_BROWSER_SESSION: &str = revoke_several!(
         AND t.family_id = token_families.id AND t.scope @> ARRAY['offline_access']) ORDER BY id"
 );
 
+const REVOKE_OF_CLIENTS_IN_BROWSER: &str = revoke_several!(
+    "$3",
+    "$4",
+    " AND browser_session = $2 AND client_uuid = ANY($5) AND NOT EXISTS (SELECT 1 FROM refresh_tokens t \
+        WHERE t.tenant = token_families.tenant AND t.family_id = token_families.id AND t.scope @> ARRAY['offline_access']) \
+        ORDER BY id"
+);
+
 const REVOKE_BY_TENANT: &str = revoke_several!("$2", "$3", " ORDER BY id LIMIT 5000");
 
 pub(super) const REVOKE_LISTED: &str = revoke_several!("$3", "$4", " AND id = ANY($2) ORDER BY id");
@@ -335,6 +343,24 @@ impl RefreshTokens<'_> {
     ) -> Result<u64, StoreError> {
         const NAME: &str = "refresh_tokens.revoke_of_browser_session";
         self.revoke(NAME, REVOKE_OF_BROWSER_SESSION, session.0, now, reason).await
+    }
+
+    /// As [`Self::revoke_of_browser_session`] for a logout, at these clients only.
+    pub async fn revoke_of_clients_in_browser(
+        &mut self,
+        session: FamilyId,
+        clients: &[Uuid],
+        now: Timestamp,
+    ) -> Result<u64, StoreError> {
+        let (connection, tenant, call) = self.0.call("refresh_tokens.revoke_of_clients_in_browser")?;
+        let query = sqlx::query_scalar(REVOKE_OF_CLIENTS_IN_BROWSER)
+            .bind(tenant.as_str())
+            .bind(session.0)
+            .bind(to_db(now))
+            .bind(RevocationReason::Logout.as_str())
+            .bind(clients);
+        let ended: Vec<bool> = call.run(query.fetch_all(connection)).await?;
+        Ok(self.0.count_ended_sessions(&ended))
     }
 
     /// Revokes some of the sessions, families first, and returns their number: 0 when none are left. Commit before

@@ -8,6 +8,7 @@ use serde_json::json;
 use super::groups::change_members;
 use super::restricted_clients::{make_member, restrict};
 use super::{ACME, ADA};
+use crate::account::oauth::{ASK, with};
 use crate::account::pages::PageBrowser;
 use crate::account::world::{TestAnswer, World, call};
 
@@ -136,6 +137,23 @@ async fn a_login_at_a_site_ends_in_the_browser_that_began_it() {
     let both = format!("{own}; {}", cookie_of(&done));
     assert_eq!(ask_as_proxy(&world, &callback, &[("cookie", &both)]).await.status, 303);
     assert_eq!(ask_as_proxy(&world, "/", &[("cookie", &both)]).await.status, 200);
+    drop(browser);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_site_closes_when_another_user_logs_in_with_the_browser() {
+    const EVE: &str = "eve@example.com";
+    let world = World::with_apps().await;
+    let (_, mut browser) = protect_sites(&world).await;
+    make_member(&world, EVE).await;
+    let cookie = enter_site(&world, &mut browser).await;
+    for (email, status) in [(ADA, 200), (EVE, 401)] {
+        world.clock.advance(Duration::from_secs(5));
+        let page = browser.open_login(&with(&ASK, &[("prompt", "login")])).await;
+        browser.submit_login(&page, email).await;
+        assert_eq!(ask_as_proxy(&world, "/", &[("cookie", &cookie)]).await.status, status, "{email}");
+    }
     drop(browser);
     world.end().await;
 }
