@@ -22,7 +22,7 @@ pub(super) fn tenants_of_client<'a>(view: &'a View, client: &ClientId) -> Vec<&'
 }
 
 /// `None` if neither tells: several tenants may have a client of one name.
-pub(super) fn implied_tenant(view: &View, client: Option<&ClientId>, of_token: Option<&str>) -> Option<Slug> {
+pub fn implied_tenant(view: &View, client: Option<&ClientId>, of_token: Option<&str>) -> Option<Slug> {
     let of_token = of_token.and_then(|slug| view.tenant(&Slug::parse(slug).ok()?));
     let has_client = |entry: &TenantEntry| client.is_some_and(|client| entry.clients.contains_key(client));
     let mut having = view.tenants().values().filter(|entry| has_client(entry));

@@ -44,5 +44,6 @@ pub mod write_context;
 pub use admin_rights::{AdminRights, AdminTask};
 pub use code::Code;
 pub use error::{Error, FieldError, Payload, RateLimit, Result};
+pub use implied_tenant::implied_tenant;
 pub use principal::{Authorizer, LeaderGate, Principal};
 pub use write_context::{IdempotencyKey, WriteCondition, WriteContext};

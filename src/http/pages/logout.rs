@@ -2,6 +2,7 @@
 
 use axum::http::{StatusCode, Uri, header};
 use axum::response::Response;
+use hellojohn_cluster::host_tenant;
 use hellojohn_control::Slug;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::{LogoutInput, LogoutOutcome, PageTenant, Params};
@@ -81,6 +82,9 @@ impl LogoutPage {
             let client = self.visit.oauth.name_client(&whereabouts, params.get("client_id"), params);
             ApiError::from(error).of_client(client)
         })?;
+        if let Some(url) = self.url_at_own_domain(&leaving) {
+            return Ok(redirect(&url)?);
+        }
         if let Some(hosted) = &leaving.hosted {
             self.visit = self.visit.for_tenant(hosted.slug());
         }
@@ -96,6 +100,16 @@ impl LogoutPage {
             }
             None => Ok(self.leave(&leaving)?),
         }
+    }
+
+    /// This request at the tenant's own domain, which has the browser's cookie. `None` if it is answered here.
+    fn url_at_own_domain(&self, leaving: &LogoutOutcome) -> Option<String> {
+        let base = leaving.hosted.as_ref()?.document().settings.public_url.as_deref()?;
+        if leaving.ended || self.form.is_some() || host_tenant::current().is_some() {
+            return None;
+        }
+        let query = Serializer::new(String::new()).extend_pairs(self.params.iter()).finish();
+        Some(format!("{base}{}?{query}", self.visit.path))
     }
 
     fn language(&self) -> Language {

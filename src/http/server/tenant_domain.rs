@@ -7,9 +7,9 @@ use std::sync::Arc;
 use axum::http::{HeaderMap, Uri, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_cluster::host_tenant;
-use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
-use hellojohn_service::Code;
+use hellojohn_control::{ClientId, Slug, View};
+use hellojohn_service::{Code, implied_tenant};
 
 use super::edge::Edge;
 use super::error::ApiError;
@@ -44,15 +44,24 @@ pub(super) fn divert(edge: &Edge, spec: &RouteSpec, uri: &Uri) -> Option<Respons
         return None;
     }
     let view = edge.view_with_domains()?;
-    let slug = match tenant_in_path(uri.path()) {
-        Some(slug) => slug,
-        None => Slug::parse(parse_query(uri.query()).ok()?.get("tenant_id")?).ok()?,
-    };
+    let slug = tenant_in_path(uri.path()).or_else(|| tenant_in_query(&view, uri))?;
     let url = view.tenant(&slug)?.tenant.settings.public_url.as_deref()?;
     redirect(&format!("{url}{}", uri.path_and_query()?)).ok()
 }
 
+fn tenant_in_query(view: &View, uri: &Uri) -> Option<Slug> {
+    let params = parse_query(uri.query()).ok()?;
+    match params.get("tenant_id") {
+        Some(slug) => Slug::parse(slug).ok(),
+        None => implied_tenant(view, Some(&ClientId::parse(params.get("client_id")?).ok()?), None),
+    }
+}
+
 fn is_for_browsers(route: &str) -> bool {
+    // Servers call it too, and follow no redirect. That page leads to the domain by itself.
+    if route.ends_with("/oauth2/logout") {
+        return false;
+    }
     is_page_path(route) || route.ends_with("/oauth2/authorize") || route == "/v1/auth/social/{provider}/start"
 }
 

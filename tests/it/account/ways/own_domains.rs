@@ -164,6 +164,26 @@ async fn an_application_finds_the_issuer_at_the_domain_and_former_urls_lead_ther
 }
 
 #[tokio::test]
+async fn logins_and_logouts_at_the_installation_reach_the_session_at_the_domain() {
+    let mailing = with_domains().await;
+    let world = &mailing.world;
+    world.put_client("acme", "shop", json!({})).await;
+    for path in ["/login", "/oauth2/authorize", "/oauth2/logout", "/t/acme/oauth2/logout"] {
+        let moved = world.visitor().open(&format!("{path}?client_id=shop")).await.answer;
+        assert_eq!(moved.header("location").unwrap(), format!("{ACME}{path}?client_id=shop"));
+    }
+
+    // An application's server has no cookie, and follows no redirect.
+    let mut ann = log_in(world, ACME).await;
+    let code = ann.open(&format!("{ACME}/oauth2/authorize?{}", encoded(&ASK))).await.sent("code").unwrap();
+    let tokens = world.redeem(&code, &[]).await.json();
+    let logout = format!("/t/acme/oauth2/logout?id_token_hint={}", tokens["id_token"].as_str().unwrap());
+    assert_eq!(world.visitor().open(&logout).await.answer.status, 200);
+    assert_eq!(ann.open(&format!("{ACME}/account")).await.answer.status, 303);
+    mailing.end().await;
+}
+
+#[tokio::test]
 async fn only_the_installation_gives_a_domain_and_never_its_own() {
     let mailing = with_domains().await;
     let world = &mailing.world;
