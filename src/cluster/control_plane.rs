@@ -172,6 +172,6 @@ impl ControlPlane {
         self.node.check_writable().ok()?;
         let index = self.node.status().await.raft.last_log_index;
         let caught_up = self.node.wait_applied(index, within).await && self.node.check_writable().is_ok();
-        caught_up.then(|| self.view())
+        caught_up.then(|| self.whole_view())
     }
 }

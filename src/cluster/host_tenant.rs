@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
 
 tokio::task_local! {
@@ -19,4 +20,9 @@ pub fn scope<F: Future>(tenant: Option<Arc<Tenant>>, work: F) -> impl Future<Out
 /// `None` at any other host, and in a job.
 pub fn current() -> Option<Arc<Tenant>> {
     CURRENT.try_with(Clone::clone).ok().flatten()
+}
+
+/// The slug of [`current`].
+pub fn slug() -> Option<Slug> {
+    current().map(|tenant| tenant.slug.clone())
 }

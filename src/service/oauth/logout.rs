@@ -7,6 +7,7 @@
 //! Some applications call this address themselves, without the browser's cookie. Then the ID token is all there is.
 //! ID tokens stand in addresses and logs, so it counts only until it expires, and ends only the session in its `sid`.
 
+use hellojohn_cluster::host_tenant;
 use hellojohn_control::documents::ResponseMode;
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
@@ -72,7 +73,8 @@ impl OAuthService {
         let tenant = whereabouts.slug()?;
         let session = self.find_live_session(sessions, tenant.as_ref(), client_id.as_ref()).await?;
         if tenant.is_none() {
-            whereabouts.path = session.as_ref().map(|session| session.tenant.clone());
+            whereabouts.path =
+                session.as_ref().map(|session| session.tenant.clone()).or_else(host_tenant::slug);
         }
         let said = whereabouts.slug()?.is_some() || client_id.is_some();
         let hosted = said.then(|| self.find_page_tenant(&whereabouts, client_id.as_ref())).transpose()?;

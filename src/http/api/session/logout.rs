@@ -3,6 +3,7 @@
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{AppendHeaders, IntoResponse, Response};
+use hellojohn_cluster::host_tenant;
 use hellojohn_control::Slug;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
@@ -30,6 +31,8 @@ pub(super) async fn logout(
     _: SameOriginLogout,
     OptionalJsonBody(BrowserLogoutBody { tenant_id }): OptionalJsonBody<BrowserLogoutBody>,
 ) -> ApiResult<Response> {
+    // A tenant's domain cannot end the sessions of other tenants, so the cookie must keep them.
+    let tenant_id = tenant_id.or_else(host_tenant::slug);
     let (left, kept) = rules.sessions_in(&headers).split_off(tenant_id.as_ref());
     login_service.sessions().end_browser_sessions(&requester, &left).await?;
     let cookies = rules.after_logout(&headers, &kept)?.into_iter().map(|cookie| (header::SET_COOKIE, cookie));

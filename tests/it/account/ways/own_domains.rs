@@ -183,6 +183,22 @@ async fn logins_and_logouts_at_the_installation_reach_the_session_at_the_domain(
     mailing.end().await;
 }
 
+/// Hosts below `AUTH_SESSION_DOMAIN` share the cookie, as all hosts do in this browser.
+#[tokio::test]
+async fn a_logout_at_a_domain_leaves_other_tenants_in_the_cookie() {
+    let mailing = with_domains().await;
+    let mut ann = log_in(&mailing.world, GLOBEX).await;
+    let page = ann.open(&format!("{ACME}/oauth2/logout")).await;
+    assert_eq!(page.answer.status, 200);
+    let cookie = format!("hj_session={}", ann.jar["hj_session"]);
+    let mut request = at(ACME, call("POST", "/v1/session/logout", None, "{}"));
+    request.headers_mut().insert("content-type", "application/json".parse().unwrap());
+    request.headers_mut().insert("cookie", cookie.parse().unwrap());
+    assert!(mailing.world.send(request).await.header("set-cookie").unwrap().starts_with(&cookie));
+    assert_eq!(ann.open(&format!("{GLOBEX}/account")).await.answer.status, 200);
+    mailing.end().await;
+}
+
 #[tokio::test]
 async fn only_the_installation_gives_a_domain_and_never_its_own() {
     let mailing = with_domains().await;
