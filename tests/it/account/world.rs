@@ -159,6 +159,13 @@ impl World {
         Box::pin(catalogue.put_tenant(&context(), &slug(tenant), input, stores)).await.unwrap();
     }
 
+    /// Gives a tenant its own domain, and returns the URL.
+    pub(super) async fn give_domain(&self, tenant: &str) -> String {
+        let url = format!("{}://{tenant}.localhost", self.state.settings.server.public_url.url().scheme());
+        self.put_tenant(tenant, json!({"settings": {"publicUrl": url}})).await;
+        url
+    }
+
     pub(super) async fn put_client(&self, tenant: &str, client: &str, patch: Value) {
         let patch: ClientPatch = serde_json::from_value(patch).unwrap();
         let client = ClientId::parse(client).unwrap();

@@ -129,9 +129,11 @@ impl ProtectedSite<'_> {
     }
 
     /// A site sees its cookies, so they must open nothing else.
-    fn context<'a>(&'a self, purpose: &'a str) -> [&'a str; 4] {
+    fn context<'a>(&'a self, purpose: &'a str) -> [&'a str; 5] {
         let TenantClient { entry, client, .. } = &self.tenant_client;
-        [purpose, entry.tenant.slug.as_str(), client.client_id.as_str(), self.origin]
+        // After a change of the tenant's domain, no logout reaches the browser session at the former host.
+        let host = entry.tenant.settings.public_host().unwrap_or_default();
+        [purpose, host, entry.tenant.slug.as_str(), client.client_id.as_str(), self.origin]
     }
 
     fn seal(&self, purpose: &str, content: &impl Serialize) -> Result<String> {

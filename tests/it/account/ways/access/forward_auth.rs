@@ -157,3 +157,15 @@ async fn a_site_closes_when_another_user_logs_in_with_the_browser() {
     drop(browser);
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_site_asks_for_a_login_at_the_tenants_new_domain() {
+    let world = World::with_apps().await;
+    let (_, mut browser) = protect_sites(&world).await;
+    let cookie = enter_site(&world, &mut browser).await;
+    let url = world.give_domain("acme").await;
+    let asked = ask_as_proxy(&world, "/", &[("cookie", &cookie), PAGE_LOAD]).await;
+    assert!(asked.header("location").unwrap().starts_with(&url));
+    drop(browser);
+    world.end().await;
+}
