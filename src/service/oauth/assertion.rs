@@ -53,12 +53,12 @@ impl OAuthService {
         if assertion.client_id() != client.client_id.as_str() {
             return Err(invalid_client("its assertion is another client's"));
         }
-        let base = entry.tenant.public_url(view.global_issuer());
-        let audiences = [
-            view.issuer_of(entry),
-            format!("{base}/oauth2/token"),
-            format!("{base}/t/{}/oauth2/token", entry.tenant.slug),
-        ];
+        let mut audiences = vec![view.issuer_of(entry)];
+        // The installation's URL also serves a tenant that has its own domain.
+        for base in std::iter::once(view.global_issuer()).chain(entry.tenant.settings.public_url.as_deref()) {
+            audiences.push(format!("{base}/oauth2/token"));
+            audiences.push(format!("{base}/t/{}/oauth2/token", entry.tenant.slug));
+        }
         let once = assertion.verify(keys, &audiences, self.0.clock.now()).map_err(refusal)?;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         let first = work.client_assertions().use_up(client.id, &once.jti_hash, once.until).await?;

@@ -119,6 +119,18 @@ async fn a_client_authenticates_with_an_assertion() {
     world.end().await;
 }
 
+#[tokio::test]
+async fn a_tenant_with_a_domain_accepts_assertions_for_both_hosts() {
+    let (world, keys) = furnished(Alg::EdDsa).await;
+    let own = world.give_domain("acme").await;
+    for (base, status) in [(ISSUER, 200), (own.as_str(), 200), ("https://other.example", 401)] {
+        let mut claims = claims(&world, base);
+        claims["aud"] = json!(format!("{base}{TOKEN}"));
+        assert_eq!(ask(&world, TOKEN, &keys.signed(&claims), &[]).await.status, status, "{base}");
+    }
+    world.end().await;
+}
+
 /// RFC 7009 §2.1, RFC 7662 §2.1: revocation and introspection authenticate clients, too.
 #[tokio::test]
 async fn assertions_work_for_revocation_and_introspection() {
