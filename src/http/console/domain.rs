@@ -15,6 +15,9 @@ struct DomainPage {
     login_page: String,
     issuer: String,
     applications: usize,
+    sites: usize,
+    workloads: usize,
+    apis: usize,
     providers: usize,
     /// The posted form changes the domain.
     is_changed: bool,
@@ -41,6 +44,14 @@ pub(super) async fn edit(visit: Visit) -> Shown {
         login_page: format!("{}/t/{}/login", visit.public_url(), visit.slug),
         issuer: visit.app().catalogue.plane().view().issuer_of(&entry),
         applications: entry.clients.len(),
+        sites: entry
+            .clients
+            .values()
+            .filter_map(|client| client.proxy.as_ref())
+            .map(|proxy| proxy.origins.len())
+            .sum(),
+        workloads: entry.clients.values().filter(|client| client.workload.is_some()).count(),
+        apis: entry.tenant.settings.apis.len(),
         providers: entry.tenant.settings.social_providers.len(),
         is_changed: patch.get("settings").is_some(),
         is_tested: tested.is_some(),

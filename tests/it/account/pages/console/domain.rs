@@ -1,5 +1,7 @@
 //! The page of a tenant's own domain.
 
+use serde_json::json;
+
 use super::ROOT;
 use crate::account::tenant_roles::ADMIN;
 use crate::account::world::World;
@@ -12,6 +14,7 @@ const URL: &str = "https://login.acme.example";
 async fn a_domain_is_tested_and_confirmed_and_its_administrators_log_in_there() {
     let world = World::with_console().await;
     world.holder_of(ADMIN).await;
+    world.put_client("acme", "web", json!({"proxy": {"origins": ["https://wiki.example"]}})).await;
     let (mut root, _) = world.in_console("local", ROOT).await;
     for (router, verdict) in
         [(world.router.clone(), "leads to this installation"), (axum::Router::new(), "status 404")]
@@ -20,7 +23,7 @@ async fn a_domain_is_tested_and_confirmed_and_its_administrators_log_in_there() 
         let url = format!("http://{}", listener.local_addr().unwrap());
         let server = tokio::spawn(axum::serve(listener, router).into_future());
         let question = root.fill_in(PAGE, &[(FIELD, &url)]).await;
-        for words in [verdict, "Nothing is saved yet", "Applications (1)"] {
+        for words in [verdict, "Nothing is saved yet", "Applications (1)", "Sites behind a proxy (1)"] {
             question.says(200, words);
         }
         server.abort();
