@@ -85,6 +85,19 @@ pub enum Command {
         /// Which tenant.
         slug: Slug,
     },
+    /// Runs several writes to one tenant, all or none. Each gets its own audit record.
+    ApplyTenant {
+        /// Which tenant.
+        slug: Slug,
+        /// The [`crate::TenantEntry::version`] that the steps were made for; none for a new tenant.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        version: Option<String>,
+        /// The reason, such as a commit.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        message: Option<String>,
+        /// Writes of the tenant, its scopes and its clients, in order.
+        steps: Vec<Command>,
+    },
     /// Creates or changes a client.
     PutClient {
         /// Whose client.
@@ -203,6 +216,7 @@ impl Command {
             Command::RenameTenant { .. } => "tenant.rename",
             Command::PutTenant { .. } => "tenant.put",
             Command::DeleteTenant { .. } => "tenant.delete",
+            Command::ApplyTenant { .. } => "tenant.apply",
             Command::PutClient { .. } => "client.put",
             Command::DeleteClient { .. } => "client.delete",
             Command::RotateClientSecret { .. } => "client.secret.rotate",
@@ -221,6 +235,7 @@ impl Command {
         match self {
             Command::PutTenant { slug, .. }
             | Command::DeleteTenant { slug }
+            | Command::ApplyTenant { slug, .. }
             | Command::PutClient { slug, .. }
             | Command::DeleteClient { slug, .. }
             | Command::RotateClientSecret { slug, .. }
@@ -245,7 +260,7 @@ impl Command {
         }
     }
 
-    /// Name of the client, key or node that the command is about.
+    /// Name of the client, key or node that the command is about, or the message of an apply.
     pub fn object(&self) -> Option<&str> {
         match self {
             Command::PutClient { client_id, .. }
@@ -257,6 +272,7 @@ impl Command {
             | Command::RemoveMember { name } => Some(name),
             Command::RotateKeys { key, .. } => Some(key.kid.as_str()),
             Command::ActivateKey { kid, .. } => Some(kid.as_str()),
+            Command::ApplyTenant { message, .. } => message.as_deref(),
             #[cfg(feature = "next-format")]
             Command::RenameTenant { .. } => None,
             Command::FormCluster { .. }

@@ -73,6 +73,9 @@ impl Command {
             Command::PutScopes { scopes, .. } => {
                 scopes.iter().map(Scope::format).max().unwrap_or(FIRST_FORMAT)
             }
+            Command::ApplyTenant { steps, .. } => {
+                steps.iter().map(Command::format).fold(ACCESS_FORMAT, u16::max)
+            }
             // Every release can read this command, so a refused one stops no node. Once applied, it stops a node that
             // does not know the new format, see `Machine::apply`.
             Command::RaiseFormat { .. }

@@ -52,5 +52,7 @@ pub const AUDIT_RECORDS: usize = 4_096;
 pub const DIFFERENCE_BYTES: usize = 128 * 1024;
 /// Bytes of all differences that wait.
 pub const WAITING_DIFFERENCE_BYTES: usize = 32 * 1024 * 1024;
+/// Writes in one apply. Their audit records must fit among those that wait.
+pub const APPLY_STEPS: usize = 1_000;
 /// Commands in one log entry.
 pub const BATCH: usize = 256;

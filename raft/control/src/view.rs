@@ -98,6 +98,15 @@ impl View {
         command.check_format(self.state.format())
     }
 
+    /// The view as it would be after a command, without the signing keys that a tenant would get. Nothing is written.
+    ///
+    /// # Errors
+    /// The refusal that the command would get.
+    pub fn rehearse(&self, command: Command, at: Timestamp) -> Result<Self, Reject> {
+        let state = crate::Machine::rehearse(self.state.clone(), &self.issuer, command, at)?;
+        Ok(Self::new(state, self.applied_index, Arc::clone(&self.issuer)))
+    }
+
     /// Whether this view knows that the request was done before. If so, proposing it again changes nothing.
     pub fn was_done(&self, actor: &str, asked: &Idempotency, at: Timestamp) -> bool {
         matches!(self.state.requests.find(actor, asked, at), Ok(Some(_)))

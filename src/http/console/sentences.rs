@@ -12,8 +12,9 @@ use serde::Serialize;
 use super::names::{UserNames, name_client};
 
 /// The writes to a tenant that the filter offers.
-const TENANT_WRITES: [&str; 7] = [
+const TENANT_WRITES: [&str; 8] = [
     "tenant.put",
+    "tenant.apply",
     "tenant.delete",
     "client.put",
     "client.delete",

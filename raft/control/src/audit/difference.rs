@@ -172,7 +172,7 @@ impl Difference {
     }
 
     /// `defaults` stands in for a document that is not there.
-    fn between<T>([before, after]: [Option<&T>; 2], defaults: impl Fn(&T) -> T) -> Option<Self>
+    pub fn between<T>([before, after]: [Option<&T>; 2], defaults: impl Fn(&T) -> T) -> Option<Self>
     where
         for<'a> &'a T: Into<DocumentMembers>,
     {

@@ -78,7 +78,7 @@ impl ScopeCatalogue {
     }
 
     /// The next revision, with the scope `groups`. `None` if the tenant has a scope of that name, or no room for one.
-    pub(crate) fn with_groups_scope(&self) -> Option<Self> {
+    pub fn with_groups_scope(&self) -> Option<Self> {
         let scope = Scope {
             name: ScopeName::parse(GROUPS).ok().filter(|name| !self.contains(name))?,
             description: "See your groups".to_owned(),

@@ -161,6 +161,8 @@ object! {
         /// without `scopes` gets the usual scopes. With `strict`, a new client requires PKCE and has no scopes. A new
         /// tenant gets the value of `CLIENT_DEFAULTS`.
         client_defaults / "clientDefaults": ClientDefaults = ClientDefaults::Strict, since APPLICATIONS_FORMAT;
+        /// Whether the console warns that the tenant is managed from files. `hellojohn apply` sets it. Default: false.
+        managed_by_files / "managedByFiles": bool = false, since ACCESS_FORMAT;
         /// The tenant's login methods, and the roles that need MFA.
         logins: Option<LoginRules> = None, since APPLICATIONS_FORMAT;
         /// The settings for passkeys (WebAuthn). Set `{}` to switch passkeys on. Default: off.

@@ -1,6 +1,7 @@
 //! The machine: applies commands to the state. Pure and deterministic; the same log gives the same state.
 
 mod apis;
+mod apply;
 mod clients;
 mod cluster;
 mod keys;
@@ -38,13 +39,15 @@ pub struct Machine {
     configured: Issuer,
     /// As it counts in the cluster of `state`.
     issuer: Arc<Issuer>,
+    /// Whether it only tries commands for a plan. A tenant then gets no signing keys.
+    is_rehearsal: bool,
 }
 
 impl Machine {
     /// An empty machine. `configured` decides the issuer in rendered documents; it is not part of the state.
     pub fn new(configured: Issuer) -> Self {
         let issuer = Arc::new(configured.in_cluster(None));
-        Self { state: ReplicatedState::new(&issuer), configured, issuer }
+        Self { state: ReplicatedState::new(&issuer), configured, issuer, is_rehearsal: false }
     }
 
     /// Replaces the state with that of an image. Checks the whole image first.
@@ -150,6 +153,9 @@ impl Machine {
                 self.put_tenant(slug, patch, new_keys, precondition, at)
             }
             Command::DeleteTenant { slug } => self.delete_tenant(slug, precondition),
+            Command::ApplyTenant { slug, version, steps, .. } => {
+                self.apply_tenant(envelope, slug, version.as_deref(), steps)
+            }
             Command::PutScopes { slug, scopes, mode } => self.put_scopes(slug, scopes, *mode, precondition),
             Command::PutClient { slug, client_id, patch, new_id, new_secret } => {
                 let new = clients::NewClientParts { id: *new_id, secret: new_secret };

@@ -53,7 +53,11 @@ impl Machine {
             check_removed_issuers(entry, &tenant)?;
         }
         let old_keys = existing.as_ref().map_or_else(KeyRing::default, |entry| entry.keys.clone());
-        let (keys, keys_changed) = add_needed_keys(&old_keys, &tenant, new_keys, at)?;
+        let (keys, keys_changed) = if self.is_rehearsal {
+            (old_keys, false)
+        } else {
+            add_needed_keys(&old_keys, &tenant, new_keys, at)?
+        };
         if existing.is_some() && tenant == base && !keys_changed {
             return Ok(Outcome::Tenant { created: false, tenant: Arc::new(tenant) });
         }

@@ -2,6 +2,7 @@
 
 mod access;
 mod applications;
+mod apply;
 mod clients;
 mod cluster;
 mod domains;

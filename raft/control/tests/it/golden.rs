@@ -37,6 +37,7 @@ goldens! {
     RetireKeys in "09-retire_keys.json",
     DeleteClient in "10-delete_client.json",
     DeleteTenant in "11-delete_tenant.json",
+    ApplyTenant in "30-apply_tenant.json",
     AdmitNode in "12-admit_node.json",
     AddMember in "13-add_member.json",
     PromoteMember in "14-promote_member.json",

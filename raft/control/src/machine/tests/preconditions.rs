@@ -102,6 +102,7 @@ fn commands_on_client() -> impl Iterator<Item = Command> {
         Command::PutTenant { .. }
         | Command::PutClient { .. }
         | Command::PutScopes { .. }
+        | Command::ApplyTenant { .. }
         | Command::DeleteTenant { .. }
         | Command::FormCluster { .. }
         | Command::AdmitNode { .. }
