@@ -50,7 +50,7 @@ struct ClientSecretToGive {
 }
 
 /// Whether this is the client's secret, and not an old one that is about to end.
-fn has_secret(client: &Client, hash: SecretHash) -> bool {
+pub(super) fn has_secret(client: &Client, hash: SecretHash) -> bool {
     client.secrets.iter().any(|known| known.hash == hash && known.expires_at.is_none())
 }
 
@@ -61,7 +61,7 @@ fn another_secret() -> Error {
 
 /// # Errors
 /// `validation_failed` for a secret that can be guessed.
-fn check_strength(secret: &SecretString) -> Result<()> {
+pub(super) fn check_strength(secret: &SecretString) -> Result<()> {
     check_client_secret(secret.expose())
         .map_err(|weak| Error::invalid_field(SECRET, weak.code(), weak.to_string()))
 }
@@ -91,11 +91,42 @@ impl CatalogueService {
         context: &WriteContext,
         slug: &Slug,
         client_id: &ClientId,
-        mut patch: ClientPatch,
+        patch: ClientPatch,
         brought: Option<SecretString>,
         stores: &UserStores,
     ) -> Result<StoredClient> {
         context.principal.rights.check_tenant(slug)?;
+        let patch = self.checked_client_patch(slug, client_id, patch).await?;
+        if let Some(secret) = &brought {
+            self.check_brought_secret(context, slug, client_id, &patch, secret)?;
+        }
+        let secret = self.client_secret(brought);
+        let changes_access =
+            Box::pin(self.prepare_client_opening(context, slug, client_id, &patch, stores)).await?;
+        let written = match context.principal.rights {
+            AdminRights::Installation => self.write_client(context, slug, client_id, patch, &secret).await?,
+            _ => Box::pin(self.write_client_of_own_tenant(context, slug, client_id, patch, &secret)).await?,
+        };
+        let put = self.answer(slug, context, written, secret)?;
+        let closed = (!put.client.enabled).then_some(put.client.id);
+        self.finish_client_writes(
+            context,
+            slug,
+            closed.as_slice(),
+            changes_access && put.client.enabled,
+            stores,
+        )
+        .await;
+        Ok(put)
+    }
+
+    /// The patch, cleaned, completed, and checked against this installation.
+    pub(super) async fn checked_client_patch(
+        &self,
+        slug: &Slug,
+        client_id: &ClientId,
+        mut patch: ClientPatch,
+    ) -> Result<ClientPatch> {
         let metadata_bytes =
             patch.saml.as_set().and_then(|saml| saml.metadata.as_set()).map_or(0, String::len);
         parse_message(metadata_bytes, || {
@@ -109,35 +140,39 @@ impl CatalogueService {
                 "whoever manages a tenant of ADMIN_TENANTS could become sys:admin, so it has no tenant roles";
             return Err(Error::invalid_field("admin_role", "admin_tenant", why));
         }
-        if let Some(secret) = &brought {
-            self.check_brought_secret(context, slug, client_id, &patch, secret)?;
-        }
         super::groups::clean_client_groups(&mut patch)?;
         check_urls(&patch, self.plane.view().format())?;
-        let secret = self.client_secret(brought);
-        let patch = protect_public_client(patch);
-        let changes_access =
-            Box::pin(self.prepare_client_opening(context, slug, client_id, &patch, stores)).await?;
-        let written = match context.principal.rights {
-            AdminRights::Installation => self.write_client(context, slug, client_id, patch, &secret).await?,
-            _ => Box::pin(self.write_client_of_own_tenant(context, slug, client_id, patch, &secret)).await?,
-        };
-        let put = self.answer(slug, context, written, secret)?;
-        if !put.client.enabled
+        Ok(protect_public_client(patch))
+    }
+
+    /// The work in the user database after writes of clients. `closed` has the ids of those that are disabled or gone.
+    pub(super) async fn finish_client_writes(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        closed: &[uuid::Uuid],
+        changes_access: bool,
+        stores: &UserStores,
+    ) {
+        if !closed.is_empty()
             && !context.was_replayed()
             && let Ok(entry) = self.tenant(slug)
         {
-            // The job repeats it if it fails.
-            wait_for_revocation(revoke_client_tokens(stores, &entry.tenant, put.client.id, self.plane.now()))
-                .await;
-        } else if changes_access {
+            for id in closed {
+                let revocation = Box::pin(revoke_client_tokens(stores, &entry.tenant, *id, self.plane.now()));
+                if matches!(wait_for_revocation(revocation).await, TokenCleanup::Pending) {
+                    // The job does the rest.
+                    break;
+                }
+            }
+        }
+        if changes_access {
             wait_for_revocation(Box::pin(self.end_closed_sessions(stores, slug))).await;
         }
-        Ok(put)
     }
 
     /// Returns whether the patch changes the login methods or the `access` of a client that exists.
-    async fn prepare_client_opening(
+    pub(super) async fn prepare_client_opening(
         &self,
         context: &WriteContext,
         slug: &Slug,
@@ -290,7 +325,7 @@ impl CatalogueService {
         let current = view.client(slug, client_id);
         let new = || Client::new(self.sealing.new_id(), client_id.clone(), self.plane.now());
         let base = current.map_or_else(new, |client| Client::clone(client));
-        let merged = base.merged(&protect_public_client(patch.clone()), view.format());
+        let merged = base.merged(patch, view.format());
         let client = merged.map_err(|errors| self.refused(Reject::Invalid { errors }.into()))?;
         if client.client_type == ClientType::Public {
             return Err(Error::invalid_field(SECRET, "public_client", "a public client has no secret"));

@@ -52,6 +52,7 @@ pub use last_backup::LastBackup;
 pub use members::MemberChange;
 pub use reseal::{OlderBackup, ResealRequest, ResealStep};
 pub use revert::RevertObstacle;
+pub use scopes::ScopeInput;
 pub use tenants::TenantInput;
 pub use token_revocation::{DeletedDocument, TokenCleanup};
 use tokio::sync::Semaphore;

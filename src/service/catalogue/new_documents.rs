@@ -135,7 +135,7 @@ pub(crate) fn has_usual_scopes(client: &Client, entry: &TenantEntry) -> bool {
 }
 
 /// The value that the patch sets, or the default. For a new document `null` is the same as nothing.
-fn or_default<T>(patch: Patch<T>, default: impl FnOnce() -> T) -> Patch<T> {
+pub(super) fn or_default<T>(patch: Patch<T>, default: impl FnOnce() -> T) -> Patch<T> {
     match patch {
         Patch::Set(value) => Patch::Set(value),
         Patch::Keep | Patch::Clear => Patch::Set(default()),

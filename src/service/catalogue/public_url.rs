@@ -47,7 +47,7 @@ impl CatalogueService {
         Ok(url)
     }
 
-    fn base_url(&self, own: Option<&str>) -> Result<BaseUrl> {
+    pub(super) fn base_url(&self, own: Option<&str>) -> Result<BaseUrl> {
         let Some(own) = own else { return Ok(self.defaults.public_url.clone()) };
         BaseUrl::parse(own).map_err(|_| {
             Error::invalid_field(

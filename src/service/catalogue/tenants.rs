@@ -47,32 +47,57 @@ impl CatalogueService {
             Box::pin(check_passkey_domain(&input, current.as_deref(), stores)).await?;
             Box::pin(generate_keys(&mut input, slug, current.as_deref(), self.plane.now())).await?;
         }
-        let changes_methods = current.is_some() && touches_login_methods(&input) && !self.was_done(context);
-        let touches_groups = input.settings.as_set().is_some_and(|settings| !settings.groups.is_keep());
-        if changes_methods || current.is_some() && touches_groups && !self.was_done(context) {
-            Box::pin(self.prepare_tenant_opening(&context.principal.rights, slug, input.clone(), stores))
-                .await?;
-        }
-        if touches_groups {
-            Box::pin(self.prepare_new_groups(slug, &input, stores)).await?;
-        }
+        let changes_methods =
+            current.is_some() && self.prepare_tenant_write(context, slug, &input, stores).await?;
         let (tenant, created, index) = match context.principal.rights {
             AdminRights::Installation => Box::pin(self.write_tenant(context, slug, input)).await?,
             _ => Box::pin(self.write_own_tenant(context, slug, input)).await?,
         };
+        let before = current.as_deref().filter(|_| has_settings);
+        self.finish_tenant_write(context, before, &tenant, changes_methods, stores).await;
+        Ok((tenant, created, index))
+    }
+
+    /// The work in the user database before a tenant that exists is changed. Returns whether its login methods may change.
+    pub(super) async fn prepare_tenant_write(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        input: &TenantInput,
+        stores: &UserStores,
+    ) -> Result<bool> {
+        let changes_methods = touches_login_methods(input) && !self.was_done(context);
+        let touches_groups = input.settings.as_set().is_some_and(|settings| !settings.groups.is_keep());
+        if changes_methods || touches_groups && !self.was_done(context) {
+            Box::pin(self.prepare_tenant_opening(&context.principal.rights, slug, input.clone(), stores))
+                .await?;
+        }
+        if touches_groups {
+            Box::pin(self.prepare_new_groups(slug, input, stores)).await?;
+        }
+        Ok(changes_methods)
+    }
+
+    /// The work in the user database after a write. `before` is the former tenant, if its settings may have changed.
+    pub(super) async fn finish_tenant_write(
+        &self,
+        context: &WriteContext,
+        before: Option<&Tenant>,
+        tenant: &Tenant,
+        changes_methods: bool,
+        stores: &UserStores,
+    ) {
         if tenant.status == TenantStatus::Suspended && !context.was_replayed() {
             // The job repeats it if it fails.
-            wait_for_revocation(revoke_tenant_tokens(stores, &tenant, false, self.plane.now())).await;
-        } else if changes_methods
-            || current.as_ref().is_some_and(|before| self.groups_give_less(before, &tenant))
-        {
-            wait_for_revocation(Box::pin(self.end_closed_sessions(stores, slug))).await;
+            wait_for_revocation(Box::pin(revoke_tenant_tokens(stores, tenant, false, self.plane.now())))
+                .await;
+        } else if changes_methods || before.is_some_and(|before| self.groups_give_less(before, tenant)) {
+            wait_for_revocation(Box::pin(self.end_closed_sessions(stores, &tenant.slug))).await;
         }
-        if let Some(before) = current.filter(|_| has_settings && !context.was_replayed()) {
-            wait_for_revocation(Box::pin(self.drop_roles_of_removed(stores, &before, &tenant))).await;
-            wait_for_revocation(Box::pin(empty_deleted_groups(stores, &before, &tenant))).await;
+        if let Some(before) = before.filter(|_| !context.was_replayed()) {
+            wait_for_revocation(Box::pin(self.drop_roles_of_removed(stores, before, tenant))).await;
+            wait_for_revocation(Box::pin(empty_deleted_groups(stores, before, tenant))).await;
         }
-        Ok((tenant, created, index))
     }
 
     async fn prepare_tenant_opening(
@@ -97,11 +122,21 @@ impl CatalogueService {
     /// # Errors
     /// `forbidden`; `validation_failed`, with the fields.
     pub fn check_tenant(&self, rights: &AdminRights, slug: &Slug, input: TenantInput) -> Result<()> {
+        self.checked_tenant_input(rights, slug, input).map(drop)
+    }
+
+    /// As [`Self::check_tenant`]. Returns the patch that these rights would write.
+    pub(super) fn checked_tenant_input(
+        &self,
+        rights: &AdminRights,
+        slug: &Slug,
+        input: TenantInput,
+    ) -> Result<TenantInput> {
         rights.check_tenant(slug)?;
         let (view, input) = (self.plane.view(), self.completed(slug, input)?);
         match rights {
-            AdminRights::Installation => self.merged_tenant(&view, slug, input).map(drop),
-            _ => self.check_own_tenant(rights, slug, input).map(drop),
+            AdminRights::Installation => self.merged_tenant(&view, slug, input.clone()).map(|_| input),
+            _ => self.check_own_tenant(rights, slug, input).map(|(input, _)| input),
         }
     }
 
@@ -273,7 +308,12 @@ impl CatalogueService {
     }
 
     /// Makes the keys that the tenant will need and does not have.
-    async fn missing_keys(&self, slug: &Slug, wants_path: bool, algs: Option<&[Alg]>) -> Result<Vec<NewKey>> {
+    pub(super) async fn missing_keys(
+        &self,
+        slug: &Slug,
+        wants_path: bool,
+        algs: Option<&[Alg]>,
+    ) -> Result<Vec<NewKey>> {
         let view = self.plane.view();
         let entry = view.tenant(slug);
         let is_path = entry.is_some_and(|entry| entry.tenant.settings.issuer_mode == IssuerMode::Path);
@@ -291,11 +331,11 @@ impl CatalogueService {
     }
 }
 
-fn wants_path(input: &TenantInput) -> bool {
+pub(super) fn wants_path(input: &TenantInput) -> bool {
     input.settings.as_set().and_then(|s| s.issuer_mode.as_set()) == Some(&IssuerMode::Path)
 }
 
-fn wanted_algs(input: &TenantInput) -> Option<Vec<Alg>> {
+pub(super) fn wanted_algs(input: &TenantInput) -> Option<Vec<Alg>> {
     match input.settings.as_set().map(|settings| &settings.signing_algs) {
         Some(Patch::Set(algs)) => Some(algs.clone()),
         Some(Patch::Clear) => Some(vec![Alg::EdDsa]),

@@ -4,10 +4,11 @@
 use std::collections::BTreeSet;
 
 use hellojohn_control::format::APPLICATIONS_FORMAT;
-use hellojohn_control::{Reject, Slug, TenantEntry};
+use hellojohn_control::{Reject, Slug, TenantEntry, Timestamp};
 use hellojohn_domain::event::{EventType, NewEvent};
 use hellojohn_domain::role::{Permission, Role};
 use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
 use serde_json::json;
 
 use super::{PeopleService, find_user, lock_user};
@@ -163,26 +164,37 @@ impl PeopleService {
         change: &NameChanges<Permission>,
     ) -> Result<Vec<Permission>> {
         let entry = self.entry(event.by, tenant)?;
-        if role.is_system() {
-            return Err(Error::bad_input(Code::InvalidParameter, "a reserved role has no permissions"));
-        }
-        change.check(MAX_PERMISSIONS, RESERVED, Permission::is_system)?;
+        check_permissions(role, change)?;
         self.check_known_to_all(std::slice::from_ref(role))?;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let now = self.0.clock.now();
-        let permissions = work.roles().change_role(role, &change.add, &change.remove, now).await?;
-        check_count(permissions.len(), MAX_PERMISSIONS, "permissions")?;
-        work.report(|tenant| {
-            NewEvent::new(
-                tenant,
-                EventType::RoleChanged,
-                None,
-                json!({"role": role, "permissions": permissions}),
-            )
-        });
+        let permissions = write_permissions(&mut work, role, change, self.0.clock.now()).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(permissions)
     }
+}
+
+/// # Errors
+/// `invalid_parameter` for a reserved role; `validation_failed`.
+pub(crate) fn check_permissions(role: &Role, change: &NameChanges<Permission>) -> Result<()> {
+    if role.is_system() {
+        return Err(Error::bad_input(Code::InvalidParameter, "a reserved role has no permissions"));
+    }
+    change.check(MAX_PERMISSIONS, RESERVED, Permission::is_system)
+}
+
+/// Writes a checked change with its event. Returns the role's permissions.
+pub(crate) async fn write_permissions(
+    work: &mut UnitOfWork,
+    role: &Role,
+    change: &NameChanges<Permission>,
+    now: Timestamp,
+) -> Result<Vec<Permission>> {
+    let permissions = work.roles().change_role(role, &change.add, &change.remove, now).await?;
+    check_count(permissions.len(), MAX_PERMISSIONS, "permissions")?;
+    work.report(|tenant| {
+        NewEvent::new(tenant, EventType::RoleChanged, None, json!({"role": role, "permissions": permissions}))
+    });
+    Ok(permissions)
 }
 
 impl<T: Ord> NameChanges<T> {

@@ -1,12 +1,10 @@
 //! The scope catalogue of a tenant.
 
-use std::collections::BTreeMap;
-
 use axum::extract::State;
-use hellojohn_control::documents::{ClaimSource, Scope};
-use hellojohn_control::{ScopeName, ScopesMode, Slug};
+use hellojohn_control::documents::Scope;
+use hellojohn_control::{ScopesMode, Slug};
 use hellojohn_service::WriteContext;
-use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::catalogue::{CatalogueService, ScopeInput};
 use hellojohn_service::user_store::UserStores;
 use serde::{Deserialize, Serialize};
 
@@ -25,34 +23,6 @@ pub(super) struct ScopesBody {
 #[serde(deny_unknown_fields)]
 pub(super) struct PutScopesBody {
     scopes: Vec<ScopeInput>,
-}
-
-/// A scope in which no `claims` differs from an empty list.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ScopeInput {
-    name: ScopeName,
-    #[serde(default)]
-    description: String,
-    #[serde(default, deserialize_with = "list_not_null")]
-    claims: Option<Vec<String>>,
-    #[serde(default)]
-    claim_sources: BTreeMap<String, ClaimSource>,
-}
-
-fn list_not_null<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Vec<String>>, D::Error> {
-    Vec::deserialize(from).map(Some)
-}
-
-impl From<ScopeInput> for Scope {
-    fn from(ScopeInput { name, description, claims, claim_sources }: ScopeInput) -> Self {
-        Self {
-            claims: claims.unwrap_or_else(|| Scope::standard_claims(&name)),
-            name,
-            description,
-            claim_sources,
-        }
-    }
 }
 
 #[derive(Debug, Deserialize)]
