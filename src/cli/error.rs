@@ -23,6 +23,8 @@ pub enum ExitKind {
     Conflict,
     /// Not possible now: no leader, no answer or no connection. Trying again later may help.
     Unavailable,
+    /// The plan has changes.
+    Changes,
 }
 
 impl ExitKind {
@@ -35,6 +37,7 @@ impl ExitKind {
             ExitKind::NotAuthorised => 3,
             ExitKind::Conflict => 4,
             ExitKind::Unavailable => 5,
+            ExitKind::Changes => 6,
         }
     }
 }
@@ -158,8 +161,9 @@ mod tests {
             ExitKind::NotAuthorised,
             ExitKind::Conflict,
             ExitKind::Unavailable,
+            ExitKind::Changes,
         ];
-        assert_eq!(all.map(ExitKind::code), [0, 1, 2, 3, 4, 5]);
+        assert_eq!(all.map(ExitKind::code), [0, 1, 2, 3, 4, 5, 6]);
     }
 
     #[test]

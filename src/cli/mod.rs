@@ -19,6 +19,7 @@ pub mod document;
 pub mod error;
 pub mod events;
 pub mod explain;
+pub mod files;
 pub mod healthcheck;
 pub mod keys;
 pub mod login;
@@ -132,6 +133,9 @@ fn dispatch(command: TopCommand, context: &mut CommandContext<'_>) -> Result<Exi
         TopCommand::Admin(admin) => block_on(admin.run(context)),
         TopCommand::Users(users) => block_on(users.run(context)),
         TopCommand::Events(events) => block_on(events.run(context)),
+        TopCommand::Export(export) => block_on(export.run(context)),
+        TopCommand::Plan(plan) => block_on(plan.run(context)),
+        TopCommand::Apply(apply) => block_on(apply.run(context)),
         TopCommand::Changes(changes) => block_on(changes.run(context)),
         TopCommand::Explain(explain) => block_on(explain.run(context)),
         TopCommand::Login(login) => block_on(login.run(context)),

@@ -17,6 +17,7 @@ use super::config::ConfigCommand;
 use super::dev::Dev;
 use super::events::ListEvents;
 use super::explain::Explain;
+use super::files::{ApplyFiles, ExportFiles, PlanFiles};
 use super::healthcheck::Healthcheck;
 use super::keys::KeysCommand;
 use super::login::{LoginCommand, LogoutCommand};
@@ -48,7 +49,8 @@ static VERSION: LazyLock<String> = LazyLock::new(|| crate::BUILD.to_string());
   hellojohn admin tenants put acme --name Acme
 
 Exit codes:
-  0 done    1 failed    2 usage or configuration    3 not authorised    4 conflict    5 unavailable"
+  0 done    1 failed    2 usage or configuration    3 not authorised    4 conflict    5 unavailable
+  6 the plan has changes"
 )]
 pub struct Cli {
     /// Options of every command.
@@ -103,6 +105,9 @@ pub enum TopCommand {
     /// List, show and revert configuration changes
     #[command(subcommand)]
     Changes(ChangesCommand),
+    Export(ExportFiles),
+    Plan(PlanFiles),
+    Apply(ApplyFiles),
     /// Print a tenant's events, oldest first
     ///
     /// With --output json, each event is one line of JSON. The cursor to go on from is printed to standard error.

@@ -20,6 +20,7 @@ pub mod email;
 pub mod env;
 pub mod error;
 pub mod example;
+mod field_search;
 pub mod files;
 pub mod flags;
 pub mod grpc;

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use hellojohn_control::check_yaml_nesting;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, DeserializeSeed as _};
 use serde_yaml::{Mapping, Value};
 
 use super::error::{ConfigError, ErrorKind};
+use super::field_search::FieldSearch;
 use super::layers::Source;
 use super::setting::{RawValue, Setting};
 use super::{syntax_hint, table};
@@ -41,6 +42,35 @@ pub fn from_str<T: DeserializeOwned>(text: &str) -> Result<T, NotYaml> {
 pub fn to_json(text: &str) -> Result<serde_json::Value, NotYaml> {
     let value = from_str::<Value>(text)?;
     serde_json::to_value(value).map_err(|error| NotYaml(error.to_string()))
+}
+
+/// As [`to_json`], with merge keys (`<<: *anchor`) resolved.
+///
+/// # Errors
+/// [`NotYaml`].
+pub fn to_merged_json(text: &str) -> Result<serde_json::Value, NotYaml> {
+    let (mut value, mut before) = (from_str::<Value>(text)?, Value::Null);
+    // One pass leaves the merge key of a mapping that was merged itself.
+    while text.contains("<<") && value != before {
+        before.clone_from(&value);
+        value.apply_merge().map_err(|error| NotYaml(error.to_string()))?;
+    }
+    serde_json::to_value(value).map_err(|error| NotYaml(error.to_string()))
+}
+
+/// Writes JSON as YAML, with sorted keys.
+///
+/// # Errors
+/// [`NotYaml`].
+pub fn from_json(mut value: serde_json::Value) -> Result<String, NotYaml> {
+    value.sort_all_objects();
+    serde_yaml::to_string(&value).map_err(|error| NotYaml(error.to_string()))
+}
+
+/// The line of a field such as `a.b[2]` in a valid text. A field that is missing has the line of the object that lacks it.
+pub fn line_of(text: &str, field: &str) -> usize {
+    let found = FieldSearch(field).deserialize(serde_yaml::Deserializer::from_str(text));
+    found.err().and_then(|error| error.location()).map_or(1, |place| place.line())
 }
 
 /// The values of a YAML file by setting, and everything that is wrong with the file's shape.

@@ -38,6 +38,7 @@ pub mod sent_code;
 mod stable_names;
 pub mod start_url;
 pub mod stats;
+pub mod tenant_files;
 pub mod typed_code;
 pub mod user;
 pub mod username;

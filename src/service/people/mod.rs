@@ -49,6 +49,7 @@ pub use invite::Invitation;
 pub use links::{AccountLink, LinkId};
 pub use passkeys::{PasskeyId, UserPasskey};
 pub use roles::NameChanges;
+pub(crate) use roles::{check_permissions, write_permissions};
 pub use scim::{ScimCaller, ScimChange, ScimResource};
 pub use search::UserSummary;
 

@@ -1,5 +1,7 @@
 //! Roles of accounts and permissions of roles.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use hellojohn_control::Timestamp;
 use hellojohn_domain::held_roles::HeldRoles;
 use hellojohn_domain::role::{Permission, Role};
@@ -15,6 +17,9 @@ use crate::unit_of_work::UnitOfWork;
 /// The roles of the unit of work's tenant.
 #[derive(Debug)]
 pub struct Roles<'a>(pub(crate) &'a mut UnitOfWork);
+
+/// The permissions of each role.
+pub type RolePermissions = BTreeMap<Role, BTreeSet<Permission>>;
 
 /// What a unit of work remembers about roles.
 #[derive(Debug, Default)]
@@ -42,6 +47,7 @@ const WITHDRAW: &str = "WITH unmapped AS ( \
      DELETE FROM user_roles WHERE tenant = $1 AND user_id = $2 AND role = ANY($3)";
 
 const OF_ROLE: &str = "SELECT permission FROM role_permissions WHERE tenant = $1 AND role = $2 ORDER BY permission COLLATE \"C\"";
+const OF_TENANT: &str = "SELECT role, permission FROM role_permissions WHERE tenant = $1";
 const ALLOW: &str = "INSERT INTO role_permissions (tenant, role, permission, granted_at) \
     SELECT $1, $2, permission, $4 FROM unnest($3::text[]) AS permission ON CONFLICT DO NOTHING";
 const DISALLOW: &str =
@@ -175,6 +181,23 @@ impl Roles<'_> {
         rows.iter()
             .map(|row| Permission::parse(row).map_err(|why| StoreError::internal(NAME, why.to_string())))
             .collect()
+    }
+
+    /// The permissions of all roles that have any.
+    pub async fn all_permissions(&mut self) -> Result<RolePermissions, StoreError> {
+        let rows: Vec<(String, String)> =
+            statement!(self.0, "roles.all_permissions", sqlx::query_as(OF_TENANT), [], fetch_all)?;
+        let mut roles = RolePermissions::new();
+        for (role, permission) in rows {
+            let (Ok(role), Ok(permission)) = (Role::parse(&role), Permission::parse(&permission)) else {
+                return Err(StoreError::internal(
+                    "roles.all_permissions",
+                    format!("a row of the role {role:?} is not valid"),
+                ));
+            };
+            roles.entry(role).or_default().insert(permission);
+        }
+        Ok(roles)
     }
 
     /// Adds and removes permissions of a role and returns the result.

@@ -34,6 +34,9 @@ const ALLOWED: &str = "
     A POST /v1/admin/tenants/{slug}/clients/{client_id}/revoke
     AR GET /v1/admin/tenants/{slug}/scopes
     A PUT /v1/admin/tenants/{slug}/scopes
+    AR GET /v1/admin/tenants/{slug}/export
+    A POST /v1/admin/plan
+    A POST /v1/admin/tenants/{slug}/apply
     AR GET /v1/admin/tenants/{slug}/sources/{name}
     A POST /v1/admin/tenants/{slug}/user-store/logos
     ASR GET /v1/admin/tenants/{slug}/groups
@@ -131,6 +134,8 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
         }
         "/v1/admin/consents/revoke" => json!({"tenant_id": tenant, "user_id": user, "client_id": "web"}),
         "/v1/admin/tenants/{slug}/scopes" => json!({"scopes": []}),
+        "/v1/admin/plan" => json!({"tenants": {tenant: {}}}),
+        "/v1/admin/tenants/{slug}/apply" => json!({"files": {}, "version": "outdated"}),
         _ => json!({}),
     };
     let body = if route.verb.mutates() { body.to_string() } else { String::new() };

@@ -19,6 +19,7 @@ mod group_members;
 mod handover;
 mod idempotency;
 mod issuer;
+mod killed_apply;
 mod killed_commands;
 mod leadership;
 mod linearizable;

@@ -12,6 +12,7 @@ mod cluster;
 pub mod consents;
 mod events;
 mod explain;
+mod files;
 pub(crate) mod groups;
 mod import_line;
 mod import_users;
@@ -77,6 +78,10 @@ pub fn surface() -> Surface<AppState> {
         .route(Post, REVOKE, User, MANAGE, clients::revoke)
         .route(Get, SCOPES, Control, READ, scopes::get)
         .route(Put, SCOPES, Control, MANAGE, scopes::put)
+        .route(Get, "/v1/admin/tenants/{slug}/export", Control, READ, files::export)
+        // A plan tells whether a secret is the stored one, so it is not for auditors.
+        .route(Post, "/v1/admin/plan", User, MANAGE, files::plan)
+        .route(Post, "/v1/admin/tenants/{slug}/apply", Control, MANAGE, files::apply)
         .route(Get, "/v1/admin/tenants/{slug}/sources/{name}", User, READ, sources::get)
         .route(Get, KEYS, Control, READ, keys::list_tenant)
         .route(Post, ROTATE, Control, MANAGE, keys::rotate_tenant)

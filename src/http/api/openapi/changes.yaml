@@ -107,7 +107,7 @@ components:
         at: {$ref: '#/components/schemas/Time'}
         tenant_id: {$ref: '#/components/schemas/EventTenant'}
         action: {type: string, maxLength: 64, example: client.put}
-        target: {type: [string, 'null'], maxLength: 512, description: 'The client, key or node.'}
+        target: {type: [string, 'null'], maxLength: 512, description: 'The client, key or node, or the message of `tenant.apply`.'}
         actor: {type: string, maxLength: 512, description: '`tenant/subject`, or `system`.'}
         ip: {type: [string, 'null'], maxLength: 64}
         request_id: {type: string, maxLength: 256}
@@ -115,6 +115,7 @@ components:
           type: [string, 'null']
           description: >-
             `created`, `changed` or `deleted`. `null` if no fields were recorded. That applies to keys, to the cluster, to
+            `tenant.apply`, whose writes are changes of their own, to
             changes before format 5 and to changes above 128 KiB. It also applies while 32 MiB of differences waited for
             PostgreSQL.
         members:

@@ -27,6 +27,7 @@ const AREAS: &[(&str, &str)] = &[
     ("pictures.yaml", include_str!("pictures.yaml")),
     ("clients.yaml", include_str!("clients.yaml")),
     ("scopes.yaml", include_str!("scopes.yaml")),
+    ("files.yaml", include_str!("files.yaml")),
     ("keys.yaml", include_str!("keys.yaml")),
     ("cluster.yaml", include_str!("cluster.yaml")),
     ("users.yaml", include_str!("users.yaml")),

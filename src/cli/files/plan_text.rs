@@ -1,0 +1,49 @@
+//! Plans as text.
+
+use hellojohn_control::audit::{ChangedMember, DocumentFate};
+use hellojohn_domain::tenant_files::TenantPlan;
+use serde_json::Value;
+
+use crate::cli::terminal::printable;
+
+/// `verb` says in the last line what happens to the tenants.
+pub(super) fn plan_text(plans: &[TenantPlan], verb: &str) -> String {
+    let mut lines = Vec::new();
+    for plan in plans {
+        let slug = &plan.tenant_id;
+        for change in &plan.changes {
+            let (sign, fields) = match change.fate {
+                DocumentFate::Created => ('+', change.fields.as_slice()),
+                DocumentFate::Changed => ('~', change.fields.as_slice()),
+                DocumentFate::Deleted => ('-', &[][..]),
+            };
+            lines.push(format!("{sign} {slug}/{}", change.document));
+            for field in fields {
+                lines.push(format!("    {}: {}", field.path.join("."), difference(field, change.fate)));
+            }
+        }
+        lines.extend(
+            plan.kept.iter().map(|name| format!("? {slug}: {name} is in no file; --prune deletes it")),
+        );
+    }
+    lines.push(match plans.iter().filter(|plan| !plan.changes.is_empty()).count() {
+        0 => "Nothing to do.".to_owned(),
+        count => format!("Tenants {verb}: {count} of {}.", plans.len()),
+    });
+    lines.iter().map(|line| printable(line) + "\n").collect()
+}
+
+fn difference(field: &ChangedMember, fate: DocumentFate) -> String {
+    match (&field.before, &field.after) {
+        (_, Value::Null) => "removed".to_owned(),
+        (_, Value::String(_)) if field.secret => "changed".to_owned(),
+        (before, after) if before.is_null() || fate == DocumentFate::Created => after.to_string(),
+        (Value::Array(before), Value::Array(after)) => {
+            let gone = before.iter().filter(|item| !after.contains(item)).map(|item| format!("- {item}"));
+            let new = after.iter().filter(|item| !before.contains(item)).map(|item| format!("+ {item}"));
+            let items: Vec<String> = gone.chain(new).collect();
+            if items.is_empty() { format!("reordered to {}", field.after) } else { items.join(", ") }
+        }
+        (before, after) => format!("{before} -> {after}"),
+    }
+}

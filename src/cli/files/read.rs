@@ -1,0 +1,201 @@
+//! Reads the directories of tenants, and finds the file and line of a problem.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use hellojohn_config::text_file::{self, MIB};
+use hellojohn_config::yaml;
+use hellojohn_control::Slug;
+use hellojohn_domain::tenant_files::{
+    CLIENT_FILE, CLIENTS_DIRECTORY, DocumentProblem, FileField, ROLES_DOCUMENT, SCOPES_DOCUMENT,
+    TENANT_DOCUMENT, TENANT_FILE, TenantFiles, client_document,
+};
+use hellojohn_service::Payload;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
+
+use super::{ScopesFile, secrets};
+use crate::cli::context::Variables;
+use crate::cli::error::CommandError;
+
+const MAX_BYTES: usize = 4 * MIB;
+
+/// A tenant's directory, with its secrets resolved.
+#[derive(Default)]
+pub(super) struct TenantDirectory {
+    pub(super) files: TenantFiles,
+    pub(super) problems: Vec<DocumentProblem>,
+    path: PathBuf,
+    /// The file of each document, with its text if that is YAML.
+    sources: BTreeMap<String, (PathBuf, Option<String>)>,
+}
+
+pub(super) fn read_tenants(
+    root: &Path,
+    only: Option<&Slug>,
+    variables: &Variables,
+) -> Result<BTreeMap<Slug, TenantDirectory>, CommandError> {
+    let paths = match only {
+        Some(slug) => vec![root.join(slug.as_str())],
+        None => visible_entries(root)?,
+    };
+    let mut tenants = BTreeMap::new();
+    for path in paths {
+        let documents = documents_in(&path)?;
+        if !documents.iter().any(|(document, _)| document == TENANT_DOCUMENT) {
+            continue;
+        }
+        let slug = Slug::parse(&path.file_name().unwrap_or_default().to_string_lossy()).map_err(|why| {
+            CommandError::usage(format!("{} must be named after its tenant", path.display()))
+                .because(why.to_string())
+        })?;
+        let mut tenant = TenantDirectory { path, ..TenantDirectory::default() };
+        for (document, file) in documents {
+            tenant.add_file(&document, file, root, variables);
+        }
+        tenants.insert(slug, tenant);
+    }
+    if tenants.is_empty() {
+        let expected = root.join(only.map_or("SLUG", Slug::as_str)).join("tenant.yaml");
+        return Err(CommandError::usage(format!("there is no {}", expected.display()))
+            .remedy("name the directory above those of the tenants; 'hellojohn export DIR' writes one"));
+    }
+    Ok(tenants)
+}
+
+/// The YAML files of a tenant, each with the name of its document.
+pub(super) fn documents_in(directory: &Path) -> Result<Vec<(String, PathBuf)>, CommandError> {
+    let mut found = Vec::new();
+    for (directory, of_clients) in [(directory.to_owned(), false), (directory.join(CLIENTS_DIRECTORY), true)]
+    {
+        if !directory.is_dir() {
+            continue;
+        }
+        for file in visible_entries(&directory)? {
+            if file
+                .extension()
+                .is_some_and(|end| end.eq_ignore_ascii_case("yaml") || end.eq_ignore_ascii_case("yml"))
+            {
+                let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+                found.push((if of_clients { client_document(&name) } else { name }, file));
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Git, editors and Kubernetes keep their own entries under names that begin with a dot.
+fn visible_entries(directory: &Path) -> Result<Vec<PathBuf>, CommandError> {
+    let unreadable = |why: std::io::Error| {
+        CommandError::usage(format!("cannot read {}", directory.display())).because(why.to_string())
+    };
+    let mut paths = Vec::new();
+    for entry in std::fs::read_dir(directory).map_err(unreadable)? {
+        let entry = entry.map_err(unreadable)?;
+        if !entry.file_name().to_string_lossy().starts_with('.') {
+            paths.push(entry.path());
+        }
+    }
+    paths.sort();
+    Ok(paths)
+}
+
+fn read_yaml(file: &Path) -> Result<(String, Map<String, Value>), String> {
+    let text = text_file::read(file, MAX_BYTES).map_err(|why| why.to_string())?;
+    match yaml::to_merged_json(&text).map_err(|why| why.to_string())? {
+        Value::Object(fields) => Ok((text, fields)),
+        Value::Null => Ok((text, Map::new())),
+        _ => {
+            Err("must have lines of the form 'field: value', with a normal space after the colon".to_owned())
+        }
+    }
+}
+
+impl TenantDirectory {
+    fn add_file(&mut self, document: &str, file: PathBuf, root: &Path, variables: &Variables) {
+        let read = match self.sources.get(document) {
+            Some((other, _)) => Err(format!("{} is the same document; remove one of them", other.display())),
+            None => read_yaml(&file),
+        };
+        let (text, fields) = read.map_err(|why| self.refuse(document, "", &why)).ok().unzip();
+        self.sources.insert(document.to_owned(), (file, text));
+        let Some(mut fields) = fields else { return };
+        match (document, document.split_once('/')) {
+            (_, Some((_, name))) => {
+                self.resolve_secrets(document, &CLIENT_FILE, &mut fields, root, variables);
+                self.files.clients.insert(name.to_owned(), fields);
+            }
+            (TENANT_DOCUMENT, None) => {
+                self.resolve_secrets(document, &TENANT_FILE, &mut fields, root, variables);
+                self.files.tenant = fields;
+            }
+            (SCOPES_DOCUMENT, None) => {
+                let ScopesFile { scopes, without } = self.parse::<ScopesFile>(document, fields);
+                (self.files.scopes, self.files.without_scopes) = (scopes, without);
+            }
+            (ROLES_DOCUMENT, None) => self.files.roles = self.parse(document, fields),
+            _ => self.refuse(
+                document,
+                "",
+                "a tenant has only tenant.yaml, scopes.yaml, roles.yaml and clients/ID.yaml",
+            ),
+        }
+    }
+
+    fn resolve_secrets(
+        &mut self,
+        document: &str,
+        declared: &FileField,
+        fields: &mut Map<String, Value>,
+        root: &Path,
+        variables: &Variables,
+    ) {
+        declared.retain_values(fields, &[], &mut |path, field, value| {
+            if field.is_some_and(FileField::is_secret) {
+                match secrets::resolve(value, root, variables) {
+                    Ok(secret) => *value = secret,
+                    Err(why) => {
+                        self.refuse(document, &path.join("."), &why);
+                        return false;
+                    }
+                }
+            }
+            true
+        });
+    }
+
+    fn parse<T: DeserializeOwned + Default>(&mut self, document: &str, fields: Map<String, Value>) -> T {
+        hellojohn_service::json::from_value(Value::Object(fields)).unwrap_or_else(|error| {
+            match error.payload() {
+                Payload::Fields(all) => {
+                    all.iter().for_each(|one| self.refuse(document, &one.field, &one.message));
+                }
+                _ => self.refuse(document, "", error.public_text()),
+            }
+            T::default()
+        })
+    }
+
+    fn refuse(&mut self, document: &str, field: &str, why: &str) {
+        self.problems.push(DocumentProblem::new(document, field, "invalid_value", why));
+    }
+
+    /// Adds what a node has found. It has taken a file that cannot be read for an empty one.
+    pub(super) fn add_problem(&mut self, problem: DocumentProblem) {
+        if !matches!(self.sources.get(&problem.document), Some((_, None))) {
+            problem.add_to(&mut self.problems);
+        }
+    }
+
+    /// `file:line: field: message`.
+    pub(super) fn describe(&self, problem: &DocumentProblem) -> String {
+        let DocumentProblem { document, field, message, .. } = problem;
+        match self.sources.get(document) {
+            Some((file, Some(text))) if !field.is_empty() => {
+                format!("{}:{}: {field}: {message}", file.display(), yaml::line_of(text, field))
+            }
+            Some((file, _)) => format!("{}: {message}", file.display()),
+            None => format!("{}.yaml: {message}", self.path.join(document).display()),
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! A tenant's configuration as files, and the plan that applies them. The command line and the API share these types.
+
+mod fields;
+mod removals;
+mod schema;
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+pub use fields::{CLIENT_FILE, CLIENT_SECRET, FileField, TENANT_FILE};
+use hellojohn_control::Slug;
+use hellojohn_control::audit::{ChangedMember, DocumentFate};
+pub use removals::FieldRemovals;
+pub use schema::file_schemas;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+/// Most tenants in one request for plans.
+pub const PLANS_PER_REQUEST: usize = 50;
+
+// A document's name is the path of its file in the tenant's directory, without the extension.
+pub const TENANT_DOCUMENT: &str = "tenant";
+pub const SCOPES_DOCUMENT: &str = "scopes";
+pub const ROLES_DOCUMENT: &str = "roles";
+pub const CLIENTS_DIRECTORY: &str = "clients";
+
+pub fn client_document(client_id: &str) -> String {
+    format!("{CLIENTS_DIRECTORY}/{client_id}")
+}
+
+/// The content of a tenant's files. In the API a secret is its text, `true` for the stored one, or `false` for none.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct TenantFiles {
+    pub tenant: Map<String, Value>,
+    /// The scopes that a new tenant lacks, or that differ.
+    pub scopes: Vec<Value>,
+    /// The scopes of a new tenant that this one lacks.
+    pub without_scopes: Vec<String>,
+    pub clients: BTreeMap<String, Map<String, Value>>,
+    /// The permissions of each role.
+    pub roles: BTreeMap<String, Vec<String>>,
+}
+
+/// They can hold secrets.
+impl fmt::Debug for TenantFiles {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("TenantFiles").finish_non_exhaustive()
+    }
+}
+
+/// What an apply would do to a tenant. It has no secret.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TenantPlan {
+    pub tenant_id: Slug,
+    /// Names the state that the plan was made for.
+    pub version: String,
+    pub managed_by_files: bool,
+    pub changes: Vec<PlannedChange>,
+    /// What the files lack, and only pruning deletes.
+    pub kept: Vec<String>,
+    /// A plan with a problem cannot be applied.
+    pub problems: Vec<DocumentProblem>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlannedChange {
+    pub document: String,
+    pub fate: DocumentFate,
+    pub fields: Vec<ChangedMember>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DocumentProblem {
+    pub document: String,
+    /// Empty for the document as a whole.
+    pub field: String,
+    pub code: String,
+    pub message: String,
+}
+
+impl DocumentProblem {
+    pub fn new(document: &str, field: &str, code: &str, message: &str) -> Self {
+        let [document, field, code, message] = [document, field, code, message].map(str::to_owned);
+        Self { document, field, code, message }
+    }
+
+    /// A refused field is left out so that the rest can be checked. It must not be reported again as missing.
+    pub fn add_to(self, problems: &mut Vec<Self>) {
+        let is_same = |known: &Self| known.field == self.field && known.document == self.document;
+        if self.code != "required" || !problems.iter().any(is_same) {
+            problems.push(self);
+        }
+    }
+}

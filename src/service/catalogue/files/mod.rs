@@ -1,0 +1,15 @@
+//! Export, plan and apply a tenant's configuration files.
+//!
+//! A draft turns the files into ordinary writes. It checks each as a single write is checked, and rehearses it on a copy of
+//! the state. A plan shows the result. An apply proposes the writes as one command.
+
+mod apply;
+mod clients;
+mod draft;
+mod export;
+mod patch;
+mod permissions;
+mod scopes;
+mod tenant;
+
+pub use apply::ApplyRequest;
