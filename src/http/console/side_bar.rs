@@ -25,6 +25,9 @@ const SECTIONS: &[(&str, AdminTask, &[&str])] = &[
     ("settings", AdminTask::Read, &["", "/domain"]),
 ];
 
+/// The sections that edit nothing of a tenant's configuration files.
+const WITHOUT_FILES: [&str; 3] = ["overview", "users", "keys"];
+
 #[derive(Debug, Default, Serialize)]
 pub(super) struct SideBar {
     /// The tenant of the page, or else that of the visitor's account.
@@ -32,6 +35,8 @@ pub(super) struct SideBar {
     tenants: Vec<TenantLabel>,
     tenant_links: Vec<SideLink>,
     installation_links: Vec<SideLink>,
+    /// Whether the next `hellojohn apply` would undo what this page edits.
+    warns_of_files: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -90,6 +95,9 @@ impl SideBar {
                 is_current: pages.iter().any(is_open),
             });
         }
+        bar.warns_of_files = entry.tenant.settings.managed_by_files
+            && rights.may(AdminTask::Manage)
+            && bar.tenant_links.iter().any(|link| link.is_current && !WITHOUT_FILES.contains(&link.name));
         if rights.may(AdminTask::Read) {
             let query = format!("?tenant_id={}", entry.tenant.slug);
             bar.tenant_links.extend([link("audit", &query), link("changes", &query)]);

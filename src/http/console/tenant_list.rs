@@ -28,6 +28,8 @@ pub(super) struct TenantRow {
     applications: usize,
     #[serde(skip_deserializing)]
     groups: usize,
+    #[serde(skip_deserializing)]
+    managed_by_files: bool,
 }
 
 #[derive(Serialize)]
@@ -55,6 +57,7 @@ pub(super) async fn find_tenants(visit: &Visit, limit: usize) -> Result<PageOf<T
         if let Some(entry) = view.tenant(&row.slug) {
             row.applications = entry.clients.len();
             row.groups = entry.tenant.settings.groups.len();
+            row.managed_by_files = entry.tenant.settings.managed_by_files;
         }
     }
     Ok(page)

@@ -12,6 +12,7 @@ mod forms;
 mod groups;
 mod import;
 mod key_import;
+mod managed_by_files;
 mod overview;
 mod own_pages;
 mod pictures;
