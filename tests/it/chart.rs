@@ -163,6 +163,23 @@ async fn every_command_gets_the_secret_files_and_only_nodes_get_sidecars() {
 }
 
 #[tokio::test]
+async fn a_job_applies_the_files_of_a_config_map() {
+    let Some(helm) = Helm::find().await else { return };
+    let values =
+        json!({"apply": {"files": {"acme/tenant.yaml": "name: Acme\n"}, "prune": true, "message": "$(KEY)"}});
+    let objects = helm.render(&values).unwrap();
+    let pod = &objects["Job/hellojohn-apply"]["spec"]["template"]["spec"];
+    let (container, item) = (&pod["containers"][0], &pod["volumes"][1]["configMap"]["items"][0]);
+    assert_eq!(item["path"], "acme/tenant.yaml");
+    assert_eq!(objects["ConfigMap/hellojohn-apply"]["data"][text(&item["key"])], "name: Acme\n");
+    let directory = &container["volumeMounts"][1]["mountPath"];
+    assert_eq!(
+        container["args"],
+        json!(["apply", directory, "--mint-token", "--message=$$(KEY)", "--prune"])
+    );
+}
+
+#[tokio::test]
 async fn the_console_has_an_ingress_and_the_policy_opens_only_what_is_listed() {
     let Some(helm) = Helm::find().await else { return };
     let peers = json!([{"podSelector": {"matchLabels": {"app": "ingress"}}}]);

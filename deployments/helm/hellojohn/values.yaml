@@ -35,6 +35,17 @@ seed:
   # A volume with the file seed.yaml, such as {configMap: {name: tenants}} or {secret: {secretName: tenants}}.
   volume: {}
 
+# Each installation and upgrade runs `hellojohn apply` with these files.
+apply:
+  # The texts by path, such as {acme/tenant.yaml: "name: Acme"}. The chart puts them into a ConfigMap.
+  files: {}
+  # Or a volume, such as {configMap: {name: tenants, items: [{key: acme, path: acme/tenant.yaml}]}}.
+  volume: {}
+  # Deletes what these tenants have and their files lack.
+  prune: false
+  # For the list of changes, such as the commit. The release's revision unless set.
+  message: ""
+
 # The certificate with which the nodes talk to each other. Set one of the two, unless `trial` is on. Anybody with a
 # certificate of that CA for that name can join the cluster, so give hellojohn a CA of its own. A renewed certificate
 # needs no restart.
@@ -160,7 +171,7 @@ tolerations: []
 priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
-# The pods of the backup and seed Jobs get these in place of podAnnotations.
+# The pods of the backup, seed and apply Jobs get these in place of podAnnotations.
 jobPodAnnotations: {}
 
 podSecurityContext:

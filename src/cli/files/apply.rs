@@ -1,6 +1,7 @@
 //! `hellojohn apply`.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::Args;
 use hellojohn_config::text_file::MIB;
@@ -12,11 +13,14 @@ use serde_json::json;
 use super::plan::plan_directory;
 use super::plan_text::plan_text;
 use super::{FileSelection, call_patiently};
+use crate::cli::admin::mint;
 use crate::cli::api::ApiClient;
 use crate::cli::connection::ApiConnection;
 use crate::cli::context::CommandContext;
 use crate::cli::document;
 use crate::cli::error::{CommandError, ExitKind};
+
+const TOKEN_LIFE: Duration = Duration::from_secs(10 * 60);
 
 /// Create and change tenants from a directory of YAML files
 ///
@@ -38,6 +42,9 @@ pub struct ApplyFiles {
     /// Output of 'plan --output json'. Nothing is applied if that plan is outdated
     #[arg(long, value_name = "JSON")]
     plan: Option<PathBuf>,
+    /// Sign a break-glass token as 'admin mint-token' does. This needs a node's configuration and disk
+    #[arg(long, conflicts_with = "bearer")]
+    mint_token: bool,
     #[command(flatten)]
     connection: ApiConnection,
 }
@@ -56,7 +63,13 @@ struct ApplyChoices<'a> {
 
 impl ApplyFiles {
     pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let api = self.connection.authorised(context).await?;
+        let mut connection = self.connection.clone();
+        if self.mint_token {
+            let config = context.config()?.config;
+            connection.bearer =
+                Some(mint(&config, "apply", TOKEN_LIFE, context.clock.as_ref(), context.rng.as_ref())?);
+        }
+        let api = connection.authorised(context).await?;
         let (plans, files) = plan_directory(context, &api, &self.selection, self.prune).await?;
         if let Some(saved) = &self.plan {
             check_saved_plans(&context.directory.join(saved), &plans)?;

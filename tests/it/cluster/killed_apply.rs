@@ -75,4 +75,11 @@ async fn a_killed_leader_leaves_no_tenant_half_applied_and_another_run_finishes(
     }
     run_until(0, "apply", files.path(), &cluster, &token).await;
     run_until(0, "plan", files.path(), &cluster, &token).await;
+
+    // As the chart's Job runs it: with a node's settings, and without a token.
+    let node = cluster.leader().await;
+    let (directory, url) = (files.path().display().to_string(), cluster.url(node));
+    let output = run(&["apply", &directory, "--env", "--mint-token", "--url", &url], &cluster.env(node));
+    // 5 is an election.
+    assert!(matches!(output.status.code(), Some(0 | 5)), "{output:?}");
 }

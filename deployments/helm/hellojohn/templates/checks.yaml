@@ -37,6 +37,9 @@
 {{- if ne (empty (.Values.firstAdministrator).email) (empty (.Values.firstAdministrator).passwordSecret) -}}
   {{- fail "firstAdministrator needs both email and passwordSecret; name a Secret with the key password" -}}
 {{- end -}}
+{{- if and (.Values.apply).files (.Values.apply).volume -}}
+  {{- fail "apply has files and volume; set one of them" -}}
+{{- end -}}
 {{- $location := or (.Values.backup).existingClaim .Values.settings.BACKUP_LOCATION -}}
 {{- if and (.Values.backup).schedule (not $location) -}}
   {{- fail "backup.schedule needs a place for the archives; set backup.existingClaim, or a bucket in settings.BACKUP_LOCATION" -}}

@@ -24,6 +24,31 @@ data:
         users:
           - {email: {{ quote $administrator.email }}, email_verified: true, sys_admin: true}
 {{- end }}
+{{- $apply := .Values.apply | default dict }}
+{{- if or $apply.files $apply.volume }}
+  {{- $items := list }}
+  {{- with $apply.files }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-apply
+  labels: {{- include "hellojohn.labels" $ | nindent 4 }}
+data:
+  {{- range $path, $text := . }}
+  {{- /* A key cannot have a slash. */}}
+  {{- $key := printf "file-%s" (sha256sum $path | trunc 16) }}
+  {{- $items = append $items (dict "key" $key "path" $path) }}
+  {{ $key }}: {{ quote $text }}
+  {{- end }}
+  {{- end }}
+  {{- $volume := $apply.volume | default (dict "configMap" (dict "name" (printf "%s-apply" $name) "items" $items)) }}
+  {{- /* Kubernetes expands $(NAME), which would put a secret into the list of changes. */}}
+  {{- $message := $apply.message | default (printf "Helm revision %d" .Release.Revision) | replace "$" "$$" }}
+  {{- $args := list "apply" "/run/hellojohn-seed" "--mint-token" (printf "--message=%s" $message) }}
+  {{- if $apply.prune }}{{ $args = append $args "--prune" }}{{ end }}
+  {{- $jobs = append $jobs (dict "name" "apply" "hook" "post-install,post-upgrade" "volume" $volume "args" $args) }}
+{{- end }}
 {{- if not (.Values.restore).enabled }}
 {{- range $weight, $job := $jobs }}
 ---
@@ -53,7 +78,7 @@ spec:
       containers:
         - name: seed
           image: {{ include "hellojohn.image" $ }}
-          args: [seed, /run/hellojohn-seed/seed.yaml]
+          args: {{ $job.args | default (list "seed" "/run/hellojohn-seed/seed.yaml") | toJson }}
           {{- include "hellojohn.container" $ | nindent 10 }}
           env:
             {{- include "hellojohn.jobEnv" $ | nindent 12 }}
