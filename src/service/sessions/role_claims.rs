@@ -68,7 +68,6 @@ impl Sessions {
     }
 
     fn needs_roles(&self, entry: &TenantEntry, rights: &RightsClaims<'_>) -> bool {
-        let sources = [ClaimSource::Roles, ClaimSource::Groups, ClaimSource::Permissions];
-        self.0.tokens.has_administrators(entry) || sources.iter().any(|source| rights.need(source))
+        self.0.tokens.has_administrators(entry) || rights.need_roles()
     }
 }

@@ -4,6 +4,7 @@
 //! is only for tenants that may administer.
 
 mod id_token;
+mod keycloak_claims;
 mod logout_token;
 pub mod paseto;
 pub(super) mod person_claims;

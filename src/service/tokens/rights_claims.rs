@@ -8,6 +8,7 @@ use hellojohn_domain::user::User;
 use serde_json::{Map, Value, json};
 
 use super::RoleClaims;
+use super::keycloak_claims::keycloak_claim;
 
 /// The scope and the claim with a person's roles.
 const ROLES: &str = "roles";
@@ -55,11 +56,13 @@ impl<'a> RightsClaims<'a> {
 
     /// The claims with roles or groups that did not fit into this access token, if there are any.
     pub(crate) fn left_out_of(mut self, in_access_token: &Map<String, Value>) -> Option<Self> {
-        self.claims.retain(|name, claim| {
-            matches!(claim.source, ClaimSource::Roles | ClaimSource::Groups)
-                && !in_access_token.contains_key(*name)
-        });
+        self.claims.retain(|name, claim| claim.source.names_roles() && !in_access_token.contains_key(*name));
         (!self.claims.is_empty()).then_some(self)
+    }
+
+    /// Whether a claim depends on the user's roles.
+    pub(crate) fn need_roles(&self) -> bool {
+        self.claims.values().any(|claim| claim.source.names_roles()) || self.need(&ClaimSource::Permissions)
     }
 
     /// Whether a claim is made of this.
@@ -88,6 +91,9 @@ impl<'a> RightsClaims<'a> {
             ClaimSource::Groups => Some(json!(rights.groups)),
             ClaimSource::Permissions => rights.permissions.as_ref().map(|permissions| json!(permissions)),
             ClaimSource::Custom(name) => attribute(user, name),
+            ClaimSource::Keycloak(claim) => {
+                Some(keycloak_claim(*claim, &rights.roles, &self.client.client_id))
+            }
         };
         self.claims
             .iter()

@@ -25,6 +25,47 @@ pub enum ClaimSource {
     Permissions,
     /// The attribute of this name.
     Custom(String),
+    /// Roles or groups in a shape that applications know from Keycloak.
+    Keycloak(KeycloakClaim),
+}
+
+/// The shapes of Keycloak's claims.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum KeycloakClaim {
+    /// An object with the realm roles.
+    RealmAccess,
+    /// An object with the roles of each client.
+    ResourceAccess,
+    /// The realm roles as a list.
+    RealmRoles,
+    /// The roles of the token's client as a list.
+    ClientRoles,
+    /// The full paths of the groups.
+    GroupPaths,
+    /// The last part of each path.
+    GroupNames,
+}
+
+impl KeycloakClaim {
+    const ALL: [Self; 6] = [
+        Self::RealmAccess,
+        Self::ResourceAccess,
+        Self::RealmRoles,
+        Self::ClientRoles,
+        Self::GroupPaths,
+        Self::GroupNames,
+    ];
+
+    const fn source_name(self) -> &'static str {
+        match self {
+            Self::RealmAccess => "keycloak.realm_access",
+            Self::ResourceAccess => "keycloak.resource_access",
+            Self::RealmRoles => "keycloak.realm_roles",
+            Self::ClientRoles => "keycloak.client_roles",
+            Self::GroupPaths => "keycloak.group_paths",
+            Self::GroupNames => "keycloak.group_names",
+        }
+    }
 }
 
 /// A text names no source of a claim.
@@ -103,6 +144,11 @@ const STANDARD_CLAIMS: [&str; 19] = [
 const OWN_CLAIMS: &str = "urn:hellojohn:";
 
 impl ClaimSource {
+    /// Whether the claim is made of the names of roles or groups.
+    pub fn names_roles(&self) -> bool {
+        matches!(self, Self::Roles | Self::Groups | Self::Keycloak(_))
+    }
+
     /// Parses the name of a source.
     ///
     /// # Errors
@@ -113,6 +159,10 @@ impl ClaimSource {
             GROUPS => Ok(Self::Groups),
             PERMISSIONS => Ok(Self::Permissions),
             _ => {
+                if let Some(claim) = KeycloakClaim::ALL.into_iter().find(|claim| claim.source_name() == text)
+                {
+                    return Ok(Self::Keycloak(claim));
+                }
                 let name = text.strip_prefix(CUSTOM).ok_or(UnknownClaimSource)?;
                 let is_name = !name.is_empty()
                     && name.chars().count() <= limits::TEXT
@@ -137,6 +187,7 @@ impl From<ClaimSource> for String {
             ClaimSource::Groups => GROUPS.to_owned(),
             ClaimSource::Permissions => PERMISSIONS.to_owned(),
             ClaimSource::Custom(name) => format!("{CUSTOM}{name}"),
+            ClaimSource::Keycloak(claim) => claim.source_name().to_owned(),
         }
     }
 }
@@ -146,13 +197,14 @@ impl MemberValue for ClaimSource {
     replaced_as_a_whole!();
 
     fn patch_format(source: &Self) -> u16 {
-        if *source == Self::Groups { ACCESS_FORMAT } else { APPLICATIONS_FORMAT }
+        if matches!(source, Self::Groups | Self::Keycloak(_)) { ACCESS_FORMAT } else { APPLICATIONS_FORMAT }
     }
 
     fn check(&self, (): (), _: &str, _: &mut DocumentErrors) {}
 
     fn schema((): (), _: SchemaSide, _: &mut Schemas) -> Value {
-        json!({"type": "string", "pattern": r"^(roles|groups|permissions|custom\..+)$", "example": "roles"})
+        let pattern = r"^(roles|groups|permissions|keycloak\.(realm_access|resource_access|realm_roles|client_roles|group_paths|group_names)|custom\..+)$";
+        json!({"type": "string", "pattern": pattern, "example": "roles"})
     }
 }
 
@@ -172,10 +224,15 @@ pub(super) fn check_claims(
         // Some parsers of JSON ignore case.
         let lower = claim.to_ascii_lowercase();
         let is_reserved = |reserved: &[&str]| reserved.contains(&lower.as_str());
+        // An attribute can be any JSON.
+        let may_be_no_list = matches!(
+            source,
+            ClaimSource::Custom(_)
+                | ClaimSource::Keycloak(KeycloakClaim::RealmAccess | KeycloakClaim::ResourceAccess)
+        );
         if is_reserved(&PROTOCOL_CLAIMS) || is_reserved(&STANDARD_CLAIMS) || lower.starts_with(OWN_CLAIMS) {
             errors.add(field, "reserved_claim", "has a fixed meaning; choose another claim");
-        } else if [ROLES, PERMISSIONS].contains(&lower.as_str()) && matches!(source, ClaimSource::Custom(_)) {
-            // An attribute can be any JSON.
+        } else if [ROLES, PERMISSIONS].contains(&lower.as_str()) && may_be_no_list {
             errors.add(field, "reserved_claim", "is a list of names; it can tell only roles or permissions");
         }
     }
@@ -223,6 +280,14 @@ mod tests {
         assert_eq!(ClaimSource::parse("custom.a b"), Ok(ClaimSource::Custom("a b".to_owned())));
         for bad in ["", "Roles", "custom", "custom.", "email", "custom.a\nb"] {
             assert_eq!(ClaimSource::parse(bad), Err(UnknownClaimSource), "{bad:?}");
+        }
+    }
+
+    #[test]
+    fn keycloaks_shapes_need_the_format_that_knows_them() {
+        for source in KeycloakClaim::ALL.map(ClaimSource::Keycloak) {
+            assert_eq!(ClaimSource::patch_format(&source), ACCESS_FORMAT);
+            assert_eq!(ClaimSource::parse(&String::from(source.clone())), Ok(source));
         }
     }
 

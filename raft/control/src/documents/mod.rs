@@ -32,7 +32,7 @@ mod workloads;
 
 pub use apis::{TenantApi, TenantApiPatch, is_same_resource};
 pub use budgets::Budgets;
-pub use claim_source::{ClaimSource, UnknownClaimSource};
+pub use claim_source::{ClaimSource, KeycloakClaim, UnknownClaimSource};
 pub use client::{
     AuthMethod, Client, ClientPatch, ClientSecret, ClientType, GrantType, NewClientSecret, ResponseMode,
     TokenFormat,

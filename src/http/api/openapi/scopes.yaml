@@ -100,5 +100,5 @@ components:
         Claims that the scope adds to ID tokens, access tokens and userinfo, under names that applications expect. Each
         contains the user's `roles`, `groups`, `permissions`, or an attribute: `custom.NAME`. Claims with a fixed meaning, such as `sub`
         and `email`, cannot be among them.
-      additionalProperties: {type: string, pattern: '^(roles|groups|permissions|custom\..+)$'}
+      additionalProperties: {type: string, pattern: '^(roles|groups|permissions|keycloak\.(realm_access|resource_access|realm_roles|client_roles|group_paths|group_names)|custom\..+)$'}
       example: {groups: roles}
