@@ -20,6 +20,7 @@ use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
+use super::import_links::{self, ResolvedLink};
 use super::{ImportedAccess, PeopleService, import_names};
 use crate::account_fields::FieldErrors;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
@@ -90,6 +91,7 @@ pub enum ImportedLine {
 struct AcceptedLine {
     arrival: ImportedAccount,
     access: ImportedAccess,
+    links: Vec<ResolvedLink>,
     /// Whether the line has an identifier.
     with_id: bool,
 }
@@ -128,7 +130,13 @@ impl PeopleService {
         let mut arrivals: Vec<&ImportedAccount> = accepted().map(|line| &line.arrival).collect();
         import_names::retain_free(&mut work, &mut arrivals).await?;
         let with_free_names: HashSet<_> = arrivals.iter().copied().map(ImportedAccount::key).collect();
+        let mut links: Vec<(&ImportedAccount, &ResolvedLink)> =
+            accepted().flat_map(|line| line.links.iter().map(move |link| (&line.arrival, link))).collect();
+        let with_taken_links = Box::pin(import_links::find_taken(&mut work, &links)).await?;
+        arrivals.retain(|arrival| !with_taken_links.contains(&arrival.key()));
         let mut added = work.imports().insert(&arrivals, now).await?;
+        links.retain(|(arrival, _)| added.contains(&arrival.key()));
+        Box::pin(import_links::store(&mut work, &links, now)).await?;
         // Of two equal lines, only the first counts.
         let mut unseen = added.clone();
         let (new, access): (Vec<_>, Vec<_>) = accepted()
@@ -150,7 +158,10 @@ impl PeopleService {
             Err(errors) => ImportedLine::Refused(errors),
             // The first of two equal lines created the account; the other one finds it.
             Ok(line) if added.remove(&line.arrival.key()) => ImportedLine::Created(line.arrival.user.id),
-            Ok(line) => known.judge(&line, with_free_names.contains(&line.arrival.key())),
+            Ok(line) => {
+                let key = line.arrival.key();
+                known.judge(&line, with_free_names.contains(&key), !with_taken_links.contains(&key))
+            }
         });
         let results: Vec<ImportedLine> = judged.collect();
         let counts = ImportCounts::of(&results);
@@ -213,6 +224,7 @@ impl PeopleService {
         }
         findings.custom(&line.custom);
         self.check_imported_access(by, tenant, &line.access, &mut findings);
+        let links = import_links::resolve(by, tenant, &line.access.links, &mut findings);
         let errors = [line.faults, findings.into_errors()].concat();
         let Some(email) = email.filter(|_| errors.is_empty()) else { return Err(errors) };
         let with_id = line.id.is_some();
@@ -237,7 +249,7 @@ impl PeopleService {
         if let Some(name) = username {
             import_names::keep_name(&mut user, name);
         }
-        Ok(AcceptedLine { arrival: ImportedAccount { user, digest }, access: line.access, with_id })
+        Ok(AcceptedLine { arrival: ImportedAccount { user, digest }, access: line.access, links, with_id })
     }
 }
 
@@ -291,7 +303,7 @@ impl<'a> ExistingAccounts<'a> {
         }
     }
 
-    fn judge(&self, line: &AcceptedLine, has_free_names: bool) -> ImportedLine {
+    fn judge(&self, line: &AcceptedLine, has_free_names: bool, has_free_links: bool) -> ImportedLine {
         let AcceptedLine { arrival: ImportedAccount { user, digest }, with_id, .. } = line;
         let reason = |field: &'static str, code: &'static str, message: &'static str| {
             FieldError::new(field, code, message)
@@ -319,6 +331,9 @@ impl<'a> ExistingAccounts<'a> {
             (None, Some(known)) if !with_id && known.digest.is_some() => vec![differs()],
             (None, Some(_)) => vec![email_taken()],
             (None, None) if !has_free_names => vec![reason("username", "username_taken", USERNAME_TAKEN)],
+            (None, None) if !has_free_links => {
+                vec![reason("links", "link_taken", "an identity is linked to another user")]
+            }
             // The conflicting account was deleted or changed after the insertion.
             (None, None) => {
                 vec![reason("", "conflict", "the account was changed at the same time; import it again")]

@@ -15,8 +15,8 @@ use hellojohn_store::pg::import::ImportDigest;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
-use super::PeopleService;
 use super::roles::MAX_ROLES;
+use super::{ImportedLink, PeopleService};
 use crate::account_fields::FieldErrors;
 use crate::audit::Administrator;
 use crate::{Error, Result};
@@ -36,6 +36,7 @@ pub struct ImportedAccess {
     pub self_registered: bool,
     /// In Base32.
     pub totp_secret: Option<SecretString>,
+    pub links: BTreeSet<ImportedLink>,
 }
 
 impl ImportedAccess {
@@ -45,8 +46,15 @@ impl ImportedAccess {
         if username.is_none() && *self == Self::default() {
             return digest;
         }
-        let Self { roles, groups, skip_default_groups, must_confirm_email, self_registered, totp_secret } =
-            self;
+        let Self {
+            roles,
+            groups,
+            skip_default_groups,
+            must_confirm_email,
+            self_registered,
+            totp_secret,
+            links,
+        } = self;
         let secret = totp_secret.as_ref().map(SecretString::expose);
         let all = json!([
             digest,
@@ -58,6 +66,7 @@ impl ImportedAccess {
             self_registered,
             secret
         ]);
+        let all = if links.is_empty() { all } else { json!([all, links]) };
         Sha256::digest(all.to_string()).into()
     }
 }

@@ -53,6 +53,13 @@ pub(super) fn read(line: Value) -> SubmittedLine {
             must_confirm_email: members.flag("must_confirm_email", "mustConfirmEmail"),
             self_registered: members.flag("self_registered", "selfRegistered"),
             totp_secret: members.text("totp_secret", "totpSecret").map(SecretString::from),
+            links: members
+                .take(
+                    ("links", "links"),
+                    |links| serde_json::from_value(links.clone()).ok(),
+                    ("wrong_type", "must be a list of objects with source and subject"),
+                )
+                .unwrap_or_default(),
         },
         id: members.take(("id", "sub"), uuid, ("invalid", "must be a UUID; keep another id in custom")),
         email_verified: members.flag("email_verified", "emailVerified"),

@@ -120,6 +120,17 @@ components:
         must_confirm_email: {type: boolean, description: '`true`: the user must confirm the email address before opening an application.'}
         self_registered: {type: boolean, description: '`true`: a stranger may have registered this email address. A password reset removes the TOTP secret.'}
         totp_secret: {type: string, description: '10 to 64 bytes in Base32, for SHA-1, 6 digits and 30 seconds. Needs `sys:admin`.'}
+        links:
+          type: array
+          maxItems: 8
+          description: Links to identity providers and to a directory. Needs `sys:admin`.
+          items:
+            type: object
+            required: [source, subject]
+            additionalProperties: false
+            properties:
+              source: {type: string, description: The name of the identity provider or directory.}
+              subject: {type: string, maxLength: 255, description: The user's permanent ID there.}
         email_verified: {type: boolean}
         password_hash: {type: string, description: 'A hash of bcrypt, scrypt, PBKDF2, Argon2, Spring, Django, Werkzeug, ASP.NET Identity, WordPress or LDAP.'}
         given_name: {type: [string, 'null'], maxLength: 200}
