@@ -11,6 +11,7 @@ ONLY_IN_ALL=(
   applications::upstreams:: applications::vault::
   prometheus::
   account::pictures::a_bucket_ cluster::backups::a_bucket_
+  applications::keycloak::
   chart:: cluster::relying_parties:: account::ways::directory:: account::ways::setup_link:: store::poolers::
   access::matrix::every_login_method access::budgets::a_directory_that access::sessions::the_token_of_a_directory
   access::lost_access::a_directory_

@@ -21,6 +21,7 @@ pub mod events;
 pub mod explain;
 pub mod files;
 pub mod healthcheck;
+pub mod import;
 pub mod keys;
 pub mod login;
 mod login_file;
@@ -132,6 +133,7 @@ fn dispatch(command: TopCommand, context: &mut CommandContext<'_>) -> Result<Exi
         TopCommand::Keys(keys) => block_on(keys.run(context)),
         TopCommand::Admin(admin) => block_on(admin.run(context)),
         TopCommand::Users(users) => block_on(users.run(context)),
+        TopCommand::Import(import) => block_on(import.run(context)),
         TopCommand::Events(events) => block_on(events.run(context)),
         TopCommand::Export(export) => block_on(export.run(context)),
         TopCommand::Plan(plan) => block_on(plan.run(context)),

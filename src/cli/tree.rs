@@ -19,6 +19,7 @@ use super::events::ListEvents;
 use super::explain::Explain;
 use super::files::{ApplyFiles, ExportFiles, PlanFiles};
 use super::healthcheck::Healthcheck;
+use super::import::ImportCommand;
 use super::keys::KeysCommand;
 use super::login::{LoginCommand, LogoutCommand};
 use super::man::Man;
@@ -102,6 +103,9 @@ pub enum TopCommand {
     /// Import, invite, help and erase users
     #[command(subcommand)]
     Users(UsersCommand),
+    /// Move from another identity provider
+    #[command(subcommand)]
+    Import(ImportCommand),
     /// List, show and revert configuration changes
     #[command(subcommand)]
     Changes(ChangesCommand),

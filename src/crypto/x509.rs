@@ -58,6 +58,12 @@ impl PinnedCertificate {
         pem_blocks(text)?.into_iter().map(read).collect()
     }
 
+    /// The DER of its `SubjectPublicKeyInfo`.
+    pub fn public_key_info(&self) -> Option<Vec<u8>> {
+        let (_, certificate) = x509_parser::parse_x509_certificate(&self.der).ok()?;
+        Some(certificate.public_key().raw.to_vec())
+    }
+
     /// As XML has it.
     pub fn base64(&self) -> String {
         STANDARD.encode(&self.der)

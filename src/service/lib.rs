@@ -21,6 +21,7 @@ pub mod explain;
 pub mod health;
 mod implied_tenant;
 pub mod json;
+pub mod keycloak;
 pub mod limits;
 pub mod login;
 mod long_work;

@@ -8,9 +8,9 @@ mod host_secrets;
 mod import;
 mod invite;
 mod progress;
-mod report;
+pub(super) mod report;
 mod reset_mfa;
-mod sender;
+pub(super) mod sender;
 
 use access::CheckUserAccess;
 use clap::Subcommand;

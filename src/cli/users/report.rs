@@ -24,10 +24,10 @@ struct RefusedLine<'a> {
 
 /// Counts of lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct LineCounts {
-    pub(super) created: u64,
-    pub(super) unchanged: u64,
-    pub(super) refused: u64,
+pub(in crate::cli) struct LineCounts {
+    pub(in crate::cli) created: u64,
+    pub(in crate::cli) unchanged: u64,
+    pub(in crate::cli) refused: u64,
 }
 
 impl LineCounts {
@@ -35,7 +35,7 @@ impl LineCounts {
         self.created + self.unchanged + self.refused
     }
 
-    pub(super) fn in_words(self, dry_run: bool) -> String {
+    pub(in crate::cli) fn in_words(self, dry_run: bool) -> String {
         let would = if dry_run { "would be " } else { "" };
         format!(
             "{} {would}created, {} unchanged, {} {would}refused",

@@ -23,7 +23,7 @@ const LONGEST: Duration = Duration::from_secs(60);
 
 /// Why a batch was not taken.
 #[derive(Debug)]
-pub(super) enum NotSent {
+pub(in crate::cli) enum NotSent {
     /// The server takes no body of this size.
     TooLarge,
     /// Nothing more can be done.
@@ -31,13 +31,13 @@ pub(super) enum NotSent {
 }
 
 /// A connection for commands that make many requests.
-pub(super) struct BulkClient<'a> {
+pub(in crate::cli) struct BulkClient<'a> {
     api: ApiClient,
     connection: &'a ApiConnection,
 }
 
 impl<'a> BulkClient<'a> {
-    pub(super) async fn new(
+    pub(in crate::cli) async fn new(
         connection: &'a ApiConnection,
         context: &CommandContext<'_>,
     ) -> Result<Self, CommandError> {
@@ -45,7 +45,7 @@ impl<'a> BulkClient<'a> {
     }
 
     /// Sends users; gives what became of each, in their order.
-    pub(super) async fn import(
+    pub(in crate::cli) async fn import(
         &mut self,
         tenant: &Slug,
         users: &[Value],

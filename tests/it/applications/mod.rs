@@ -5,6 +5,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail the test")]
 
 mod gitea;
+mod keycloak;
 mod kubernetes;
 mod minio;
 mod oauth2_proxy;

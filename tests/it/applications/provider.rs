@@ -91,9 +91,14 @@ impl ProviderNode {
         self.environment.insert("HELLOJOHN_BEARER".to_owned(), token);
     }
 
+    /// Runs `hellojohn` as the administrator, with JSON output.
+    pub(super) fn command(&self, args: &[&str]) -> std::process::Output {
+        run(&[&["--env", "--output", "json"], args].concat(), &self.environment)
+    }
+
     /// Runs `hellojohn admin` with these arguments.
     pub(super) fn administer(&self, args: &[&str]) -> Value {
-        let ran = run(&[&["--env", "--output", "json", "admin"], args].concat(), &self.environment);
+        let ran = self.command(&[&["admin"], args].concat());
         assert!(ran.status.success(), "{args:?}: {}", String::from_utf8_lossy(&ran.stderr));
         serde_json::from_slice(&ran.stdout).unwrap()
     }
@@ -123,7 +128,11 @@ impl ProviderNode {
 
     /// Ann's browser.
     pub(super) fn browser(&self) -> UserAgent {
-        UserAgent::trusting(std::slice::from_ref(&self.authority), EMAIL, PASSWORD)
+        self.browser_of(EMAIL)
+    }
+
+    pub(super) fn browser_of(&self, email: &str) -> UserAgent {
+        UserAgent::trusting(std::slice::from_ref(&self.authority), email, PASSWORD)
     }
 
     /// The environment for an application: these variables and trust in the node.

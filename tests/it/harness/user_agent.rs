@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hellojohn_domain::clock::{Clock as _, SystemClock};
 use reqwest::header::{ACCEPT, COOKIE, LOCATION, ORIGIN, SET_COOKIE};
 use reqwest::{Certificate, Client, Method, RequestBuilder};
 use serde_json::Value;
@@ -24,6 +25,8 @@ pub(crate) struct UserAgent {
     cookies: BTreeMap<(String, String), String>,
     email: String,
     password: String,
+    /// In Base32. The first form that asks for a code takes it.
+    pub(crate) totp_secret: Option<&'static str>,
 }
 
 /// The last page.
@@ -50,7 +53,7 @@ impl UserAgent {
             .build()
             .unwrap();
         let (email, password) = (email.to_owned(), password.to_owned());
-        Self { client, cookies: BTreeMap::new(), email, password }
+        Self { client, cookies: BTreeMap::new(), email, password, totp_secret: None }
     }
 
     /// Follows `url` until a page has no form and no redirect, or until an address below `end`, which is
@@ -72,6 +75,11 @@ impl UserAgent {
             } else if let Some(form) = Form::first(&text) {
                 (method, url) = (Method::POST, url.join(&form.action).unwrap());
                 fields = form.filled(&self.email, &self.password);
+                if let Some((_, code)) = fields.iter_mut().find(|(name, _)| name == "code")
+                    && let Some(secret) = self.totp_secret.take()
+                {
+                    *code = super::totp::totp(secret, SystemClock.now());
+                }
             } else {
                 return LastPage { url, text };
             }

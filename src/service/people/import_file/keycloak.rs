@@ -41,7 +41,7 @@ pub(super) fn translate(Cells(record): &mut Cells) -> Result<(), LineProblem> {
 ///
 /// # Errors
 /// Its codes would differ from ours. Without it, the password alone would open the account.
-pub(super) fn totp_secret(credentials: &Value) -> Result<Option<String>, LineProblem> {
+pub(crate) fn totp_secret(credentials: &Value) -> Result<Option<String>, LineProblem> {
     const WHY: &str =
         "must be TOTP with SHA-1, 6 digits and 30 seconds; --map totp_secret= imports without MFA";
     let otp = credentials.as_array().into_iter().flatten().find(|credential| credential["type"] == "otp");
@@ -72,7 +72,7 @@ fn secret_and_data(credential: &Value) -> Option<(Value, Value)> {
 ///
 /// # Errors
 /// Why the password cannot be taken over.
-pub(super) fn password_hash(credentials: &Value) -> Result<Option<String>, &'static str> {
+pub(crate) fn password_hash(credentials: &Value) -> Result<Option<String>, &'static str> {
     let mut credentials = credentials.as_array().into_iter().flatten();
     let password = credentials.find(|credential| credential["type"] == "password");
     password

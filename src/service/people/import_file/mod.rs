@@ -8,7 +8,7 @@ mod columns;
 mod csv_header;
 mod dry_run;
 mod json_records;
-mod keycloak;
+pub(crate) mod keycloak;
 mod lines;
 mod records;
 

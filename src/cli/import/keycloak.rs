@@ -1,0 +1,211 @@
+//! `hellojohn import keycloak`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use hellojohn_control::Slug;
+use hellojohn_control::validate::DocumentErrors;
+use hellojohn_service::keycloak::{ConvertedRealm, RealmKey, convert_realm, find_signing_key};
+use hellojohn_service::people::import_file::LineStatus;
+use serde_json::{Value, json};
+use url::Url;
+
+use super::proxy_rules::KeycloakProxyRules;
+use super::realm_files;
+use super::report::{RealmImportOutcome, show_report};
+use crate::cli::api::ApiClient;
+use crate::cli::connection::ApiConnection;
+use crate::cli::context::CommandContext;
+use crate::cli::error::{CommandError, ExitKind};
+use crate::cli::files::apply_tenant;
+use crate::cli::terminal::cell;
+use crate::cli::users::report::LineCounts;
+use crate::cli::users::sender::{BulkClient, NotSent};
+
+/// Fewer than the route takes, because each link costs two statements.
+const USERS_PER_REQUEST: usize = 200;
+
+/// Move a realm of Keycloak into a new tenant
+///
+/// The command writes the realm's settings, clients, roles and groups as configuration files, applies them, and
+/// imports the users. It lists what cannot come along. It prints the proxy rules that keep Keycloak's URLs.
+///
+/// You can run it again. It then applies the existing files with your edits, and adds the new users.
+/// The exit code is 1 if a user was refused.
+#[derive(Debug, Args)]
+#[command(after_long_help = "Examples:
+  hellojohn import keycloak realm.json --keycloak-url https://sso.acme.example --dry-run
+  hellojohn import keycloak export/shop-*.json --keycloak-url https://sso.acme.example --keep-key")]
+pub struct ImportKeycloak {
+    /// Files of one realm from kc.sh export
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
+    /// URL of Keycloak, up to /realms. It is never called [default: the realm's frontend URL]
+    #[arg(long, value_name = "URL")]
+    keycloak_url: Option<String>,
+    /// Tenant to create [default: the realm's name]
+    #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
+    tenant: Option<Slug>,
+    /// Directory for the configuration files
+    #[arg(long, value_name = "DIR", default_value = "hellojohn-config")]
+    out: PathBuf,
+    /// Go on signing with the realm's RS256 key
+    #[arg(long)]
+    keep_key: bool,
+    /// Only list what cannot come along. This needs no node, and writes nothing
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    connection: ApiConnection,
+}
+
+impl ImportKeycloak {
+    pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        let realm = realm_files::read(&self.files)?;
+        let name = realm["realm"].as_str().unwrap_or_default();
+        let slug = self.tenant.clone().or_else(|| Slug::parse(&name.to_lowercase()).ok());
+        let slug = slug.ok_or_else(|| {
+            CommandError::usage("the realm's name is no slug").remedy("name the tenant with --tenant")
+        })?;
+        let issuer = self.issuer(&realm, name)?;
+        let key = find_signing_key(&realm).filter(|_| self.keep_key);
+        if self.keep_key && key.is_none() {
+            return Err(CommandError::usage("the export lacks the private part of the active RS256 key")
+                .remedy("use a file from kc.sh export, or leave out --keep-key"));
+        }
+        let mut converted = convert_realm(&realm, &slug, issuer.as_str());
+        if key.is_none() {
+            converted.notes.add(
+                "realm",
+                "The tenant gets a new signing key.",
+                "Pass --keep-key if an application pins the key.",
+            );
+        }
+        let outcome = if self.dry_run {
+            None
+        } else {
+            Some(Box::pin(self.import(&mut converted, &slug, &issuer, key.as_ref(), context)).await?)
+        };
+        show_report(&converted, &slug, issuer.as_str(), outcome.as_ref(), context)?;
+        Ok(if outcome.is_some_and(|outcome| outcome.users.refused > 0) {
+            ExitKind::Failed
+        } else {
+            ExitKind::Ok
+        })
+    }
+
+    fn issuer(&self, realm: &Value, name: &str) -> Result<Url, CommandError> {
+        let base =
+            self.keycloak_url.as_deref().or(realm["attributes"]["frontendUrl"].as_str()).unwrap_or_default();
+        let path = format!("/realms/{name}");
+        let issuer = format!("{}{path}", base.trim_end_matches('/').trim_end_matches(path.as_str()));
+        let mut errors = DocumentErrors::default();
+        errors.web_url("issuer", &issuer);
+        // The path goes into the configuration of a proxy.
+        let is_plain = issuer.chars().all(|c| c.is_ascii_alphanumeric() || ":/._-".contains(c));
+        Url::parse(&issuer).ok().filter(|_| is_plain && errors.into_result().is_ok()).ok_or_else(|| {
+            CommandError::usage(format!("{issuer} cannot be the issuer"))
+                .because("it must be an https URL of letters, digits and ._-")
+                .remedy("pass the URL by which applications know Keycloak as --keycloak-url")
+        })
+    }
+
+    async fn import(
+        &self,
+        converted: &mut ConvertedRealm,
+        slug: &Slug,
+        issuer: &Url,
+        key: Option<&RealmKey>,
+        context: &mut CommandContext<'_>,
+    ) -> Result<RealmImportOutcome, CommandError> {
+        let api = self.connection.authorised(context).await?;
+        // The users of another tenant would get the realm's applications, and the realm's users theirs.
+        let existing = api.find(&format!("/v1/admin/tenants/{slug}")).await?;
+        if existing.is_some_and(|tenant| tenant.body["settings"]["issuerOverride"] != issuer.as_str()) {
+            return Err(CommandError::new(
+                ExitKind::Conflict,
+                format!("the tenant {slug} exists with another issuer"),
+            )
+            .remedy("name a new tenant with --tenant"));
+        }
+        let installation = cell(&api.get("/.well-known/openid-configuration").await?.body, "/issuer");
+        let directory = context.directory.join(&self.out);
+        if directory.join(slug.as_str()).join("tenant.yaml").exists() {
+            converted.notes.add(
+                slug.as_str(),
+                "The existing configuration files were applied, without later changes in Keycloak.",
+                "To convert the realm again, remove the tenant's directory.",
+            );
+        } else {
+            realm_files::write(&directory, slug, converted)?;
+        }
+        Box::pin(apply_tenant(context, &api, &directory, slug, "Import from Keycloak")).await?;
+        if let Some(key) = key {
+            Box::pin(import_key(&api, slug, key))
+                .await
+                .map_err(|error| error.while_doing("cannot import the signing key"))?;
+        }
+        let users = Box::pin(self.import_users(converted, slug, context)).await;
+        let users = users.map_err(|error| {
+            error.while_doing("cannot import all users").because("a second run adds the missing ones")
+        })?;
+        Ok(RealmImportOutcome {
+            directory,
+            users,
+            proxy: KeycloakProxyRules::new(issuer, &installation, slug),
+        })
+    }
+
+    async fn import_users(
+        &self,
+        converted: &mut ConvertedRealm,
+        slug: &Slug,
+        context: &CommandContext<'_>,
+    ) -> Result<LineCounts, CommandError> {
+        let mut sender = BulkClient::new(&self.connection, context).await?;
+        let mut counts = LineCounts::default();
+        let mut batches: Vec<&[Value]> = converted.users.chunks(USERS_PER_REQUEST).rev().collect();
+        while let Some(users) = batches.pop() {
+            let results = match sender.import(slug, users, false, context).await {
+                Ok(results) => results,
+                Err(NotSent::TooLarge) if users.len() > 1 => {
+                    batches.extend(users.chunks(users.len() / 2).rev());
+                    continue;
+                }
+                Err(NotSent::TooLarge) => {
+                    return Err(CommandError::failed("a user is larger than a request may be")
+                        .remedy("raise HTTP_MAX_BODY_BYTES"));
+                }
+                Err(NotSent::Failed(error)) => return Err(error),
+            };
+            for (user, result) in users.iter().zip(results) {
+                match result.status {
+                    LineStatus::Created => counts.created += 1,
+                    LineStatus::Unchanged => counts.unchanged += 1,
+                    LineStatus::Refused => counts.refused += 1,
+                }
+                for error in result.errors {
+                    let reason = format!("{} {}", error.field, error.message);
+                    converted.notes.add(
+                        &cell(user, "/username"),
+                        &format!("Users were refused: {} [{}].", reason.trim(), error.code),
+                        "Correct a new user in the export, and run the command again. Edit an \
+                         existing one in the console.",
+                    );
+                }
+            }
+        }
+        Ok(counts)
+    }
+}
+
+/// A second run must not undo a rotation, so a key that the tenant knows is left as it is.
+async fn import_key(api: &ApiClient, slug: &Slug, key: &RealmKey) -> Result<(), CommandError> {
+    let path = format!("/v1/admin/tenants/{slug}/keys");
+    let known = api.get(&path).await?.body;
+    if known["items"].as_array().into_iter().flatten().all(|known| known["kid"] != key.kid) {
+        api.post(&format!("{path}/import"), &json!({"key": key.private_key.expose(), "kid": key.kid}))
+            .await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,148 @@
+//! Converts a realm export of Keycloak into a tenant's documents and the lines of a user import. It has no side effects.
+//!
+//! A restriction that cannot be expressed closes what it protected, and every loss is noted.
+
+mod claims;
+mod clients;
+mod directories;
+mod export;
+mod flows;
+mod providers;
+mod roles;
+mod settings;
+mod signing_key;
+#[cfg(test)]
+mod tests;
+mod users;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use hellojohn_control::documents::{Client, ClientPatch, Tenant, TenantPatch};
+use hellojohn_control::format::ACCESS_FORMAT;
+use hellojohn_control::{ClientId, DocumentError, Slug, Timestamp};
+use hellojohn_crypto::secret::SecretString;
+use serde_json::{Map, Value, json};
+use uuid::Uuid;
+
+use self::roles::RealmRoles;
+pub use self::signing_key::{RealmKey, find_signing_key};
+
+/// Where the documents expect their secrets, relative to the directory of all tenants.
+pub const SECRETS_DIRECTORY: &str = ".secrets";
+
+/// What does not come along: for each problem and its remedy, the users, clients or settings that have it.
+#[derive(Debug, Default)]
+pub struct RealmNotes(pub BTreeMap<(String, &'static str), BTreeSet<String>>);
+
+impl RealmNotes {
+    pub fn add(&mut self, subject: &str, problem: &str, remedy: &'static str) {
+        self.0.entry((problem.to_owned(), remedy)).or_default().insert(subject.to_owned());
+    }
+}
+
+#[derive(Default)]
+pub struct ConvertedRealm {
+    pub tenant: Map<String, Value>,
+    pub scopes: BTreeMap<String, Value>,
+    pub clients: BTreeMap<String, Map<String, Value>>,
+    /// By the path that the documents name in `fromFile`.
+    pub secrets: BTreeMap<String, SecretString>,
+    pub users: Vec<Value>,
+    pub notes: RealmNotes,
+}
+
+/// The users have password hashes.
+impl fmt::Debug for ConvertedRealm {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ConvertedRealm").finish_non_exhaustive()
+    }
+}
+
+/// An identity provider or a directory of the realm.
+struct RealmSource<'a> {
+    /// Its name in the tenant, if it comes along.
+    name: Option<String>,
+    config: &'a Value,
+    /// The roles and groups that Keycloak took away when the source did. An import would make them permanent.
+    managed_roles: BTreeSet<String>,
+}
+
+struct RealmConversion<'a> {
+    realm: &'a Value,
+    slug: &'a Slug,
+    issuer: &'a str,
+    settings: Value,
+    roles: RealmRoles,
+    /// By alias.
+    providers: BTreeMap<&'a str, RealmSource<'a>>,
+    /// By the id of their component.
+    directories: BTreeMap<&'a str, RealmSource<'a>>,
+    /// The attributes that claims need, and whether each is a list.
+    attributes: BTreeMap<&'a str, bool>,
+    result: ConvertedRealm,
+}
+
+pub fn convert_realm(realm: &Value, slug: &Slug, issuer: &str) -> ConvertedRealm {
+    let mut result = ConvertedRealm::default();
+    let mut conversion = RealmConversion {
+        realm,
+        slug,
+        issuer,
+        settings: json!({}),
+        roles: RealmRoles::read(realm, &mut result.notes),
+        providers: BTreeMap::new(),
+        directories: BTreeMap::new(),
+        attributes: BTreeMap::new(),
+        result,
+    };
+    conversion.convert_settings();
+    conversion.convert_providers();
+    conversion.convert_directories();
+    conversion.convert_clients();
+    conversion.convert_users();
+    let RealmConversion { settings, mut result, .. } = conversion;
+    result.tenant.insert("settings".to_owned(), settings);
+    result
+}
+
+impl RealmConversion<'_> {
+    fn note(&mut self, subject: &str, problem: &str, remedy: &'static str) {
+        self.result.notes.add(subject, problem, remedy);
+    }
+
+    /// The reference to the secret's file. `None` if the export has only a mask or a placeholder.
+    fn keep_secret(&mut self, name: &str, secret: &str) -> Option<Value> {
+        if secret.bytes().all(|byte| byte == b'*') || secret.starts_with("${") {
+            return None;
+        }
+        let path = format!("{SECRETS_DIRECTORY}/{}/{name}", self.slug);
+        self.result.secrets.insert(path.clone(), SecretString::from(secret));
+        Some(json!({"fromFile": path}))
+    }
+
+    /// Checks a part of the settings without its secrets, so that one bad value does not stop the whole import.
+    fn accepts_settings(&mut self, subject: &str, settings: &Value) -> bool {
+        let tenant = Tenant::new(self.slug.clone(), Timestamp::default());
+        let fault = match serde_json::from_value::<TenantPatch>(json!({"settings": settings})) {
+            Ok(patch) => tenant.merged(&patch, ACCESS_FORMAT).err().as_deref().map(describe),
+            Err(error) => Some(error.to_string()),
+        };
+        if let Some(fault) = &fault {
+            self.note(subject, &format!("Left out: {fault}."), "Add it to tenant.yaml with a valid value.");
+        }
+        fault.is_none()
+    }
+}
+
+/// Why a node would refuse these fields of a client.
+fn check_client(fields: Value) -> Result<(), String> {
+    let patch: ClientPatch = serde_json::from_value(fields).map_err(|error| error.to_string())?;
+    let id = ClientId::parse("any").map_err(|error| error.to_string())?;
+    let client = Client::new(Uuid::nil(), id, Timestamp::default());
+    client.merged(&patch, ACCESS_FORMAT).map(drop).map_err(|errors| describe(&errors))
+}
+
+fn describe(errors: &[DocumentError]) -> String {
+    errors.iter().map(|error| format!("{} {}", error.field, error.message)).collect::<Vec<_>>().join("; ")
+}

@@ -1,0 +1,174 @@
+//! The realm's identity providers.
+
+use std::collections::BTreeSet;
+
+use hellojohn_crypto::x509::PinnedCertificate;
+use hellojohn_domain::first_factor::FirstFactor;
+use serde_json::{Value, json};
+
+use super::export::{compact, find, is_on, is_on_or_absent, label, list, some_text, text};
+use super::flows::FlowDemands;
+use super::{RealmConversion, RealmSource};
+
+impl RealmConversion<'_> {
+    pub(super) fn convert_providers(&mut self) {
+        for provider in list(&self.realm["identityProviders"]) {
+            let (alias, config) = (text(&provider["alias"]), &provider["config"]);
+            let managed_roles = self.read_provider_mappers(alias, config);
+            let name = self.convert_provider(alias, provider);
+            self.providers.insert(alias, RealmSource { name, config, managed_roles });
+        }
+    }
+
+    /// A name for a provider or a directory that no other login method has.
+    pub(super) fn free_source_name(&self, alias: &str) -> String {
+        let plain = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' };
+        let stem: String = alias.chars().map(plain).take(28).collect();
+        let (mut name, mut number) = (stem.clone(), 1);
+        while FirstFactor::provider(&name).is_none()
+            || ["password", "passkey"].contains(&name.as_str())
+            || ["socialProviders", "directories"].iter().any(|kind| self.settings[*kind].get(&name).is_some())
+        {
+            number += 1;
+            name = format!("{stem}-{number}");
+        }
+        name
+    }
+
+    fn convert_provider(&mut self, alias: &str, provider: &Value) -> Option<String> {
+        let Some(mut document) = protocol_fields(provider, self.issuer) else {
+            self.note(
+                alias,
+                "Identity providers of this kind, or without an issuer or a certificate, are left out.",
+                "Add them in the console. Their users must link them again.",
+            );
+            return None;
+        };
+        // Keycloak asks for a proof of the account before it links by email address.
+        document["linkByEmail"] = json!(false);
+        document["displayName"] = json!(label(&provider["displayName"]));
+        document["ssoOnly"] = json!(self.is_only_login_method(alias).then_some(true));
+        let (name, mut document) = (self.free_source_name(alias), compact(document));
+        if !self.accepts_settings(alias, &json!({"socialProviders": {name.as_str(): document}})) {
+            return None;
+        }
+        let mut is_enabled = is_on_or_absent(&provider["enabled"]);
+        if document["kind"] != "saml" {
+            if let Some(secret) =
+                self.keep_secret(&format!("provider-{name}"), text(&provider["config"]["clientSecret"]))
+            {
+                document["clientSecret"] = secret;
+            } else {
+                is_enabled = false;
+                self.note(
+                    alias,
+                    "Identity providers are disabled, because the export lacks their secret.",
+                    "Set clientSecret, and enable them.",
+                );
+            }
+        }
+        if self.has_own_checks(provider) {
+            is_enabled = false;
+            self.note(
+                alias,
+                "Identity providers are disabled, because they only link, filter \
+                 users, or have their own flows.",
+                "Restrict them with hostedDomains or the clients' access, and enable them.",
+            );
+        }
+        if !is_enabled {
+            document["enabled"] = json!(false);
+        }
+        self.note(
+            &name,
+            "Identity providers need a new redirect URI or ACS URL, and accept \
+                 new users only with selfRegistration.",
+            "Register the URL that the console shows at each provider.",
+        );
+        self.settings["socialProviders"][&name] = document;
+        Some(name)
+    }
+
+    fn has_own_checks(&self, provider: &Value) -> bool {
+        let config = &provider["config"];
+        let own = &provider["firstBrokerLoginFlowAlias"];
+        let named = if some_text(own).is_some() { own } else { &self.realm["firstBrokerLoginFlow"] };
+        let first_login = FlowDemands::of(self.realm, &self.roles, named, "first broker login");
+        is_on(&provider["linkOnly"])
+            || is_on(&config["filteredByClaim"])
+            || text(&config["hostedDomain"]) == "*"
+            || some_text(&provider["postBrokerLoginFlowAlias"]).is_some()
+            || (self.settings["selfRegistration"] == true
+                && !(first_login.is_open() && first_login.creates_users))
+    }
+
+    /// Whether its users had no way to a password. A reset must then not open an account that the provider has closed.
+    fn is_only_login_method(&self, alias: &str) -> bool {
+        !is_on(&self.realm["resetPasswordAllowed"])
+            && list(&self.realm["users"])
+                .filter(|user| find(&user["federatedIdentities"], "identityProvider", alias).is_some())
+                .all(|user| find(&user["credentials"], "type", "password").is_none())
+    }
+
+    /// Returns the roles and groups that each login updates.
+    fn read_provider_mappers(&mut self, alias: &str, provider_config: &Value) -> BTreeSet<String> {
+        let mut managed = BTreeSet::new();
+        for mapper in list(&self.realm["identityProviderMappers"])
+            .filter(|mapper| mapper["identityProviderAlias"] == alias)
+        {
+            let config = &mapper["config"];
+            let mode = some_text(&config["syncMode"]).filter(|mode| *mode != "INHERIT");
+            if mode.unwrap_or(text(&provider_config["syncMode"])) != "IMPORT"
+                && !text(&mapper["identityProviderMapper"]).contains("hardcoded")
+            {
+                managed.extend(self.roles.of_dotted(text(&config["role"])));
+                managed.extend(self.roles.of_group(text(&config["group"])));
+            }
+            self.note(
+                &format!("{alias}: {}", text(&mapper["name"])),
+                "Mappers of identity providers are left out, with the roles that they keep up to date.",
+                "Set the provider's groupRoles.",
+            );
+        }
+        managed
+    }
+}
+
+/// `None` for a provider whose links would not fit here. For example, Keycloak knows Microsoft's users by another id than `sub`.
+fn protocol_fields(provider: &Value, issuer: &str) -> Option<Value> {
+    let config = &provider["config"];
+    let client_id = text(&config["clientId"]);
+    Some(match text(&provider["providerId"]) {
+        "google" => {
+            let domains = text(&config["hostedDomain"]).split(',').map(str::trim);
+            let domains: BTreeSet<_> =
+                domains.filter(|domain| !["", "*"].contains(domain)).map(str::to_lowercase).collect();
+            json!({"kind": "google", "clientId": client_id, "hostedDomains": domains})
+        }
+        "github" => json!({"kind": "github", "clientId": client_id, "issuer": some_text(&config["baseUrl"])}),
+        "oidc" | "keycloak-oidc" => {
+            let scopes: BTreeSet<_> = text(&config["defaultScope"])
+                .split_whitespace()
+                .chain(["openid", "email", "profile"])
+                .collect();
+            let issuer = some_text(&config["issuer"])?;
+            json!({"kind": "oidc", "clientId": client_id, "issuer": issuer, "scopes": scopes})
+        }
+        "saml" => {
+            let mut certificates = String::new();
+            for base64 in text(&config["signingCertificate"]).split(',') {
+                certificates.extend(PinnedCertificate::read_all(base64)?.iter().map(PinnedCertificate::pem));
+            }
+            let has_attribute = text(&config["principalType"]).ends_with("ATTRIBUTE");
+            let saml = compact(json!({
+                "entityId": some_text(&config["idpEntityId"])?,
+                "ssoUrl": text(&config["singleSignOnServiceUrl"]),
+                "ssoBinding": is_on(&config["postBindingAuthnRequest"]).then_some("post"),
+                "certificate": certificates,
+                "subjectAttribute": has_attribute.then(|| text(&config["principalAttribute"])),
+            }));
+            json!({"kind": "saml", "clientId": some_text(&config["entityId"]).unwrap_or(issuer), "saml": saml})
+        }
+        _ => return None,
+    })
+}

@@ -1,0 +1,121 @@
+use hellojohn_control::Slug;
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use super::{ConvertedRealm, convert_realm, find_signing_key};
+
+const EXPORTS: [&str; 2] = [include_str!("testdata/realm-22.json"), include_str!("testdata/realm-26.json")];
+
+/// Converts an export after setting the fields at these JSON pointers.
+fn converted(export: &str, changes: &Value) -> Value {
+    let mut realm: Value = serde_json::from_str(export).unwrap();
+    for (pointer, value) in changes.as_object().unwrap() {
+        let (parent, field) = pointer.rsplit_once('/').unwrap();
+        realm.pointer_mut(parent).unwrap()[field] = value.clone();
+    }
+    let ConvertedRealm { tenant, clients, users, notes, .. } =
+        convert_realm(&realm, &Slug::parse("shop").unwrap(), "https://sso.example/realms/shop");
+    json!({"settings": tenant["settings"], "status": tenant.get("status"), "clients": clients, "users": users,
+        "notes": format!("{notes:?}")})
+}
+
+fn assert_fields(result: &Value, expected: &Value) {
+    for (pointer, value) in expected.as_object().unwrap() {
+        assert_eq!(result.pointer(pointer).unwrap_or(&Value::Null), value, "{pointer} in {result:#}");
+    }
+}
+
+#[test]
+fn realms_of_keycloak_22_and_26_are_converted() {
+    for (export, default_role) in EXPORTS.into_iter().zip(["default-roles-shop", "default-roles-works"]) {
+        let result = converted(export, &json!({}));
+        let settings = json!({
+            "/selfRegistration": false,
+            "/logins": {"twoFactorRoles": ["_import/mfa"]},
+            "/passwordPolicy": {"minLength": 12, "requireDigit": true},
+            "/groups/~1staff~1it": {"roles": ["Manager"]},
+            "/groups/Manager": {"roles": ["reader", "wiki/editor"]},
+            "/socialProviders/corp-sso/linkByEmail": false,
+            "/directories/staff/enabled": false,
+            "/directories/staff/userSearchFilter":
+                "(&(objectClass=person)(objectClass=user)(ou=it)(|(cn={username})(mail={username})))",
+        });
+        assert_fields(&result["settings"], &settings);
+        let clients = json!({
+            "/wiki/client_secret": {"fromFile": ".secrets/shop/client-wiki"},
+            "/wiki/redirect_uris": ["https://wiki.example/oauth2/callback"],
+            "/wiki/scopes": ["email", "offline_access", "openid", "profile"],
+            "/wiki/access": null,
+            "/spa/redirect_uris": ["https://spa.example/"],
+            "/spa/allowed_origins": ["https://spa.example"],
+            "/spa/visible_groups": ["reader"],
+            "/backup/grant_types": ["client_credentials"],
+            "/backup/access": {"allow": []},
+            "/admin-cli": null,
+        });
+        assert_fields(&result["clients"], &clients);
+        let users = json!({
+            "/0/custom": {"team": "blue"},
+            "/1/groups": [default_role],
+            "/2/links": [{"source": "corp-sso", "subject": "4711"}],
+            "/3/links/0/subject": "objectGUID:33221100554477668899aabbccddeeff",
+            "/3/groups": [default_role],
+            "/4": null,
+        });
+        assert_fields(&result["users"], &users);
+        for lost in
+            ["loginTheme", "passwordHistory", "realm-management", "crm.example", "spa: *", "password grant"]
+        {
+            assert!(result["notes"].as_str().unwrap().contains(lost), "{lost}");
+        }
+        assert!(!result.to_string().contains("secret of the"));
+    }
+}
+
+#[test]
+fn what_keycloak_kept_closed_stays_closed() {
+    let cases: Vec<Value> = serde_json::from_str(include_str!("testdata/closed.json")).unwrap();
+    for case in cases {
+        let result = converted(EXPORTS[0], &case["with"]);
+        assert_fields(&result, &case["then"]);
+        let note = case["note"].as_str().unwrap_or_default();
+        assert!(result["notes"].as_str().unwrap().contains(note), "{case}");
+    }
+}
+
+#[test]
+fn the_realms_key_keeps_its_kid() {
+    let [without, with] = EXPORTS.map(|export| find_signing_key(&serde_json::from_str(export).unwrap()));
+    assert!(without.is_none());
+    // By `openssl pkey -pubout -outform der | openssl dgst -sha256`.
+    assert_eq!(with.unwrap().kid, "RkOVoS7Ix-NM3deDkQRmOud26-WXWQM-Yk5zBwpor6w");
+}
+
+fn field_pointers(value: &Value, at: &str) -> Vec<String> {
+    let mut found = Vec::new();
+    for (name, field) in super::export::entries(value) {
+        found.push(format!("{at}/{name}"));
+        found.extend(field_pointers(field, &format!("{at}/{name}")));
+    }
+    for (index, item) in super::export::list(value).enumerate() {
+        found.extend(field_pointers(item, &format!("{at}/{index}")));
+    }
+    found
+}
+
+proptest! {
+    #[test]
+    fn a_damaged_export_gives_only_declared_groups_and_no_reserved_one(
+        pointer in prop::sample::select(field_pointers(&serde_json::from_str(EXPORTS[1]).unwrap(), "")),
+        text in prop_oneof!["\\PC{0,8}", "(sys:admin|browser|Manager|\\.\\./x)"],
+        shape in 0..5_usize,
+    ) {
+        let values = [json!(text), json!([text]), json!({"name": text}), json!(-1), Value::Null];
+        let result = converted(EXPORTS[1], &json!({pointer: values[shape]}));
+        let groups = result["settings"]["groups"].as_object().unwrap();
+        prop_assert!(groups.keys().all(|name| !name.starts_with("sys:")));
+        for user in result["users"].as_array().unwrap() {
+            prop_assert!(super::export::texts(&user["groups"]).all(|name| groups.contains_key(name)));
+        }
+    }
+}
