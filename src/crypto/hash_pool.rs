@@ -15,15 +15,18 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 use hellojohn_domain::rng::Rng;
 use tokio::sync::oneshot;
 
-use super::password::{HashError, HashParams, Hasher, Password, PasswordCheck};
+use super::password::{HashError, HashParams, Hasher, Password, PasswordCheck, release_memory};
 
 /// Default number of jobs that may wait.
 pub const DEFAULT_QUEUE: usize = 64;
 const MAX_WORKERS: usize = 256;
+/// How long a thread without work keeps the memory of its hashes.
+const KEEPS_MEMORY: Duration = Duration::from_secs(30);
 
 /// Size of a pool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -174,7 +177,14 @@ impl HashPoolParts {
                 }
             }
             state.publish();
-            state = self.work.wait(state).unwrap_or_else(PoisonError::into_inner);
+            let (woken, wait) =
+                self.work.wait_timeout(state, KEEPS_MEMORY).unwrap_or_else(PoisonError::into_inner);
+            state = woken;
+            if wait.timed_out() {
+                drop(state);
+                release_memory();
+                state = self.state();
+            }
         }
     }
 
@@ -198,6 +208,9 @@ impl HashPoolParts {
             None
         };
         let verdict = self.hasher.verify(password, phc);
+        if turn.is_some() {
+            release_memory();
+        }
         drop(turn);
         Ok(verdict?)
     }

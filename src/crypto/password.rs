@@ -8,12 +8,14 @@
 mod firebase;
 mod frameworks;
 mod imported;
+mod kept_memory;
 mod stored;
 
 use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};
 use argon2::{Algorithm, Argon2, Params, Version};
 pub use firebase::FirebaseProject;
 use hellojohn_domain::rng::{self, Rng};
+pub(crate) use kept_memory::release_memory;
 use stored::StoredHash;
 use unicode_normalization::UnicodeNormalization as _;
 use zeroize::Zeroizing;
@@ -232,7 +234,7 @@ impl Hasher {
     pub fn hash(&self, rng: &dyn Rng, password: &Password) -> Result<String, HashError> {
         let salt = Salt::new(&rng::bytes::<SALT_LEN>(rng))?;
         let mut output = Zeroizing::new([0; OUTPUT_LEN]);
-        self.argon2.hash_password_into(password.expose().as_bytes(), &salt, output.as_mut_slice())?;
+        kept_memory::compute(&self.argon2, password.expose().as_bytes(), &salt, output.as_mut_slice())?;
         phc(self.params, &output, salt)
     }
 

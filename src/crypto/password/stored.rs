@@ -10,6 +10,7 @@ use zeroize::Zeroizing;
 
 use super::frameworks::{self, FrameworkHash};
 use super::imported::{Bcrypt, Pbkdf2, Scrypt};
+use super::kept_memory;
 use super::{HashError, HashParams, MAX_ITERATIONS, MAX_MEMORY_KIB, MAX_PARALLELISM, MAX_WORK_KIB};
 use super::{OUTPUT_LEN, SALT_LEN};
 
@@ -68,6 +69,10 @@ impl StoredHash {
 
     /// Compares in constant time.
     pub(super) fn matches(&self, password: &[u8]) -> Result<bool, HashError> {
+        if !matches!(self, StoredHash::Argon2(_)) {
+            // scrypt takes memory of its own, which must not add to the kept memory.
+            kept_memory::release_memory();
+        }
         match self {
             StoredHash::Argon2(hash) => hash.matches(password),
             StoredHash::Bcrypt(hash) => Ok(hash.matches(password)),
@@ -136,7 +141,7 @@ impl Argon2Hash {
 
     fn matches(&self, password: &[u8]) -> Result<bool, HashError> {
         let mut computed = Zeroizing::new(vec![0; self.output.len()]);
-        self.argon2.hash_password_into(password, &self.salt, &mut computed)?;
+        kept_memory::compute(&self.argon2, password, &self.salt, &mut computed)?;
         Ok(computed.ct_eq(self.output.as_bytes()).into())
     }
 }
