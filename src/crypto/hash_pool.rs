@@ -5,12 +5,14 @@
 //! - Memory: `workers × ARGON2_MEMORY_KIB`, plus one imported hash that needs more (up to 1 GiB). A second such hash at the
 //!   same time is answered [`HashPoolError::Busy`].
 //! - Waiting: at most `queue` jobs. One more is answered [`HashPoolError::Busy`], which callers turn into 503 with
-//!   `Retry-After`. So nobody waits longer than `queue / workers + 1` hashes.
+//!   `Retry-After`. Tenants with few waiting logins have as many places again, and tenants take turns.
 //! - If a caller goes away, its waiting job is dropped. A running hash is finished.
 //!
 //! Metrics: `hellojohn_hash_queue_waiting`, `hellojohn_hash_inflight`. Must never hash on a caller's thread.
 
-use std::collections::VecDeque;
+mod fair_queue;
+
+use std::collections::HashMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -20,11 +22,14 @@ use std::time::Duration;
 use hellojohn_domain::rng::Rng;
 use tokio::sync::oneshot;
 
+use self::fair_queue::FairQueue;
 use super::password::{HashError, HashParams, Hasher, Password, PasswordCheck, release_memory};
 
 /// Default number of jobs that may wait.
 pub const DEFAULT_QUEUE: usize = 64;
 const MAX_WORKERS: usize = 256;
+/// Jobs other than logins take their turns together, under this name.
+const NO_TENANT: &str = "";
 /// How long a thread without work keeps the memory of its hashes.
 const KEEPS_MEMORY: Duration = Duration::from_secs(30);
 
@@ -108,7 +113,9 @@ impl HashJob {
 
 #[derive(Default)]
 struct HashQueue {
-    queue: VecDeque<HashJob>,
+    queue: FairQueue<HashJob>,
+    /// The number of [`AdmittedLogin`]s of each tenant that has any.
+    admitted: HashMap<String, usize>,
     inflight: usize,
     closing: bool,
 }
@@ -139,7 +146,7 @@ impl HashPoolParts {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn check_room(&self, state: &mut HashQueue) -> Result<(), HashPoolError> {
+    fn check_room(&self, state: &mut HashQueue, tenant: &str) -> Result<(), HashPoolError> {
         if state.closing {
             return Err(HashPoolError::ShuttingDown);
         }
@@ -149,13 +156,13 @@ impl HashPoolParts {
         if state.queue.len() >= room {
             state.queue.retain(|job| !job.is_abandoned());
         }
-        if state.queue.len() >= room { Err(HashPoolError::Busy) } else { Ok(()) }
+        if state.queue.is_full_for(tenant, room) { Err(HashPoolError::Busy) } else { Ok(()) }
     }
 
-    fn submit(&self, job: HashJob) -> Result<(), HashPoolError> {
+    fn submit(&self, tenant: &str, job: HashJob) -> Result<(), HashPoolError> {
         let mut state = self.state();
-        self.check_room(&mut state)?;
-        state.queue.push_back(job);
+        self.check_room(&mut state, tenant)?;
+        state.queue.push(tenant, job);
         state.publish();
         drop(state);
         self.work.notify_one();
@@ -169,7 +176,7 @@ impl HashPoolParts {
             if state.closing {
                 return None;
             }
-            while let Some(job) = state.queue.pop_front() {
+            while let Some(job) = state.queue.pop() {
                 if !job.is_abandoned() {
                     state.inflight += 1;
                     state.publish();
@@ -231,11 +238,11 @@ impl HashPoolParts {
     fn close(&self) {
         let mut state = self.state();
         state.closing = true;
-        let waiting = std::mem::take(&mut state.queue);
+        let mut waiting = std::mem::take(&mut state.queue);
         state.publish();
         drop(state);
         self.work.notify_all();
-        for job in waiting {
+        while let Some(job) = waiting.pop() {
             job.refuse(HashPoolError::ShuttingDown);
         }
     }
@@ -275,27 +282,27 @@ impl HashPool {
 
     /// Hashes `password` with the current parameters: a PHC string.
     pub async fn hash(&self, password: Password) -> Result<String, HashPoolError> {
-        self.ask(|reply| HashJob::Hash { password, reply }).await
+        self.ask(NO_TENANT, |reply| HashJob::Hash { password, reply }).await
     }
 
-    /// Compares `password` with a stored hash. Without one (unknown user) it does the same work and fails.
-    pub async fn verify(
-        &self,
-        password: Password,
-        phc: Option<String>,
-    ) -> Result<PasswordCheck, HashPoolError> {
-        self.ask(|reply| HashJob::Verify { password, phc, reply }).await
-    }
-
-    /// Whether a job would be accepted now. Check it before other work for a login: under a flood of logins, that work would
+    /// Admits a login if its job would be accepted now. Call it before other work: under a flood of logins, that work would
     /// take processor time from the hashing threads.
-    pub fn check_room(&self) -> Result<(), HashPoolError> {
-        self.shared.check_room(&mut self.shared.state())
+    pub fn admit<'a>(&'a self, tenant: &'a str) -> Result<AdmittedLogin<'a>, HashPoolError> {
+        let HashPoolLimits { workers, queue } = self.shared.limits;
+        let mut state = self.shared.state();
+        self.shared.check_room(&mut state, tenant)?;
+        // Logins that arrive together all find the queue empty. They must not all go on to the database.
+        let admitted = state.admitted.entry(tenant.to_owned()).or_default();
+        if *admitted / 2 >= queue.saturating_add(workers) {
+            return Err(HashPoolError::Busy);
+        }
+        *admitted += 1;
+        Ok(AdmittedLogin { pool: self, tenant })
     }
 
-    async fn ask<T>(&self, job: impl FnOnce(Reply<T>) -> HashJob) -> Result<T, HashPoolError> {
+    async fn ask<T>(&self, tenant: &str, job: impl FnOnce(Reply<T>) -> HashJob) -> Result<T, HashPoolError> {
         let (reply, answer) = oneshot::channel();
-        self.shared.submit(job(reply))?;
+        self.shared.submit(tenant, job(reply))?;
         answer.await.map_err(|_| HashError::Failed("the hashing thread gave no answer".to_owned()))?
     }
 
@@ -326,6 +333,36 @@ impl HashPool {
 
     fn threads(&self) -> MutexGuard<'_, Vec<JoinHandle<()>>> {
         self.threads.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// A login that may look for its user and compare the password.
+#[derive(Debug)]
+pub struct AdmittedLogin<'a> {
+    pool: &'a HashPool,
+    tenant: &'a str,
+}
+
+impl AdmittedLogin<'_> {
+    /// Compares `password` with a stored hash. Without one (unknown user) it does the same work and fails.
+    pub async fn verify(
+        self,
+        password: Password,
+        phc: Option<String>,
+    ) -> Result<PasswordCheck, HashPoolError> {
+        self.pool.ask(self.tenant, |reply| HashJob::Verify { password, phc, reply }).await
+    }
+}
+
+impl Drop for AdmittedLogin<'_> {
+    fn drop(&mut self) {
+        let mut state = self.pool.shared.state();
+        match state.admitted.get_mut(self.tenant) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => {
+                state.admitted.remove(self.tenant);
+            }
+        }
     }
 }
 

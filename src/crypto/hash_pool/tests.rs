@@ -52,6 +52,12 @@ fn start(workers: usize, queue: usize) -> (Arc<HashPool>, Arc<Gate>) {
     (Arc::new(HashPool::start(params(), HashPoolLimits { workers, queue }, rng).unwrap()), gate)
 }
 
+impl HashPool {
+    async fn verify(&self, password: Password, phc: Option<String>) -> Result<PasswordCheck, HashPoolError> {
+        self.admit("acme")?.verify(password, phc).await
+    }
+}
+
 fn password(text: &str) -> Password {
     Password::parse(&text.into()).unwrap()
 }
@@ -90,6 +96,16 @@ async fn hashes_and_verifies() {
     assert_eq!(garbage, HashPoolError::Hash(HashError::Unreadable));
 }
 
+#[test]
+fn logins_that_arrive_together_are_limited_for_each_tenant() {
+    let (pool, _) = start(1, 2);
+    let admitted: Vec<_> = (0..100).filter_map(|_| pool.admit("storm").ok()).collect();
+    assert_eq!(admitted.len(), 6);
+    assert!(pool.admit("calm").is_ok());
+    drop(admitted);
+    assert!(pool.shared.state().admitted.is_empty());
+}
+
 /// Beyond the bound callers are told, at once.
 #[tokio::test]
 async fn one_more_than_the_queue_holds_is_busy_and_there_is_room_again_afterwards() {
@@ -99,11 +115,11 @@ async fn one_more_than_the_queue_holds_is_busy_and_there_is_room_again_afterward
     let waiting = spawn_hash(&pool, (1, 1)).await;
     assert_eq!(pool.hash(password("x")).await.unwrap_err(), HashPoolError::Busy);
     assert_eq!(pool.verify(password("x"), None).await.unwrap_err(), HashPoolError::Busy);
-    assert_eq!(pool.check_room(), Err(HashPoolError::Busy));
+    assert_eq!(pool.admit("acme").map(drop), Err(HashPoolError::Busy));
     gate.set(GateState::Open);
     running.await.unwrap().unwrap();
     waiting.await.unwrap().unwrap();
-    assert_eq!(pool.check_room(), Ok(()));
+    assert_eq!(pool.admit("acme").map(drop), Ok(()));
     pool.hash(password("x")).await.unwrap();
 }
 

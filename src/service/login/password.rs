@@ -127,14 +127,14 @@ impl LoginService {
         email: Option<&Email>,
         typed: Password,
     ) -> Result<(Option<User>, PasswordCheck)> {
-        self.0.hashes.check_room()?;
+        let admitted = self.admit_to_hashing(tenant)?;
         let mut work = self.0.stores.begin(tenant).await?;
         let user = match email {
             Some(email) => work.users().find_by_email(email).await?,
             None => None,
         };
         work.commit().await?;
-        let verified = self.verify_password(user.as_ref(), typed).await?;
+        let verified = self.verify_password(admitted, user.as_ref(), typed).await?;
         Ok((user, verified))
     }
 

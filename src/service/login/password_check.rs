@@ -2,7 +2,7 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
-use hellojohn_crypto::hash_pool::HashPoolError;
+use hellojohn_crypto::hash_pool::{AdmittedLogin, HashPoolError};
 use hellojohn_crypto::password::{Password, PasswordCheck};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::user::{User, UserId};
@@ -17,6 +17,14 @@ use crate::limits::{LimitedAccount, LimitedAction};
 use crate::{Code, Error, Result};
 
 impl LoginService {
+    /// Asks the hash pool for room.
+    ///
+    /// # Errors
+    /// `busy`.
+    pub(super) fn admit_to_hashing<'a>(&'a self, tenant: &'a Tenant) -> Result<AdmittedLogin<'a>> {
+        self.0.hashes.admit(tenant.slug.as_str()).map_err(|error| hash_pool_error(&error))
+    }
+
     /// Compares a password with that of the account. Without an account, with an unusable hash, and after too many guesses during
     /// a lockout it does the same work and fails. The caller must not hold a database connection meanwhile.
     ///
@@ -24,12 +32,13 @@ impl LoginService {
     /// `busy` when the hash pool is full.
     pub(super) async fn verify_password(
         &self,
+        admitted: AdmittedLogin<'_>,
         user: Option<&User>,
         typed: Password,
     ) -> Result<PasswordCheck> {
         let hash = user.and_then(|user| user.password_hash.as_ref());
         let hash = hash.map(|hash| hash.as_str().to_owned());
-        match self.0.hashes.verify(typed, hash).await {
+        match admitted.verify(typed, hash).await {
             Ok(verified) => {
                 let (now, max) = (self.0.clock.now(), self.0.settings.max_failed_logins);
                 let hidden = user.is_some_and(|user| user.hides_right_password_at(now, max));
@@ -142,7 +151,8 @@ impl LoginService {
         user: &User,
         typed: Password,
     ) -> AuditedResult<()> {
-        if !self.verify_password(Some(user), typed).await?.ok {
+        let admitted = self.admit_to_hashing(tenant)?;
+        if !self.verify_password(admitted, Some(user), typed).await?.ok {
             let error = Error::new(Code::InvalidCredentials);
             let why = error.code().as_str();
             self.count_failed_login(tenant, Some(user), event, why).await?;

@@ -1,0 +1,74 @@
+//! A queue in which tenants take turns, so that a storm of logins at one does not hold up the others.
+
+use std::collections::VecDeque;
+
+struct QueuedJob<T> {
+    round: u64,
+    tenant: String,
+    job: T,
+}
+
+/// Each round has at most one job of a tenant.
+pub(super) struct FairQueue<T> {
+    /// Sorted by round.
+    jobs: VecDeque<QueuedJob<T>>,
+    /// The round of the job that left last.
+    round: u64,
+}
+
+impl<T> Default for FairQueue<T> {
+    fn default() -> Self {
+        Self { jobs: VecDeque::new(), round: 0 }
+    }
+}
+
+impl<T> FairQueue<T> {
+    pub(super) fn push(&mut self, tenant: &str, job: T) {
+        let last = self.jobs.iter().rfind(|queued| queued.tenant == tenant);
+        let round = last.map_or(self.round, |queued| queued.round) + 1;
+        let place = self.jobs.partition_point(|queued| queued.round <= round);
+        self.jobs.insert(place, QueuedJob { round, tenant: tenant.to_owned(), job });
+    }
+
+    pub(super) fn pop(&mut self) -> Option<T> {
+        let next = self.jobs.pop_front()?;
+        self.round = next.round;
+        Some(next.job)
+    }
+
+    pub(super) fn retain(&mut self, keep: impl Fn(&T) -> bool) {
+        self.jobs.retain(|queued| keep(&queued.job));
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.jobs.len()
+    }
+
+    /// Beyond `room` there is as much again for tenants with less than an eighth of it.
+    pub(super) fn is_full_for(&self, tenant: &str, room: usize) -> bool {
+        let own = self.jobs.iter().filter(|queued| queued.tenant == tenant);
+        self.len() >= room && (self.len() - room >= room || own.count() >= room / 8)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_storm_leaves_other_tenants_room_and_the_next_turn() {
+        let mut queue = FairQueue::default();
+        for job in 0..16 {
+            queue.push("storm", job);
+        }
+        assert!(queue.is_full_for("storm", 16));
+        for job in [100, 101] {
+            assert!(!queue.is_full_for("calm", 16));
+            queue.push("calm", job);
+        }
+        assert!(queue.is_full_for("calm", 16));
+        assert!(queue.is_full_for("third", 9), "twice the room is the limit for all");
+        let order: Vec<_> = std::iter::from_fn(|| queue.pop()).take(5).collect();
+        assert_eq!(order, [0, 100, 1, 101, 2]);
+    }
+}
