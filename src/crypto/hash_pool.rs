@@ -11,18 +11,20 @@
 //! Metrics: `hellojohn_hash_queue_waiting`, `hellojohn_hash_inflight`. Must never hash on a caller's thread.
 
 mod fair_queue;
+mod retry_times;
 
 use std::collections::HashMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use hellojohn_domain::rng::Rng;
 use tokio::sync::oneshot;
 
 use self::fair_queue::FairQueue;
+use self::retry_times::RetryTimes;
 use super::password::{HashError, HashParams, Hasher, Password, PasswordCheck, release_memory};
 
 /// Default number of jobs that may wait.
@@ -117,6 +119,7 @@ struct HashQueue {
     /// The number of [`AdmittedLogin`]s of each tenant that has any.
     admitted: HashMap<String, usize>,
     inflight: usize,
+    retries: RetryTimes,
     closing: bool,
 }
 
@@ -184,6 +187,7 @@ impl HashPoolParts {
                 }
             }
             state.publish();
+            state.retries.clear();
             let (woken, wait) =
                 self.work.wait_timeout(state, KEEPS_MEMORY).unwrap_or_else(PoisonError::into_inner);
             state = woken;
@@ -224,12 +228,14 @@ impl HashPoolParts {
 
     fn work(&self) {
         while let Some(job) = self.next() {
+            let began = Instant::now();
             // A panic must cost its caller an error, not the pool a thread; the reply is dropped on the way.
             let outcome = catch_unwind(AssertUnwindSafe(|| self.run(job)));
             if outcome.is_err() {
                 tracing::error!("a password hashing job panicked; please report it");
             }
             let mut state = self.state();
+            state.retries.record(began.elapsed(), self.limits.workers);
             state.inflight = state.inflight.saturating_sub(1);
             state.publish();
         }
@@ -304,6 +310,11 @@ impl HashPool {
         let (reply, answer) = oneshot::channel();
         self.shared.submit(tenant, job(reply))?;
         answer.await.map_err(|_| HashError::Failed("the hashing thread gave no answer".to_owned()))?
+    }
+
+    /// How long a caller that was answered [`HashPoolError::Busy`] should wait. Each call takes the next free time.
+    pub fn take_retry_time(&self) -> Duration {
+        self.shared.state().retries.take(Instant::now())
     }
 
     /// How busy the pool is right now.

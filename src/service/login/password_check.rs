@@ -22,7 +22,15 @@ impl LoginService {
     /// # Errors
     /// `busy`.
     pub(super) fn admit_to_hashing<'a>(&'a self, tenant: &'a Tenant) -> Result<AdmittedLogin<'a>> {
-        self.0.hashes.admit(tenant.slug.as_str()).map_err(|error| hash_pool_error(&error))
+        self.0.hashes.admit(tenant.slug.as_str()).map_err(|error| self.refused_by_pool(&error))
+    }
+
+    fn refused_by_pool(&self, error: &HashPoolError) -> Error {
+        if *error == HashPoolError::Busy {
+            Error::busy(self.0.hashes.take_retry_time()).context(error)
+        } else {
+            hash_pool_error(error)
+        }
     }
 
     /// Compares a password with that of the account. Without an account, with an unusable hash, and after too many guesses during
@@ -50,7 +58,9 @@ impl LoginService {
                 tracing::error!(?user, %error, "a stored password hash cannot be used");
                 Ok(PasswordCheck { ok: false, needs_rehash: false })
             }
-            Err(error @ (HashPoolError::Busy | HashPoolError::ShuttingDown)) => Err(hash_pool_error(&error)),
+            Err(error @ (HashPoolError::Busy | HashPoolError::ShuttingDown)) => {
+                Err(self.refused_by_pool(&error))
+            }
         }
     }
 

@@ -1,0 +1,59 @@
+//! Gives refused logins different times to come back, at the pace at which the pool works.
+
+use std::time::{Duration, Instant};
+
+const SHORTEST: Duration = Duration::from_secs(1);
+/// Callers that do not wait use up times too. After this one the times begin again.
+const LONGEST: Duration = Duration::from_secs(240);
+
+pub(super) struct RetryTimes {
+    /// The moving average of the time between two finished jobs while all threads work.
+    pace: Duration,
+    /// The time that was given last.
+    last: Option<Instant>,
+}
+
+impl Default for RetryTimes {
+    /// Assumes the default cost on two processors until jobs have been timed.
+    fn default() -> Self {
+        Self { pace: Duration::from_millis(40), last: None }
+    }
+}
+
+impl RetryTimes {
+    /// Notes how long a job took on one of `workers` threads.
+    pub(super) fn record(&mut self, took: Duration, workers: usize) {
+        self.pace = (self.pace * 7 + took / u32::try_from(workers).unwrap_or(u32::MAX)) / 8;
+    }
+
+    /// Forgets the given times, when the pool has run out of work.
+    pub(super) fn clear(&mut self) {
+        self.last = None;
+    }
+
+    /// How long one more refused caller should wait.
+    pub(super) fn take(&mut self, now: Instant) -> Duration {
+        let wait = self.last.map(|last| last.saturating_duration_since(now) + self.pace);
+        let wait = wait.filter(|wait| *wait <= LONGEST).map_or(SHORTEST, |wait| wait.max(SHORTEST));
+        self.last = Some(now + wait);
+        wait
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn as_many_come_back_in_a_second_as_the_pool_can_hash() {
+        let (mut times, now) = (RetryTimes::default(), Instant::now());
+        for _ in 0..200 {
+            times.record(Duration::from_millis(400), 4);
+        }
+        let waits: Vec<_> = (0..2000).map(|_| times.take(now).as_secs()).collect();
+        assert_eq!(waits.iter().filter(|wait| **wait == 100).count(), 10);
+        assert!((0..5000).all(|_| (SHORTEST..=LONGEST).contains(&times.take(now))));
+        times.clear();
+        assert_eq!(times.take(now), SHORTEST);
+    }
+}
