@@ -71,8 +71,11 @@ where
         request_id: RequestId::of(request.extensions()),
         ends_connection: may_leave_body(&request),
     };
+    let is_http1 = request.version() < Version::HTTP_2;
+    let mut is_busy = false;
     let mut response = next(request).await;
     if let Some(error) = response.extensions_mut().remove::<ApiError>() {
+        is_busy = error.service().code() == Code::Busy;
         // A device that waits for its user is not refused.
         if error.service().code() != Code::AuthorizationPending {
             if oauth::serves_clients(asker.uri.path()) {
@@ -89,9 +92,14 @@ where
         edge.refusals().report(&error);
         remember(&error, &asker, edge);
     } else if let Some(RefusedForm(error)) = response.extensions_mut().remove() {
+        is_busy = error.service().code() == Code::Busy;
         remember(&error, &asker, edge);
     }
     let headers = response.headers_mut();
+    // Callers that wait for their retry would otherwise hold all connections of the listener.
+    if is_busy && is_http1 {
+        headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
+    }
     if headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind == "application/json") {
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json; charset=utf-8"));
     }

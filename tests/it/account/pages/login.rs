@@ -40,6 +40,19 @@ async fn a_person_logs_in_and_comes_back_to_the_client() {
     world.end().await;
 }
 
+#[tokio::test]
+async fn a_busy_node_frees_the_connection_and_says_when_to_come_back() {
+    let world = World::with_apps().await;
+    let mut ann = world.visitor();
+    let page = ann.open_login(&ASK).await;
+    let storm: Vec<_> = std::iter::from_fn(|| world.hashes.admit("acme").ok()).collect();
+    let refused = ann.submit_login(&page, "ann@example.com").await.answer;
+    assert_eq!((refused.status.as_u16(), refused.header("connection")), (503, Some("close")));
+    assert_eq!(refused.header("retry-after"), Some("1"));
+    drop(storm);
+    world.end().await;
+}
+
 /// The next right password is enough, whatever has ended meanwhile: the form, its cookie, the request of the client.
 #[tokio::test]
 async fn a_login_page_that_was_open_too_long_begins_anew() {
