@@ -28,7 +28,7 @@ use tokio_util::task::TaskTracker;
 use super::lifecycle::Shutdown;
 
 /// Connections that the kernel queues for us while the cap is reached.
-const BACKLOG: i32 = 1024;
+const BACKLOG: i32 = 4096;
 
 /// The limits of a listener (`HTTP_*`).
 #[derive(Debug, Clone)]
