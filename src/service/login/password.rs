@@ -128,7 +128,7 @@ impl LoginService {
         typed: Password,
     ) -> Result<(Option<User>, PasswordCheck)> {
         let admitted = self.admit_to_hashing(tenant)?;
-        let mut work = self.0.stores.begin(tenant).await?;
+        let mut work = self.0.stores.read(tenant).await?;
         let user = match email {
             Some(email) => work.users().find_by_email(email).await?,
             None => None,

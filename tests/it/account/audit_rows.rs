@@ -79,7 +79,7 @@ async fn a_login_costs_one_more_statement_for_its_row_and_a_refresh_none() {
     drop(guard);
     let seen = captured.operations();
     let count = |name: &str| seen.iter().filter(|operation| *operation == name).count();
-    assert_eq!((count("audit.insert"), count("commit")), (1, 2), "{seen:?}");
+    assert_eq!((count("audit.insert"), count("commit")), (1, 1), "{seen:?}");
 
     let (captured, guard) = capture_all();
     assert_eq!(world.refresh(&tokens.refresh).await.status, 200);
