@@ -167,14 +167,13 @@ impl Sessions {
             revoked: None,
         };
         let hears_logout = client.backchannel_logout_uri.is_some();
-        work.refresh_tokens().insert_family(&family, hears_logout, user_agent.as_deref()).await?;
-        let refresh = if may_refresh(client) {
-            let (token, row) = self.new_refresh_token((entry, client), &family, scope.clone(), now);
-            work.refresh_tokens().insert(&row).await?;
-            Some(SecretString::from(token.expose()))
-        } else {
-            None
-        };
+        let (token, row) = may_refresh(client)
+            .then(|| self.new_refresh_token((entry, client), &family, scope.clone(), now))
+            .unzip();
+        work.refresh_tokens()
+            .insert_family(&family, row.as_ref(), hears_logout, user_agent.as_deref())
+            .await?;
+        let refresh = token.map(|token| SecretString::from(token.expose()));
         let rights = RightsClaims::of(entry, client, &scope);
         let authority = self.read_role_claims(work, entry, (user.id, &family.amr), &rights).await?;
         let grant = AuthorizedGrant {

@@ -69,12 +69,11 @@ macro_rules! token_columns {
 }
 pub(super) use token_columns;
 
-const INSERT_FAMILY: &str = "INSERT INTO token_families (tenant, id, user_id, client_uuid, client_id, amr, \
-    auth_time, created_at, expires_at, grant_type, browser_session, resources, hears_logout, user_agent) \
-    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)";
-
-const INSERT: &str = "INSERT INTO refresh_tokens (tenant, id, family_id, token_hash, scope, created_at, expires_at) \
-    VALUES ($1, $2, $3, $4, $5, $6, $7)";
+const INSERT_FAMILY: &str = "WITH family AS (INSERT INTO token_families (tenant, id, user_id, client_uuid, client_id, \
+    amr, auth_time, created_at, expires_at, grant_type, browser_session, resources, hears_logout, user_agent) \
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) RETURNING tenant, id) \
+    INSERT INTO refresh_tokens (tenant, id, family_id, token_hash, scope, created_at, expires_at) \
+    SELECT tenant, $15, id, $16, $17, $18, $19 FROM family WHERE $15::uuid IS NOT NULL";
 
 const FIND_BY_HASH: &str = concat!(
     "SELECT ",
@@ -158,10 +157,12 @@ pub(super) const REVOKE_LISTED: &str = revoke_several!("$3", "$4", " AND id = AN
 
 impl RefreshTokens<'_> {
     /// Starts a family. It must belong to the unit of work's tenant and not be revoked. `hears_logout`: whether its
-    /// client is told when the session ends. The account's owner sees `user_agent`.
+    /// client is told when the session ends. The account's owner sees `user_agent`. `first` is its first token, if the
+    /// client may refresh.
     pub async fn insert_family(
         &mut self,
         family: &TokenFamily,
+        first: Option<&RefreshToken>,
         hears_logout: bool,
         user_agent: Option<&str>,
     ) -> Result<(), StoreError> {
@@ -173,6 +174,7 @@ impl RefreshTokens<'_> {
                 "a family of another tenant, or one that is revoked already",
             ));
         }
+        let scope: Option<Vec<&str>> = first.map(|token| token.scope.iter().map(ScopeName::as_str).collect());
         let query = sqlx::query(INSERT_FAMILY)
             .bind(tenant.as_str())
             .bind(family.id.0)
@@ -187,7 +189,12 @@ impl RefreshTokens<'_> {
             .bind(family.browser_session.map(|session| session.0))
             .bind(&family.resources)
             .bind(hears_logout)
-            .bind(user_agent);
+            .bind(user_agent)
+            .bind(first.map(|token| token.id.0))
+            .bind(first.map(|token| token.token_hash.0.as_slice()))
+            .bind(scope)
+            .bind(first.map(|token| to_db(token.created_at)))
+            .bind(first.map(|token| to_db(token.expires_at)));
         call.run(query.execute(connection)).await?;
         self.0.report(|tenant| NewEvent {
             client_id: Some(family.client_id.to_string()),
@@ -199,22 +206,6 @@ impl RefreshTokens<'_> {
                 json!({"kind": "tokens", "amr": family.amr}),
             )
         });
-        Ok(())
-    }
-
-    /// Adds an unused token to a family.
-    pub async fn insert(&mut self, token: &RefreshToken) -> Result<(), StoreError> {
-        let scope: Vec<&str> = token.scope.iter().map(ScopeName::as_str).collect();
-        let (connection, tenant, call) = self.0.call("refresh_tokens.insert")?;
-        let query = sqlx::query(INSERT)
-            .bind(tenant.as_str())
-            .bind(token.id.0)
-            .bind(token.family_id.0)
-            .bind(token.token_hash.0.as_slice())
-            .bind(scope)
-            .bind(to_db(token.created_at))
-            .bind(to_db(token.expires_at));
-        call.run(query.execute(connection)).await?;
         Ok(())
     }
 
