@@ -252,12 +252,16 @@ impl Sessions {
     /// # Errors
     /// `storage_unavailable`: the caller must treat it as no session.
     pub async fn browser_user(&self, token: &OpaqueToken) -> Result<Option<BrowserUser>> {
-        let Some((mut work, session)) = self.find_browser_session(token).await? else { return Ok(None) };
+        let Some(entry) = self.0.plane.view().tenant(token.tenant()).cloned() else { return Ok(None) };
+        // Nothing is locked and only one statement writes, so no transaction is needed.
+        let mut work = self.0.stores.read(&entry.tenant).await?;
+        let found = work.browser_sessions().find(&TokenHash(token.hash()), self.0.clock.now()).await?;
+        let Some(session) = found else { return Ok(None) };
         let Some(login) = self.admit_browser_session(&mut work, session).await? else { return Ok(None) };
         let noted_before = Timestamp::from_millis(login.at.millis().saturating_sub(NOTED_EVERY_MILLIS));
         work.browser_sessions().touch(login.session.id, login.at, noted_before).await?;
-        // Losing this time in a power failure does no harm.
-        work.commit_without_waiting_for_disk().await?;
+        // Behind a pooler there is a transaction all the same.
+        work.commit().await?;
         Ok(Some(login))
     }
 

@@ -45,7 +45,7 @@ const FIND_LIVE: &str = "SELECT b.tenant, b.id, COALESCE(b.sid, b.id) AS sid, b.
     WHERE b.tenant = $1 AND b.id = $2 AND b.revoked_at IS NULL AND b.expires_at > $3 FOR SHARE OF b";
 
 const TOUCH: &str = "UPDATE browser_sessions SET last_used_at = $3 \
-    WHERE tenant = $1 AND id = $2 AND last_used_at <= $4";
+    WHERE tenant = $1 AND id = $2 AND last_used_at <= $4 RETURNING set_config('synchronous_commit', 'off', true)";
 
 // Another session takes the place of this one, so no client is told of a logout. The setting tells its event why.
 const REPLACE: &str = "UPDATE browser_sessions SET revoked_at = $3, revoke_reason = 'logout' \
@@ -196,6 +196,9 @@ impl BrowserSessions<'_> {
     }
 
     /// Stores a use at `now`, if the last stored one was at `before` or earlier.
+    ///
+    /// Losing it in a power failure does no harm, so the commit does not wait for the disk. The unit of work must
+    /// therefore write nothing else.
     pub async fn touch(&mut self, id: FamilyId, now: Timestamp, before: Timestamp) -> Result<(), StoreError> {
         let (connection, tenant, call) = self.0.call("browser_sessions.touch")?;
         let query = sqlx::query(TOUCH).bind(tenant.as_str()).bind(id.0).bind(to_db(now)).bind(to_db(before));
