@@ -48,6 +48,7 @@ mod refresh;
 mod refresh_cookie;
 mod register;
 mod released;
+mod round_trips;
 mod saml_presets;
 mod scim;
 mod seed;
