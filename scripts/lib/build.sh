@@ -88,6 +88,18 @@ find_or_build() {
   build "${HJ_PROFILE:-dev}"
 }
 
+# Sets HJ_BIN and HJ_LOAD for a benchmark: HJ_PROGRAM and HJ_LOAD_PROGRAM (default: HJ_PROGRAM-load), else a build of what ships.
+find_or_build_with_load() {
+  if [[ -z ${HJ_PROGRAM:-} ]]; then
+    build dist load
+    return
+  fi
+  find_or_build
+  local load=${HJ_LOAD_PROGRAM:-$HJ_BIN-load}
+  HJ_LOAD=$(type -P "$load") || die "there is no load generator $load; set HJ_LOAD_PROGRAM to the path of a hellojohn-load"
+  HJ_LOAD=$(readlink -f "$HJ_LOAD")
+}
+
 # build_drill: builds the drill program and sets HJ_DRILL.
 build_drill() {
   say "building the drills"
