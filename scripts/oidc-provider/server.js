@@ -1,9 +1,9 @@
 // The npm package oidc-provider, set up like the hellojohn beside it: the yardstick of scripts/bench-oidc.
 //
-//   PORT=… CLIENT_SECRET=… TOKENS_FILE=… LOGINS=… [DATABASE_URL=…] node server.js
+//   PORT=… CLIENT_SECRET=… TOKENS_FILE=… LOGINS=… COOKIES_FILE=… BROWSERS=… [DATABASE_URL=…] node server.js
 //
 // With DATABASE_URL it keeps what it issues in PostgreSQL, else in its own memory adapter, which forgets all but the last thousand. Before it
-// listens it makes the tokens that the load begins with: a person's login is not what is measured.
+// listens it makes the tokens and sessions that the load begins with: a person's login is not what is measured.
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -11,7 +11,7 @@ import { createServer } from 'node:http';
 import { Provider } from 'oidc-provider';
 import pg from 'pg';
 
-const { PORT, CLIENT_SECRET, TOKENS_FILE, LOGINS, DATABASE_URL } = process.env;
+const { PORT, CLIENT_SECRET, TOKENS_FILE, LOGINS, COOKIES_FILE, BROWSERS, DATABASE_URL } = process.env;
 const RESOURCE = 'https://api.example.com';
 const SCOPE = 'openid profile email offline_access';
 
@@ -69,7 +69,8 @@ async function adapter() {
   const pool = new pg.Pool({ connectionString: DATABASE_URL, max: 20 });
   await pool.query(`CREATE TABLE IF NOT EXISTS oidc_provider (kind text, id text, payload jsonb NOT NULL, grant_id text, uid text,
     user_code text, expires_at timestamptz, consumed_at timestamptz, PRIMARY KEY (kind, id));
-    CREATE INDEX IF NOT EXISTS oidc_provider_grant ON oidc_provider (grant_id) WHERE grant_id IS NOT NULL`);
+    CREATE INDEX IF NOT EXISTS oidc_provider_grant ON oidc_provider (grant_id) WHERE grant_id IS NOT NULL;
+    CREATE INDEX IF NOT EXISTS oidc_provider_uid ON oidc_provider (uid) WHERE uid IS NOT NULL`);
   return postgresAdapter(pool);
 }
 
@@ -83,13 +84,14 @@ const client = (client_id, more) => ({
   id_token_signed_response_alg: 'EdDSA',
   ...more,
 });
-const algorithms = { service: 'EdDSA', 'service-rsa': 'RS256', web: 'EdDSA' };
+const algorithms = { service: 'EdDSA', 'service-rsa': 'RS256', web: 'EdDSA', 'web-rsa': 'EdDSA' };
 
 const provider = new Provider(`http://127.0.0.1:${PORT}`, {
   adapter: await adapter(),
   jwks: { keys: [jwk('ed25519'), jwk('rsa', { modulusLength: 2048 }), jwk('ec', { namedCurve: 'P-256' })] },
   clients: [
     client('web', { grant_types: ['authorization_code', 'refresh_token'] }),
+    client('web-rsa', { grant_types: ['authorization_code', 'refresh_token'], id_token_signed_response_alg: 'RS256' }),
     client('service', { grant_types: ['client_credentials'], redirect_uris: [], response_types: [] }),
     client('service-rsa', { grant_types: ['client_credentials'], redirect_uris: [], response_types: [] }),
   ],
@@ -110,13 +112,14 @@ const provider = new Provider(`http://127.0.0.1:${PORT}`, {
       }),
     },
   },
-  // hellojohn always does.
+  // hellojohn always does both.
+  issueRefreshToken: () => true,
   rotateRefreshToken: true,
   findAccount: (_ctx, sub) => ({
     accountId: sub,
     claims: () => ({ sub, email: 'ada@example.com', email_verified: true, name: 'Ada Lovelace', given_name: 'Ada', family_name: 'Lovelace', updated_at: 1 }),
   }),
-  ttl: { AccessToken: 600, ClientCredentials: 600, Grant: 86400, IdToken: 600, RefreshToken: 86400 },
+  ttl: { AccessToken: 600, ClientCredentials: 600, Grant: 86400, IdToken: 600, RefreshToken: 86400, Session: 86400 },
 });
 
 async function login() {
@@ -132,6 +135,23 @@ async function login() {
   return { access: await access.save(), refresh: await refresh.save() };
 }
 
+/** The cookie of a user who is logged in and has consented to both web clients. */
+async function browser() {
+  const accountId = randomUUID();
+  const session = new provider.Session();
+  session.loginAccount({ accountId });
+  for (const clientId of ['web', 'web-rsa']) {
+    const grant = new provider.Grant({ accountId, clientId });
+    grant.addOIDCScope(SCOPE);
+    session.ensureClientContainer(clientId);
+    session.grantIdFor(clientId, await grant.save());
+  }
+  await session.save(86400);
+  return `_session=${session.id}\n`;
+}
+
+const cookies = await Promise.all(Array.from({ length: Number(BROWSERS) }, browser));
+writeFileSync(COOKIES_FILE, cookies.join(''), { mode: 0o600 });
 const logins = await Promise.all(Array.from({ length: Number(LOGINS) }, login));
 writeFileSync(TOKENS_FILE, logins.map((tokens) => `${JSON.stringify(tokens)}\n`).join(''), { mode: 0o600 });
 createServer(provider.callback()).listen(Number(PORT), '127.0.0.1');
