@@ -77,6 +77,13 @@ keys:
   # one with `openssl rand -base64 32`.
   # SECRETBOX_MASTER_KEY; default: keys.signing_master_key on a single node; a cluster needs one
   secretbox_master_key:
+  # A second key that only decrypts signing keys. Set it while you change `SIGNING_MASTER_KEY`.
+  # SECONDARY_SIGNING_MASTER_KEY; default: unset (the node has one signing master key)
+  secondary_signing_master_key:
+  # A second key that only decrypts the other secrets. Set it while you change `SECRETBOX_MASTER_KEY`.
+  # SECONDARY_SECRETBOX_MASTER_KEY; default: unset (derived if keys.secretbox_master_key is derived, else
+  # none)
+  secondary_secretbox_master_key:
 
 # PostgreSQL: users, sessions, refresh tokens.
 storage:
@@ -151,6 +158,10 @@ cluster:
   # `outcome_unknown`.
   # CLUSTER_WRITE_TIMEOUT_MS; default: twice raft_election_max_ms, at least 1000
   write_timeout_ms:
+  # How long a node stays ready without contact with a leader. With this limit, the loss of the quorum takes
+  # every node out of traffic.
+  # CLUSTER_MAX_STALENESS; default: unset (no limit)
+  max_staleness:
   # The number of log entries after which the node takes a snapshot.
   # RAFT_SNAPSHOT_EVERY; default: 10000
   raft_snapshot_every: 10000
@@ -431,6 +442,39 @@ pictures:
   # PICTURES_S3_SECRET_ACCESS_KEY; default: unset (no bucket)
   s3_secret_access_key:
 
+# Backup and restore.
+backup:
+  # Where backups are kept: a directory, or `s3://bucket/prefix`. Every cluster needs its own.
+  # BACKUP_LOCATION; default: /var/backups/hellojohn
+  location: /var/backups/hellojohn
+  # How many archives stay in that location after a good backup. With 0, all stay.
+  # BACKUP_KEEP; default: 14
+  keep: 14
+  # Back up and restore the databases too. Set it to 0 if you back up PostgreSQL yourself.
+  # BACKUP_DATABASES; default: 1
+  databases: 1
+  # A direct connection to the global database, if `STORAGE_DSN` leads to a pooler such as PgBouncer.
+  # BACKUP_DSN; default: unset (storage.dsn is used)
+  dsn:
+  # The longest time that a backup, its verification or a restore may take.
+  # BACKUP_TIMEOUT; default: 6h
+  timeout: 6h
+  # The URL of the S3-compatible server, without the bucket.
+  # BACKUP_S3_ENDPOINT; default: unset (no bucket)
+  s3_endpoint:
+  # The region of the bucket.
+  # BACKUP_S3_REGION; default: us-east-1
+  s3_region: "us-east-1"
+  # Put the bucket's name into the path of requests. With 0, it goes into the host name.
+  # BACKUP_S3_PATH_STYLE; default: 1
+  s3_path_style: 1
+  # The ID of an access key that may list the bucket, and put, get and delete objects.
+  # BACKUP_S3_ACCESS_KEY_ID; default: unset (no bucket)
+  s3_access_key_id:
+  # The secret of the access key.
+  # BACKUP_S3_SECRET_ACCESS_KEY; default: unset (no bucket)
+  s3_secret_access_key:
+
 # Password policy.
 password:
   # The minimum number of characters in a password.
@@ -597,6 +641,15 @@ observability:
   # `info,hellojohn_raft=debug`.
   # LOG_LEVEL; default: info
   log_level: info
+  # The URL of a collector that takes traces by OTLP over HTTP, such as `http://collector:4318`.
+  # TRACES_URL; default: unset (no traces)
+  traces_url:
+  # Headers for the collector, as `name=value` with commas between them.
+  # TRACES_HEADERS; default: unset (none)
+  traces_headers:
+  # How many of 100 requests are traced. A request with `traceparent` follows its caller's decision.
+  # TRACES_PERCENT; default: 10
+  traces_percent: 10
 
 # Switches.
 flags:
