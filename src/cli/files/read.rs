@@ -100,10 +100,14 @@ fn visible_entries(directory: &Path) -> Result<Vec<PathBuf>, CommandError> {
     Ok(paths)
 }
 
-fn read_yaml(file: &Path) -> Result<(String, Map<String, Value>), String> {
+fn read_yaml(document: &str, file: &Path) -> Result<(String, Map<String, Value>), String> {
     let text = text_file::read(file, MAX_BYTES).map_err(|why| why.to_string())?;
     match yaml::to_merged_json(&text).map_err(|why| why.to_string())? {
         Value::Object(fields) => Ok((text, fields)),
+        // A failed template leaves such a file. The defaults would open a client to all users.
+        Value::Null if document == TENANT_DOCUMENT || document.contains('/') => {
+            Err("is empty; restore its content, or write {} for the defaults".to_owned())
+        }
         Value::Null => Ok((text, Map::new())),
         _ => {
             Err("must have lines of the form 'field: value', with a normal space after the colon".to_owned())
@@ -115,7 +119,7 @@ impl TenantDirectory {
     fn add_file(&mut self, document: &str, file: PathBuf, root: &Path, variables: &Variables) {
         let read = match self.sources.get(document) {
             Some((other, _)) => Err(format!("{} is the same document; remove one of them", other.display())),
-            None => read_yaml(&file),
+            None => read_yaml(document, &file),
         };
         let (text, fields) = read.map_err(|why| self.refuse(document, "", &why)).ok().unzip();
         self.sources.insert(document.to_owned(), (file, text));

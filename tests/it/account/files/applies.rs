@@ -82,7 +82,7 @@ async fn an_apply_ends_sessions_and_empties_groups_and_deletes_only_with_prune()
     assert_eq!(world.sql("DELETE FROM role_permissions").await, 2);
     assert_has(&files.run("apply DIR", 0).await.out, &["~ acme/roles\n    editor: [\"read\",\"write\"]"]);
 
-    files.write("acme/tenant.yaml", "");
+    files.write("acme/tenant.yaml", "{}");
     files.remove("acme/scopes.yaml");
     files.remove("acme/roles.yaml");
     assert_has(
@@ -125,7 +125,7 @@ async fn a_tenants_administrator_has_the_limits_of_single_writes() {
         let answer = files.world.ask("POST", APPLY, &files.bearer, json!({"files": wanted})).await;
         assert_has(&answer.text(), &["forbidden", field]);
     }
-    files.write("acme/tenant.yaml", "");
+    files.write("acme/tenant.yaml", "{}");
     assert_has(&files.run("apply DIR --prune", 3).await.err, &["settings.smtp, by removing it"]);
     files.world.end().await;
 }

@@ -29,6 +29,7 @@ async fn yaml_as_editors_save_it_gives_the_same_plan_or_names_the_cause() {
         ("settings:\n\u{a0}\u{a0}groups: {}\n", "no-break space"),
         ("name: a\nname: b\n", "duplicate entry"),
         ("name: a\n---\nname: b\n", "more than one document"),
+        ("# Ours\n", "is empty"),
         ("name: *absent\n", "unknown anchor"),
         (
             "settings:\n  branding:\n    primaryColor: #aabbcc\n",
@@ -44,7 +45,7 @@ async fn yaml_as_editors_save_it_gives_the_same_plan_or_names_the_cause() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_mistakes_are_named_at_once_and_no_tenant_is_applied() {
     let files = Checkout::new().await;
-    files.write("good/tenant.yaml", "");
+    files.write("good/tenant.yaml", "{}");
     files
         .write("shop/tenant.yaml", "colour: red\nname: [a]\nsettings:\n  tokens:\n    accessTtlSeconds: 0\n");
     files.write(
@@ -53,6 +54,7 @@ async fn all_mistakes_are_named_at_once_and_no_tenant_is_applied() {
     );
     files.write("shop/clients/b.yaml", format!("client_secret: {SECRET}\nscopes: [absent]\n"));
     files.write("shop/clients/c.yaml", "client_secret: {fromEnv: ABSENT}\n");
+    files.write("shop/clients/d.yaml", "");
     files.write("shop/scopes.yaml", "scopes:\n- name: fine\n- name: Not Fine\n");
     files.write("shop/roles.yaml", "editor: [read]\nsys:admin: [read]\n");
     files.write("shop/role.yaml", "");
@@ -68,6 +70,7 @@ async fn all_mistakes_are_named_at_once_and_no_tenant_is_applied() {
             "clients/b.yaml:1: client_secret: is a secret",
             "clients/b.yaml:2: scopes[0]: ",
             "clients/c.yaml:1: client_secret: the variable ABSENT",
+            "clients/d.yaml: is empty",
             "scopes.yaml:3: scopes[1].name: ",
             "roles.yaml:2: sys:admin: a reserved role",
             "role.yaml: a tenant has only",
