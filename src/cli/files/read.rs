@@ -53,6 +53,7 @@ pub(super) fn read_tenants(
         for (document, file) in documents {
             tenant.add_file(&document, file, root, variables);
         }
+        tenant.refuse_other_directories()?;
         tenants.insert(slug, tenant);
     }
     if tenants.is_empty() {
@@ -144,6 +145,18 @@ impl TenantDirectory {
                 "a tenant has only tenant.yaml, scopes.yaml, roles.yaml and clients/ID.yaml",
             ),
         }
+    }
+
+    /// With a misspelled `clients`, `--prune` would delete every client.
+    fn refuse_other_directories(&mut self) -> Result<(), CommandError> {
+        for entry in visible_entries(&self.path)? {
+            if !entry.ends_with(CLIENTS_DIRECTORY) && !documents_in(&entry)?.is_empty() {
+                let name = entry.display().to_string();
+                self.refuse(&name, "", "has YAML files that are not read; name it clients, or move it away");
+                self.sources.insert(name, (entry, None));
+            }
+        }
+        Ok(())
     }
 
     fn resolve_secrets(

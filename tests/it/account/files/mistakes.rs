@@ -55,6 +55,7 @@ async fn all_mistakes_are_named_at_once_and_no_tenant_is_applied() {
     files.write("shop/clients/b.yaml", format!("client_secret: {SECRET}\nscopes: [absent]\n"));
     files.write("shop/clients/c.yaml", "client_secret: {fromEnv: ABSENT}\n");
     files.write("shop/clients/d.yaml", "");
+    files.write("shop/client/e.yaml", "{}");
     files.write("shop/scopes.yaml", "scopes:\n- name: fine\n- name: Not Fine\n");
     files.write("shop/roles.yaml", "editor: [read]\nsys:admin: [read]\n");
     files.write("shop/role.yaml", "");
@@ -71,6 +72,7 @@ async fn all_mistakes_are_named_at_once_and_no_tenant_is_applied() {
             "clients/b.yaml:2: scopes[0]: ",
             "clients/c.yaml:1: client_secret: the variable ABSENT",
             "clients/d.yaml: is empty",
+            "shop/client: has YAML files that are not read",
             "scopes.yaml:3: scopes[1].name: ",
             "roles.yaml:2: sys:admin: a reserved role",
             "role.yaml: a tenant has only",
