@@ -121,6 +121,7 @@ impl TenantDraft<'_> {
     pub(super) async fn add_files(&mut self, files: TenantFiles) -> Result<RolePermissions> {
         let TenantFiles { tenant, scopes, without_scopes, clients, roles } = files;
         self.delete_clients(&clients)?;
+        self.release_apis(&clients)?;
         let written = Box::pin(self.put_tenant(tenant)).await;
         let deletions = self.report(TENANT_DOCUMENT, written)?.flatten();
         if self.view.tenant(self.slug).is_none() {
@@ -136,6 +137,7 @@ impl TenantDraft<'_> {
             self.check_size(0)?;
             tokio::task::coop::consume_budget().await;
         }
+        self.refuse_urls_of_removed_apis()?;
         // A refused client would make these fail for a reason that is none.
         if self.plan.problems.is_empty() {
             let written = Box::pin(self.delete_scopes(&scopes)).await;

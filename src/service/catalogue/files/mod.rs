@@ -3,6 +3,7 @@
 //! A draft turns the files into ordinary writes. It checks each as a single write is checked, and rehearses it on a copy of
 //! the state. A plan shows the result. An apply proposes the writes as one command.
 
+mod apis;
 mod apply;
 mod clients;
 mod draft;

@@ -104,6 +104,25 @@ async fn an_apply_ends_sessions_and_empties_groups_and_deletes_only_with_prune()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_apply_moves_or_deletes_an_api_but_never_opens_its_url() {
+    let files = Checkout::new().await;
+    for url in ["https://old.example", "https://new.example"] {
+        files.write("shop/tenant.yaml", format!("settings:\n  apis:\n    orders:\n      resource: {url}\n"));
+        files.write("shop/clients/till.yaml", format!("resources: [{url}]\n"));
+        files.run("apply DIR", 0).await;
+        files.run("plan DIR", 0).await;
+    }
+    files.write("shop/tenant.yaml", "{}");
+    assert_has(&files.run("apply DIR --prune", 2).await.err, &["all users of the client till"]);
+    files.write("shop/clients/till.yaml", "{}");
+    files.write("shop/clients/kiosk.yaml", "resources: [https://new.example/]\n");
+    assert_has(&files.run("apply DIR --prune", 2).await.err, &["kiosk.yaml:1: resources: all users"]);
+    files.remove("shop/clients/kiosk.yaml");
+    assert_has(&files.run("apply DIR --prune", 0).await.out, &["settings.apis: removed"]);
+    files.world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_tenants_administrator_has_the_limits_of_single_writes() {
     let mut files = Checkout::new().await;
     files.bearer = files.world.holder_of(ADMIN).await.access;
