@@ -123,6 +123,7 @@ impl TenantDraft<'_> {
         self.delete_clients(&clients)?;
         self.release_apis(&clients)?;
         let written = Box::pin(self.put_tenant(tenant)).await;
+        let is_tenant_refused = written.is_err();
         let deletions = self.report(TENANT_DOCUMENT, written)?.flatten();
         if self.view.tenant(self.slug).is_none() {
             // Its own file is refused, but the others can still be checked.
@@ -138,6 +139,10 @@ impl TenantDraft<'_> {
             tokio::task::coop::consume_budget().await;
         }
         self.refuse_urls_of_removed_apis()?;
+        if is_tenant_refused {
+            // The issuer may be in the refused file.
+            self.plan.problems.retain(|problem| problem.code != "unknown_issuer");
+        }
         // A refused client would make these fail for a reason that is none.
         if self.plan.problems.is_empty() {
             let written = Box::pin(self.delete_scopes(&scopes)).await;

@@ -43,6 +43,17 @@ async fn yaml_as_editors_save_it_gives_the_same_plan_or_names_the_cause() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_mistake_of_the_tenant_is_not_blamed_on_its_workloads() {
+    let files = Checkout::new().await;
+    files.write("shop/tenant.yaml", "settings: {workloadIssuers: {ci: {url: nowhere}}}\n");
+    files
+        .write("shop/clients/job.yaml", "client_type: confidential\nworkload: {issuer: ci, subject: main}\n");
+    let err = files.run("plan DIR", 2).await.err;
+    assert!(err.contains("ci.url") && !err.contains("job.yaml"), "{err}");
+    files.world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_mistakes_are_named_at_once_and_no_tenant_is_applied() {
     let files = Checkout::new().await;
     files.write("good/tenant.yaml", "{}");
