@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::{ConvertedRealm, convert_realm, find_signing_key};
 
 const EXPORTS: [&str; 2] = [include_str!("testdata/realm-22.json"), include_str!("testdata/realm-26.json")];
+const PROVIDERS: &str = include_str!("testdata/providers.json");
 
 /// Converts an export after setting the fields at these JSON pointers.
 fn converted(export: &str, changes: &Value) -> Value {
@@ -81,6 +82,26 @@ fn what_keycloak_kept_closed_stays_closed() {
         let note = case["note"].as_str().unwrap_or_default();
         assert!(result["notes"].as_str().unwrap().contains(note), "{case}");
     }
+}
+
+#[test]
+fn providers_and_the_mail_server_are_converted() {
+    let result = converted(EXPORTS[0], &serde_json::from_str(PROVIDERS).unwrap());
+    let providers = json!({
+        "/google/hostedDomains": ["acme.example", "b.example"],
+        "/github/issuer": "https://git.example",
+        "/github/clientSecret/fromFile": ".secrets/shop/provider-github",
+        "/adfs/enabled": null,
+        "/adfs/clientId": "https://sso.example/realms/shop",
+        "/adfs/saml/entityId": "https://idp.example",
+        "/adfs/saml/ssoBinding": "post",
+        "/adfs/saml/subjectAttribute": "uid",
+    });
+    assert_fields(&result["settings"]["socialProviders"], &providers);
+    let smtp = json!({"host": "mail.example", "port": 587, "from": "sso@acme.example", "tls": "starttls",
+        "username": "sso", "password": {"fromFile": ".secrets/shop/smtp"}});
+    assert_eq!(result["settings"]["smtp"], smtp);
+    assert!(!result.to_string().contains("secret of the"));
 }
 
 #[test]
