@@ -76,6 +76,21 @@ impl RealmConversion<'_> {
                 "Restrict them with hostedDomains or the clients' access, and enable them.",
             );
         }
+        if requests_authn_context(&provider["config"]) {
+            is_enabled = false;
+            self.note(
+                alias,
+                "SAML providers are disabled, because Keycloak asked them for a login method, such as MFA.",
+                "Require that method at the provider, and enable them.",
+            );
+        }
+        if document["kind"] == "saml" && document["saml"]["subjectAttribute"].is_null() {
+            self.note(
+                alias,
+                "SAML providers are not asked for a NameID format. The users' links need the same NameID as before.",
+                "Set the format at the provider.",
+            );
+        }
         if !is_enabled {
             document["enabled"] = json!(false);
         }
@@ -132,6 +147,13 @@ impl RealmConversion<'_> {
         }
         managed
     }
+}
+
+/// Each of the two settings is a JSON list in a string.
+fn requests_authn_context(config: &Value) -> bool {
+    ["authnContextClassRefs", "authnContextDeclRefs"]
+        .iter()
+        .any(|field| text(&config[*field]).contains(char::is_alphanumeric))
 }
 
 /// `None` for a provider whose links would not fit here. For example, Keycloak knows Microsoft's users by another id than `sub`.

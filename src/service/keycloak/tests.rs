@@ -105,6 +105,19 @@ fn providers_and_the_mail_server_are_converted() {
 }
 
 #[test]
+fn a_saml_provider_that_was_asked_for_mfa_is_disabled() {
+    let mut changes: Value = serde_json::from_str(PROVIDERS).unwrap();
+    let config = &mut changes["/identityProviders"][2]["config"];
+    config["authnContextClassRefs"] = json!(r#"["https://refeds.org/profile/mfa"]"#);
+    config["principalType"] = json!("SUBJECT");
+    let result = converted(EXPORTS[0], &changes);
+    assert_fields(&result, &json!({"/settings/socialProviders/adfs/enabled": false}));
+    for note in ["such as MFA", "NameID format"] {
+        assert!(result["notes"].as_str().unwrap().contains(note), "{note}");
+    }
+}
+
+#[test]
 fn the_realms_key_keeps_its_kid() {
     let [without, with] = EXPORTS.map(|export| find_signing_key(&serde_json::from_str(export).unwrap()));
     assert!(without.is_none());
