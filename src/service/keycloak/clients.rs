@@ -16,7 +16,7 @@ pub(super) const BUILT_IN_CLIENTS: [&str; 6] =
     ["account", "account-console", "admin-cli", "broker", "realm-management", "security-admin-console"];
 
 /// Switches of a client, as JSON pointers, each with its loss and the remedy.
-const LEFT_OUT: [(&str, &str, &str); 7] = [
+const LEFT_OUT: [(&str, &str, &str); 6] = [
     ("/implicitFlowEnabled", "Clients lose the implicit flow.", "Use the code flow."),
     (
         "/directAccessGrantsEnabled",
@@ -29,11 +29,6 @@ const LEFT_OUT: [(&str, &str, &str); 7] = [
         "Give permissions to roles.",
     ),
     ("/frontchannelLogout", "Clients lose front-channel logout.", "Set backchannel_logout_uri."),
-    (
-        "/attributes/oauth2.device.authorization.grant.enabled",
-        "The device grant of clients is off.",
-        "Add it to grant_types.",
-    ),
     ("/attributes/oidc.ciba.grant.enabled", "Clients lose CIBA.", "Use the code flow."),
     (
         "/attributes/standard.token.exchange.enabled",
@@ -105,7 +100,7 @@ impl<'a> RealmConversion<'a> {
             // The JSON login needs no grant.
             document["access"] = json!({"allow": []});
         }
-        if is_public && !has_pkce {
+        if is_public && !has_pkce && has_code_flow(client) {
             self.note(id, "Public clients must use PKCE.", "Switch on S256 in the application.");
         }
         for (pointer, problem, remedy) in LEFT_OUT {
@@ -155,11 +150,14 @@ impl<'a> RealmConversion<'a> {
 
     fn convert_grants(&mut self, id: &str, client: &Value) -> Vec<&'static str> {
         let mut grants = Vec::new();
-        if logs_users_in(client) {
+        if has_code_flow(client) {
             grants.push("authorization_code");
-            if is_on_or_absent(&client["attributes"]["use.refresh.tokens"]) {
-                grants.push("refresh_token");
-            }
+        }
+        if has_device_grant(client) {
+            grants.push("device_code");
+        }
+        if logs_users_in(client) && is_on_or_absent(&client["attributes"]["use.refresh.tokens"]) {
+            grants.push("refresh_token");
         }
         if is_on(&client["serviceAccountsEnabled"])
             && !is_on(&client["publicClient"])
@@ -289,5 +287,13 @@ impl<'a> RealmConversion<'a> {
 }
 
 fn logs_users_in(client: &Value) -> bool {
+    has_code_flow(client) || has_device_grant(client)
+}
+
+fn has_device_grant(client: &Value) -> bool {
+    is_on(&client["attributes"]["oauth2.device.authorization.grant.enabled"]) && !is_on(&client["bearerOnly"])
+}
+
+fn has_code_flow(client: &Value) -> bool {
     is_on_or_absent(&client["standardFlowEnabled"]) && !is_on(&client["bearerOnly"])
 }

@@ -118,6 +118,16 @@ fn a_saml_provider_that_was_asked_for_mfa_is_disabled() {
 }
 
 #[test]
+fn a_device_client_keeps_its_grant_and_the_rules_of_its_flow() {
+    let mut changes = json!({"/clients/1/standardFlowEnabled": false,
+        "/clients/1/attributes": {"oauth2.device.authorization.grant.enabled": "true"}});
+    let open = json!({"/grant_types": ["device_code", "refresh_token"], "/access": null});
+    assert_fields(&converted(EXPORTS[1], &changes)["clients"]["spa"], &open);
+    changes["/browserFlow"] = json!("unknown");
+    assert_fields(&converted(EXPORTS[1], &changes), &json!({"/clients/spa/access": {"allow": []}}));
+}
+
+#[test]
 fn the_realms_key_keeps_its_kid() {
     let [without, with] = EXPORTS.map(|export| find_signing_key(&serde_json::from_str(export).unwrap()));
     assert!(without.is_none());

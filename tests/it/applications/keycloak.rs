@@ -30,6 +30,7 @@ impl RealmMove {
         let realm: Value = serde_json::from_str(export).unwrap();
         let mut settings = realm.clone();
         settings["clients"][0]["rootUrl"] = json!(format!("http://localhost:{wiki_port}"));
+        settings["clients"][1]["attributes"]["oauth2.device.authorization.grant.enabled"] = json!("true");
         let users = json!({"realm": realm["realm"], "users": settings["users"].take()});
         std::fs::write(node.file("realm.json"), settings.to_string()).unwrap();
         std::fs::write(node.file("users.json"), users.to_string()).unwrap();
@@ -77,6 +78,10 @@ impl RealmMove {
         let mut bob = node.browser_of("bob@example.com");
         let back = bob.visit(&url, &callback).await;
         assert_eq!(bob.ask(Method::GET, back.url.as_str(), None).await.0, 403);
+
+        let device_url = format!("{issuer}/protocol/openid-connect/auth/device");
+        let started = node.post_form(&device_url, &[("client_id", "spa")]).await;
+        assert!(started["user_code"].is_string(), "{started}");
     }
 }
 
