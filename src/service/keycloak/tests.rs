@@ -128,6 +128,17 @@ fn a_device_client_keeps_its_grant_and_the_rules_of_its_flow() {
 }
 
 #[test]
+fn users_whom_a_providers_domain_keeps_out_are_listed() {
+    let mut changes: Value = serde_json::from_str(PROVIDERS).unwrap();
+    changes["/users/1/email"] = json!("bob@acme.example");
+    changes["/users/2/email"] = json!("linked@acme.example");
+    changes["/users/2/federatedIdentities"] = json!([{"identityProvider": "google", "userId": "7"}]);
+    let result = converted(EXPORTS[0], &changes);
+    let notes = result["notes"].as_str().unwrap();
+    assert!(notes.contains(r#"then set a password by email."): {"bob"}"#), "{notes}");
+}
+
+#[test]
 fn the_realms_key_keeps_its_kid() {
     let [without, with] = EXPORTS.map(|export| find_signing_key(&serde_json::from_str(export).unwrap()));
     assert!(without.is_none());

@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::RealmConversion;
 use super::directories::entry_id;
-use super::export::{compact, entries, find, is_on, list, some_text, text, texts};
+use super::export::{compact, entries, find, is_on, is_on_or_absent, list, some_text, text, texts};
 use super::roles::{MFA_ROLE, note_administrator};
 use crate::account_fields::valid_name;
 use crate::people::import_file::keycloak::{password_hash, totp_secret};
@@ -171,7 +171,28 @@ impl RealmConversion<'_> {
                 );
             }
         }
+        if some_text(&exported["federationLink"]).is_none()
+            && self.lacks_link_for_domain(text(&user.line["email"]), &links)
+        {
+            self.note(
+                user.name,
+                "Users cannot log in, because a provider with ssoOnly has their email domain, and they have no link to it.",
+                "Remove ssoOnly from the provider. Its users can then set a password by email.",
+            );
+        }
         user.line["links"] = json!(links);
+    }
+
+    /// A provider with `ssoOnly` also claims the other users of its domains.
+    fn lacks_link_for_domain(&self, email: &str, links: &[Value]) -> bool {
+        let own = email.rsplit('@').next().unwrap_or_default();
+        let sso_only =
+            || entries(&self.settings["socialProviders"]).filter(|(_, provider)| is_on(&provider["ssoOnly"]));
+        let is_claimed = sso_only()
+            .filter(|(_, provider)| is_on_or_absent(&provider["enabled"]))
+            .flat_map(|(_, provider)| texts(&provider["hostedDomains"]))
+            .any(|domain| domain.eq_ignore_ascii_case(own));
+        is_claimed && !sso_only().any(|(name, _)| links.iter().any(|link| link["source"] == name))
     }
 
     fn convert_required_actions(&mut self, user: &mut RealmUser<'_>) {
