@@ -43,6 +43,7 @@ secretFiles:
 nodeCertificate: {existingSecret: db-hellojohn-certificate}
 firstAdministrator: {email: admin@example.com, passwordSecret: administrator}
 seed: {volume: {configMap: {name: tenants}}}
+apply: {files: {globex/tenant.yaml: "name: Globex"}}
 extraObjects:
   - {apiVersion: v1, kind: ConfigMap, metadata: {name: tenants}, data: {seed.yaml: "tenants: [{slug: acme, name: Acme}]"}}
 console: {enabled: true}
@@ -87,6 +88,7 @@ check_restored() {
   # The next code, because the enrolment may have used the present one.
   pass_mfa code "$(oathtool --totp --base32 --now '30 seconds' @totp-secret)" | keep_bearer bearer
   expect "the seeded tenant" Acme "$(call /v1/admin/tenants/acme -H @bearer | jq -r .name)"
+  expect "the applied tenant" Globex "$(call /v1/admin/tenants/globex -H @bearer | jq -r .name)"
   wait_for 120 voters_are 3 || die "the restored cluster does not have three voters after 120 s"
   note "the old token is valid, the administrator logs in with TOTP, and three nodes vote"
 }
