@@ -16,9 +16,9 @@ use super::signature_cache::SignatureCache;
 use super::{MAX_TOKEN_BYTES, TokenError, TokenType, strict_json};
 use crate::keys::{jwk_members, verify_signature};
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct JwsHeader {
+pub(super) struct JwsHeader {
     alg: String,
     kid: Kid,
     typ: String,
@@ -59,7 +59,7 @@ pub(super) struct Jws<'a> {
     /// The signed text: header and payload as sent.
     message: &'a str,
     signature: &'a str,
-    header: JwsHeader,
+    pub(super) header: JwsHeader,
 }
 
 impl<'a> Jws<'a> {
@@ -74,6 +74,12 @@ impl<'a> Jws<'a> {
             return Err(TokenError::WrongType);
         }
         Ok((Self { message, signature, header }, payload))
+    }
+
+    /// A token for which [`Self::parse`] has given this header before.
+    pub(super) fn parsed_before(token: &'a str, header: JwsHeader) -> Result<Self, TokenError> {
+        let (message, signature) = token.rsplit_once('.').ok_or(TokenError::Malformed)?;
+        Ok(Self { message, signature, header })
     }
 
     /// Verifies the signature with the key that the header names. `keys` looks into **one** key set.

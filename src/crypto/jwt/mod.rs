@@ -10,6 +10,7 @@ mod id_claims;
 mod id_token_hint;
 mod jws;
 mod logout_claims;
+mod parsed_cache;
 mod signature_cache;
 pub(crate) mod strict_json;
 mod verify;

@@ -7,6 +7,7 @@ use hellojohn_control::{Kid, Timestamp};
 
 use super::claims::AccessClaims;
 use super::jws::Jws;
+use super::parsed_cache::TokenDigest;
 use super::strict_json;
 use super::{MAX_TOKEN_BYTES, SKEW_SECS, TokenType};
 
@@ -75,6 +76,8 @@ pub struct ExpectedClaims<'a> {
 pub struct UnverifiedToken<'a> {
     jws: Jws<'a>,
     claims: AccessClaims,
+    /// Set if the cache lacks the token.
+    to_cache: Option<TokenDigest>,
 }
 
 /// Hides the token.
@@ -90,9 +93,13 @@ impl<'a> UnverifiedToken<'a> {
     /// # Errors
     /// The token has another type, or its form, header or claims are not exactly those of ours.
     pub fn parse(token: &'a str) -> Result<Self, TokenError> {
+        let digest = TokenDigest::of(token);
+        if let Some((header, claims)) = digest.as_ref().and_then(TokenDigest::look_up) {
+            return Ok(Self { jws: Jws::parsed_before(token, header)?, claims, to_cache: None });
+        }
         let (jws, payload) = Jws::parse(token, TokenType::Access)?;
         let claims = strict_json::parse(&payload).map_err(|_| TokenError::Claims)?;
-        Ok(Self { jws, claims })
+        Ok(Self { jws, claims, to_cache: digest })
     }
 
     /// The issuer that it names.
@@ -120,6 +127,9 @@ impl<'a> UnverifiedToken<'a> {
     ) -> Result<AccessClaims, TokenError> {
         self.jws.verify(keys)?;
         check_claims(&self.claims, now, expect)?;
+        if let Some(digest) = self.to_cache {
+            digest.keep(self.jws.header, self.claims.clone());
+        }
         Ok(self.claims)
     }
 }

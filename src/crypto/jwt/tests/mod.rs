@@ -100,6 +100,27 @@ fn with(name: &str, value: Value) -> Value {
 }
 
 #[test]
+fn a_cached_token_is_checked_as_a_new_one() {
+    let mut issuer = issuer();
+    let token = issuer.handle.sign_access(&claims()).unwrap();
+    for _ in 0..2 {
+        assert_eq!(issuer.verify(&token), Ok(claims()));
+    }
+    let elsewhere = ExpectedClaims { tenant: Some("globex"), ..EXPECT };
+    assert_eq!(issuer.verify_with(&token, &elsewhere), Err(TokenError::WrongTenant));
+    let late = UnverifiedToken::parse(&token).unwrap().verify(
+        &keys_of(|_| Some(&issuer.key)),
+        Timestamp::from_secs(NOW + 900),
+        &EXPECT,
+    );
+    assert_eq!(late, Err(TokenError::Expired));
+    issuer.key.public_jwk = issuer_of(Alg::EdDsa).key.public_jwk;
+    assert_eq!(issuer.verify(&token), Err(TokenError::Signature));
+    issuer.key.state = KeyState::Retired;
+    assert_eq!(issuer.verify(&token), Err(TokenError::UnknownKey));
+}
+
+#[test]
 fn a_signed_token_verifies_to_the_same_claims() {
     let mut claims = claims();
     claims.aud.push("other".into());
