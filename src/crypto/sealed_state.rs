@@ -48,7 +48,7 @@ impl StateSealer {
 
 /// Puts the length before each part, so that different parts never give the same bytes.
 fn joined(about: &[&str]) -> Vec<u8> {
-    let mut joined = Vec::new();
+    let mut joined = Vec::with_capacity(about.iter().map(|part| size_of::<u64>() + part.len()).sum());
     for part in about {
         joined.extend_from_slice(&u64::try_from(part.len()).unwrap_or(u64::MAX).to_be_bytes());
         joined.extend_from_slice(part.as_bytes());

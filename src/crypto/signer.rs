@@ -19,6 +19,9 @@ use super::keys::{self, KeyError, PrivateKey};
 use super::paseto::PasetoKey;
 use super::sealed::Sealer;
 
+/// Room for a usual token, so that its buffers do not grow.
+const USUAL_BYTES: usize = 1024;
+
 /// Why a token cannot be signed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SignError {
@@ -79,7 +82,7 @@ impl SigningKeyHandle {
         let mut header = Header::new(algorithm);
         header.typ = Some(typ.as_str().to_owned());
         header.kid = Some(self.kid.as_str().to_owned());
-        let mut token = String::new();
+        let mut token = String::with_capacity(USUAL_BYTES);
         append(&mut token, &header)?;
         token.push('.');
         append(&mut token, claims)?;
@@ -96,7 +99,9 @@ fn check_length(token: String) -> Result<String, SignError> {
 
 /// Appends base64url of the JSON of `part` (RFC 7515 §7.1).
 fn append<T: Serialize>(token: &mut String, part: &T) -> Result<(), SignError> {
-    URL_SAFE_NO_PAD.encode_string(serde_json::to_vec(part).map_err(refused)?, token);
+    let mut json = Vec::with_capacity(USUAL_BYTES);
+    serde_json::to_writer(&mut json, part).map_err(refused)?;
+    URL_SAFE_NO_PAD.encode_string(json, token);
     Ok(())
 }
 

@@ -10,12 +10,12 @@ const HSTS: &str = "max-age=63072000; includeSubDomains";
 /// Adds the headers. An answer without `Cache-Control` gets `no-store`, because most answers have tokens, profiles or
 /// keys.
 pub fn add(headers: &mut HeaderMap, public_https: bool) {
-    absent(headers, header::CONTENT_SECURITY_POLICY, CSP);
-    absent(headers, header::X_FRAME_OPTIONS, "DENY");
-    absent(headers, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
-    absent(headers, header::REFERRER_POLICY, "no-referrer");
+    absent(headers, header::CONTENT_SECURITY_POLICY, const { HeaderValue::from_static(CSP) });
+    absent(headers, header::X_FRAME_OPTIONS, const { HeaderValue::from_static("DENY") });
+    absent(headers, header::X_CONTENT_TYPE_OPTIONS, const { HeaderValue::from_static("nosniff") });
+    absent(headers, header::REFERRER_POLICY, const { HeaderValue::from_static("no-referrer") });
     if public_https {
-        absent(headers, header::STRICT_TRANSPORT_SECURITY, HSTS);
+        absent(headers, header::STRICT_TRANSPORT_SECURITY, const { HeaderValue::from_static(HSTS) });
     }
     if !headers.contains_key(header::CACHE_CONTROL) {
         no_store(headers);
@@ -28,6 +28,6 @@ pub fn no_store(headers: &mut HeaderMap) {
     headers.insert(header::PRAGMA, HeaderValue::from_static("no-cache"));
 }
 
-fn absent(headers: &mut HeaderMap, name: HeaderName, value: &'static str) {
-    headers.entry(name).or_insert(HeaderValue::from_static(value));
+fn absent(headers: &mut HeaderMap, name: HeaderName, value: HeaderValue) {
+    headers.entry(name).or_insert(value);
 }
