@@ -20,7 +20,7 @@ use crate::pg::rows::optional_parsed;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClaimedSession {
     pub tenant: Slug,
-    /// The token's `jti`.
+    /// The token's `jti`. Empty for the cookie of a protected site.
     pub jti: String,
     pub session: FamilyId,
     /// The account.
@@ -63,7 +63,7 @@ impl FromRow<'_, PgRow> for TokenStatus {
 macro_rules! standings {
     ($more:literal) => {
         concat!(
-            "SELECT n, u.*, EXISTS (SELECT 1 FROM denied_jti WHERE tenant = q_tenant AND jti = q_jti) AS denied, \
+            "SELECT n, u.*, q_jti <> '' AND EXISTS (SELECT 1 FROM denied_jti WHERE tenant = q_tenant AND jti = q_jti) AS denied, \
             COALESCE(session_live, false) AS session_live, client_uuid, grant_type, amr",
             $more,
             " FROM unnest($1::text[], $2::text[], $3::uuid[], $4::uuid[]) WITH ORDINALITY AS q (q_tenant, q_jti, q_session, q_user, n) \
