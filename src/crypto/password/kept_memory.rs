@@ -1,16 +1,21 @@
 //! Computes Argon2 in memory that each thread keeps, because fresh pages cost a seventh of a hash.
 
+use std::alloc::System;
 use std::cell::Cell;
 
+use allocator_api2::vec::Vec;
 use argon2::{Argon2, Block};
 
+/// The system's allocator unmaps a large block when it is freed. mimalloc would keep it until the node is busy again.
+const EMPTY: Vec<Block, System> = Vec::new_in(System);
+
 thread_local! {
-    static KEPT: Cell<Vec<Block>> = const { Cell::new(Vec::new()) };
+    static KEPT: Cell<Vec<Block, System>> = const { Cell::new(EMPTY) };
 }
 
 /// Frees the memory of this thread's hashes.
 pub(crate) fn release_memory() {
-    KEPT.take();
+    KEPT.set(EMPTY);
 }
 
 /// Fills `output` with the hash.
@@ -20,9 +25,9 @@ pub(super) fn compute(
     salt: &[u8],
     output: &mut [u8],
 ) -> argon2::Result<()> {
-    let (mut blocks, needed) = (KEPT.take(), argon2.params().block_count());
+    let (mut blocks, needed) = (KEPT.replace(EMPTY), argon2.params().block_count());
     if blocks.len() < needed {
-        blocks = Vec::new();
+        blocks = EMPTY;
         blocks.try_reserve_exact(needed).map_err(|_| argon2::Error::OutOfMemory)?;
         blocks.resize(needed, Block::new());
     }
@@ -50,7 +55,7 @@ mod tests {
             compute(&argon2, b"password", b"somesalt", &mut kept).unwrap();
             assert_eq!(kept, fresh);
         }
-        let blocks = KEPT.take();
+        let blocks = KEPT.replace(EMPTY);
         assert_eq!(blocks.len(), 1024);
         assert!(blocks.iter().flat_map(AsRef::as_ref).all(|word| *word == 0));
     }
