@@ -203,7 +203,9 @@ fn workspace() -> Vec<SourceFile> {
 #[test]
 fn the_layers_hold() {
     let sources = workspace();
-    assert!(sources.iter().any(|s| s.path == "src/http/server/route.rs" && s.uses("axum::routing::Route")));
+    assert!(
+        sources.iter().any(|s| s.path == "src/http/server/route.rs" && s.uses("axum::routing::MethodFilter"))
+    );
     let found: Vec<String> = violations(&sources).into_iter().collect();
     assert!(found.is_empty(), "\n{}\n", found.join("\n"));
 }

@@ -15,7 +15,6 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use axum::routing::Route;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt as _};
 use hellojohn_cluster::ControlPlane;
@@ -220,15 +219,3 @@ impl ForwardedRequests {
 
 /// A shared [`Forwarder`].
 pub type SharedForwarder = Arc<dyn Forwarder>;
-
-/// Makes a function that calls the handler, as often as needed.
-pub(crate) fn handler(handler: &Route) -> impl Fn(Request) -> BoxFuture<'static, Response> {
-    |request| {
-        let answer = handler.clone().oneshot(request);
-        async move {
-            let Ok(response) = answer.await;
-            response
-        }
-        .boxed()
-    }
-}

@@ -4,14 +4,13 @@
 //! Only a request that has passed the leader gate gets a [`WriteContext`], which every write to the control plane
 //! needs.
 
-use std::convert::Infallible;
 use std::fmt;
 
 use axum::extract::{FromRequestParts, Request};
 use axum::http::Method;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodFilter, Route};
+use axum::routing::MethodFilter;
 use hellojohn_service::principal::ACCOUNT_SCOPE;
 use hellojohn_service::{AdminTask, Code, Error, IdempotencyKey, WriteContext};
 
@@ -193,19 +192,19 @@ struct GatePassed;
 
 /// The checks in front of every handler: 401, 403, then the leader gate (409, 307 or 503). The handler's extractors
 /// read the body after that.
-pub(crate) async fn guard(
-    edge: Edge,
-    spec: RouteSpec,
+pub(crate) async fn guard<F: Future<Output = Response>>(
+    edge: &Edge,
+    spec: &RouteSpec,
     mut request: Request,
-    handler: Route,
-) -> Result<Response, Infallible> {
-    if let Some(response) = super::tenant_domain::divert(&edge, &spec, request.uri()) {
-        return Ok(response);
+    handler: impl Fn(Request) -> F,
+) -> Response {
+    if let Some(response) = super::tenant_domain::divert(edge, spec, request.uri()) {
+        return response;
     }
     let limit = edge.settings().request_timeout;
     let mut past_gate = false;
     let work = async {
-        if let Err(error) = admit(&edge, &spec, &mut request).await {
+        if let Err(error) = admit(edge, spec, &mut request).await {
             return ApiError::from(error).into_response();
         }
         // Only gated writes and the readiness probe may be forwarded, and only once.
@@ -223,12 +222,11 @@ pub(crate) async fn guard(
         past_gate = spec.is_gated();
         // Read before the handler runs, so that every answer reflects at least this index, errors too.
         let reflects = spec.tells_index().then(|| edge.gate().applied_index());
-        let handler = forward::handler(&handler);
         let carried_out = match forwarder {
             Some(forwarder) => {
                 let here = |request| write_here(request, &handler);
                 // Boxed, because it is large and every request would reserve its space.
-                Box::pin(forward::execute_write(&edge, forwarder.as_ref(), &spec, request, here)).await
+                Box::pin(forward::execute_write(edge, forwarder.as_ref(), spec, request, here)).await
             }
             None if past_gate => Ok(Box::pin(write_here(request, &handler)).await),
             None => Ok(handler(request).await),
@@ -239,7 +237,7 @@ pub(crate) async fn guard(
         }
         response
     };
-    Ok(match tokio::time::timeout(limit, work).await {
+    match tokio::time::timeout(limit, work).await {
         Ok(response) => response,
         // The handler may have written already, so the outcome is unknown.
         Err(_) if past_gate => ApiError::from(
@@ -250,7 +248,7 @@ pub(crate) async fn guard(
             Error::new(Code::DeadlineExceeded).context(format_args!("{spec} not finished within {limit:?}")),
         )
         .into_response(),
-    })
+    }
 }
 
 async fn admit(edge: &Edge, spec: &RouteSpec, request: &mut Request) -> Result<(), Error> {

@@ -4,6 +4,7 @@
 //! [`Surface::routes`] with the OpenAPI description.
 
 mod boxed_handler;
+mod route_service;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,17 +12,16 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::handler::Handler;
-use axum::routing::{MethodRouter, Route, any};
+use axum::routing::on_service;
 use hellojohn_service::Code;
-use tower::{layer::layer_fn, service_fn};
 
 pub(crate) use self::boxed_handler::BoxedHandler;
+use self::route_service::{RouteParts, RouteService};
 use crate::server::edge::Edge;
 use crate::server::error::ApiError;
-use crate::server::middleware::conventions;
 use crate::server::middleware::cors::Cors;
 use crate::server::response_cache::ListenerService;
-use crate::server::route::{Auth, Plane, RouteSpec, Verb, guard};
+use crate::server::route::{Auth, Plane, RouteSpec, Verb};
 
 /// A path at the root, and the same one below a tenant.
 macro_rules! tenant_paths {
@@ -33,9 +33,9 @@ pub(crate) use tenant_paths;
 
 /// A set of routes for the state `S`.
 pub struct Surface<S> {
-    routes: Vec<(RouteSpec, MethodRouter<S>)>,
+    routes: Vec<(RouteSpec, BoxedHandler<S>)>,
     /// What answers a path without a route, if not [`not_found`] alone.
-    missing: Option<MethodRouter<S>>,
+    missing: Option<BoxedHandler<S>>,
 }
 
 /// Why a set of routes cannot be served.
@@ -80,7 +80,7 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
         T: 'static,
     {
         let spec = RouteSpec { verb, path, plane, auth };
-        self.routes.push((spec, MethodRouter::new().on(verb.filter(), BoxedHandler::new(handler))));
+        self.routes.push((spec, BoxedHandler::new(handler)));
         self
     }
 
@@ -111,7 +111,7 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
     /// Answers paths without a route by `handler`, which wraps [`not_found`].
     #[must_use]
     pub(crate) fn or_missing<H: Handler<T, S>, T: 'static>(self, handler: H) -> Self {
-        Self { missing: Some(any(BoxedHandler::new(handler))), ..self }
+        Self { missing: Some(BoxedHandler::new(handler)), ..self }
     }
 
     /// The declarations, for tests and for OpenAPI.
@@ -155,26 +155,20 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
     /// An axum router: every route behind its checks, and all of them inside the middleware.
     pub fn into_router(self, edge: &Edge, state: S) -> Result<Router, RouteError> {
         self.check()?;
+        let cors = Arc::new(Cors::new(edge.origins()));
+        let serve = move |spec, handler| {
+            let (edge, cors, state) = (edge.clone(), Arc::clone(&cors), state.clone());
+            RouteService::from(RouteParts { edge, cors, spec, handler, state })
+        };
         let mut router = Router::new();
         for (spec, handler) in self.routes {
-            let edge = edge.clone();
-            let guarded = handler.route_layer(layer_fn(move |handler: Route| {
-                let edge = edge.clone();
-                service_fn(move |request| guard(edge.clone(), spec, request, handler.clone()))
-            }));
-            router = router.route(spec.path, guarded);
+            router = router.route(spec.path, on_service(spec.verb.filter(), serve(Some(spec), handler)));
         }
-        let (edge, cors) = (edge.clone(), Arc::new(Cors::new(edge.origins())));
+        let wrong_method = serve(None, BoxedHandler::new(async || ApiError::from(Code::MethodNotAllowed)));
         Ok(router
-            .fallback(self.missing.unwrap_or_else(|| any(not_found)))
-            .method_not_allowed_fallback(async || ApiError::from(Code::MethodNotAllowed))
-            .layer(layer_fn(move |route: Route| {
-                let (edge, cors) = (edge.clone(), Arc::clone(&cors));
-                service_fn(move |request| {
-                    conventions(edge.clone(), Arc::clone(&cors), request, route.clone())
-                })
-            }))
-            .with_state(state))
+            .fallback_service(serve(None, self.missing.unwrap_or_else(|| BoxedHandler::new(not_found))))
+            .method_not_allowed_fallback(move |request| wrong_method.answer(request))
+            .with_state(()))
     }
 }
 

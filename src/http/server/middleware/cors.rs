@@ -81,7 +81,8 @@ impl Cors {
             head.method_mut().clone_from(request.method());
             head.uri_mut().clone_from(request.uri());
             head.headers_mut().clone_from(request.headers());
-            let told = cors_headers(&self.layer, head).await;
+            // Boxed, because every request would reserve its space.
+            let told = Box::pin(cors_headers(&self.layer, head)).await;
             if request.method() == Method::OPTIONS {
                 return told;
             }

@@ -1,16 +1,12 @@
 //! The middleware around every route, outermost first: observe, render, cors, panic, concurrency, limit.
 //!
-//! The guard of a route (`http::plane`) comes after these and before the handler. They are functions and not layers:
+//! The guard of a route comes after these and before the handler. They are functions and not layers:
 //! axum boxes each layer and clones its content for every request, which cost more than the work itself.
 
-use std::convert::Infallible;
-use std::sync::Arc;
-
-use axum::extract::{DefaultBodyLimit, Request};
+use axum::extract::Request;
 use axum::response::Response;
-use axum::routing::Route;
+use futures::FutureExt as _;
 use hellojohn_cluster::host_tenant;
-use tower::ServiceExt as _;
 
 use self::cors::Cors;
 pub(crate) use self::meters::Meters;
@@ -34,25 +30,24 @@ pub mod trace_context;
 const HEADERS: usize = 16;
 
 /// Answers a request with `route`, inside all middleware.
-pub(crate) async fn conventions(
-    edge: Edge,
-    cors: Arc<Cors>,
-    mut request: Request,
-    route: Route,
-) -> Result<Response, Infallible> {
-    let edge = &edge;
-    DefaultBodyLimit::max(edge.settings().max_body_bytes).apply(&mut request);
-    let answer = async |request: Request| {
+pub(crate) fn conventions<F: Future<Output = Response>>(
+    edge: &Edge,
+    cors: &Cors,
+    request: Request,
+    route: impl FnOnce(Request) -> F,
+) -> impl Future<Output = Response> {
+    let answer = move |request: Request| {
         let tenant = tenant_at(edge, request.uri(), request.headers());
-        let Ok(mut response) = host_tenant::scope(tenant, route.oneshot(request)).await;
-        // Reserve space for all headers at once.
-        response.headers_mut().reserve(HEADERS);
-        response
+        host_tenant::scope(tenant, route(request)).map(|mut response| {
+            // Reserve space for all headers at once.
+            response.headers_mut().reserve(HEADERS);
+            response
+        })
     };
-    let limited = |request| limit::limit(edge, request, answer);
-    let capped = |request| concurrency::cap(edge, request, limited);
-    let caught = |request| panic::catch(capped(request));
-    let shared = |request| cors.share(request, caught);
-    let rendered = |request| render::render(edge, request, shared);
-    Ok(observe::observe(edge, request, rendered).await)
+    let limited = move |request| limit::limit(edge, request, answer);
+    let capped = move |request| concurrency::cap(edge, request, limited);
+    let caught = move |request| panic::catch(capped(request));
+    let shared = move |request| cors.share(request, caught);
+    let rendered = move |request| render::render(edge, request, shared);
+    observe::observe(edge, request, rendered)
 }

@@ -19,12 +19,16 @@ impl<S> BoxedHandler<S> {
     pub(crate) fn new<H: Handler<T, S>, T>(handler: H) -> Self {
         Self(Arc::new(move |request, state| Box::pin(handler.clone().call(request, state))))
     }
+
+    pub(super) fn answer(&self, request: Request, state: S) -> Answer {
+        (self.0)(request, state)
+    }
 }
 
 impl<S: Clone + 'static> Handler<(), S> for BoxedHandler<S> {
     type Future = Answer;
 
     fn call(self, request: Request, state: S) -> Answer {
-        (self.0)(request, state)
+        self.answer(request, state)
     }
 }
