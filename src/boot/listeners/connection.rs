@@ -9,6 +9,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::http::{HeaderValue, Request, Version, header};
+use futures::stream::{FuturesUnordered, StreamExt as _};
 use hellojohn_http::server::edge::Connection;
 use hellojohn_http::server::response_cache::ListenerService;
 use hyper::body::Incoming;
@@ -91,16 +92,29 @@ impl Serving {
         tokio::pin!(connection);
         let stalled = activity.stalled(&self.limits);
         tokio::pin!(stalled);
-        let graceful = tokio::select! {
+        // The set polls its member only when that is woken. So requests take no lock of the shutdown signals.
+        let mut interruption = FuturesUnordered::from_iter([async {
+            tokio::select! {
+                () = self.shutdown.hard.cancelled() => Interruption::Abort,
+                stall = &mut stalled => match stall {
+                    // The client never finished its request, so there is nothing to answer.
+                    Stall::Head => Interruption::Abort,
+                    Stall::Idle => Interruption::Idle,
+                },
+                () = self.shutdown.soft.cancelled() => Interruption::Drain,
+            }
+        }]);
+        let why = tokio::select! {
+            biased;
+            why = interruption.select_next_some() => why,
             ended = connection.as_mut() => return self.log(ended),
-            () = self.shutdown.hard.cancelled() => return,
-            stall = &mut stalled => match stall {
-                // The client never finished its request, so there is nothing to answer.
-                Stall::Head => return,
-                Stall::Idle => LINGER,
-            },
+        };
+        drop(interruption);
+        let graceful = match why {
+            Interruption::Abort => return,
+            Interruption::Idle => LINGER,
             // Running requests are bounded by the request time-out, the drain by the hard signal.
-            () = self.shutdown.soft.cancelled() => {
+            Interruption::Drain => {
                 // The client may be sending its next request now. On HTTP/1 it could not know whether that was handled
                 // (RFC 9112 §9.6), so it is answered, with `Connection: close`.
                 if !activity.is_multiplexed() {
@@ -128,6 +142,13 @@ impl Serving {
             tracing::debug!(peer = %self.peer, %error, "connection ended");
         }
     }
+}
+
+/// How the node ends a connection that the client has not ended.
+enum Interruption {
+    Abort,
+    Idle,
+    Drain,
 }
 
 /// Why a connection is given up.
