@@ -14,22 +14,26 @@ pub(super) fn needs_global_endpoints(entry: &TenantEntry) -> bool {
 
 /// The tenants that a login means if it names only a client: among those that need the global endpoints, else among all, the one
 /// with the oldest client of this name. So a later client changes nothing. Several only if their clients are of the same age.
-pub(super) fn tenants_of_client<'a>(view: &'a View, client: &ClientId) -> Vec<&'a Arc<TenantEntry>> {
+pub(super) fn tenants_of_client(view: &View, client: &ClientId) -> Vec<Arc<TenantEntry>> {
     let rank =
         |entry: &TenantEntry| Some((!needs_global_endpoints(entry), entry.clients.get(client)?.created_at));
-    let first = view.tenants().values().filter_map(|entry| rank(entry)).min();
-    view.tenants().values().filter(|entry| first.is_some() && rank(entry) == first).collect()
+    let having = view.tenants_with_client(client);
+    if having.len() < 2 {
+        return having.to_vec();
+    }
+    let first = having.iter().filter_map(|entry| rank(entry)).min();
+    having.iter().filter(|entry| rank(entry) == first).cloned().collect()
 }
 
 /// `None` if neither tells: several tenants may have a client of one name.
 pub fn implied_tenant(view: &View, client: Option<&ClientId>, of_token: Option<&str>) -> Option<Slug> {
     let of_token = of_token.and_then(|slug| view.tenant(&Slug::parse(slug).ok()?));
     let has_client = |entry: &TenantEntry| client.is_some_and(|client| entry.clients.contains_key(client));
-    let mut having = view.tenants().values().filter(|entry| has_client(entry));
-    let entry = match (having.next(), having.next()) {
-        (Some(only), None) => Some(only),
-        (Some(_), Some(_)) => of_token.filter(|entry| has_client(entry)),
-        (None, _) => of_token,
+    let having = client.map(|client| view.tenants_with_client(client)).unwrap_or_default();
+    let entry = match &*having {
+        [] => of_token,
+        [only] => Some(only),
+        _ => of_token.filter(|entry| has_client(entry)),
     };
     entry.map(|entry| entry.tenant.slug.clone())
 }

@@ -1,8 +1,8 @@
 //! The read model: an immutable view of the state at one index, shared by all readers without a lock.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 
 use bytes::Bytes;
 use imbl::OrdMap;
@@ -67,11 +67,15 @@ pub struct View {
     state: ReplicatedState,
     applied_index: u64,
     issuer: Arc<Issuer>,
+    /// Earlier answers of [`Self::tenants_with_client`]. Only registered names are kept, so strangers cannot fill it.
+    by_client: Arc<RwLock<BTreeMap<ClientId, SharedTenants>>>,
 }
+
+type SharedTenants = Arc<[Arc<TenantEntry>]>;
 
 impl View {
     pub(crate) fn new(state: ReplicatedState, applied_index: u64, issuer: Arc<Issuer>) -> Self {
-        Self { state, applied_index, issuer }
+        Self { state, applied_index, issuer, by_client: Arc::default() }
     }
 
     pub(crate) fn state(&self) -> &ReplicatedState {
@@ -135,10 +139,24 @@ impl View {
     /// This view without the other tenants.
     #[must_use]
     pub fn narrowed_to(&self, slug: &Slug) -> Self {
-        let mut view = self.clone();
-        view.state.tenants =
+        let mut state = self.state.clone();
+        state.tenants =
             self.tenant(slug).map_or_else(OrdMap::new, |entry| OrdMap::unit(slug.clone(), Arc::clone(entry)));
-        view
+        Self::new(state, self.applied_index, Arc::clone(&self.issuer))
+    }
+
+    /// The tenants that have a client of this name. Only the first call for a name reads all tenants.
+    pub fn tenants_with_client(&self, client: &ClientId) -> SharedTenants {
+        if let Some(known) = self.by_client.read().unwrap_or_else(PoisonError::into_inner).get(client) {
+            return Arc::clone(known);
+        }
+        let found: SharedTenants =
+            self.tenants().values().filter(|entry| entry.clients.contains_key(client)).cloned().collect();
+        if !found.is_empty() {
+            let mut known = self.by_client.write().unwrap_or_else(PoisonError::into_inner);
+            known.insert(client.clone(), Arc::clone(&found));
+        }
+        found
     }
 
     /// All tenants, by slug.

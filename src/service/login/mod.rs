@@ -206,7 +206,7 @@ impl LoginService {
             let claims = bearer.and_then(|bearer| self.0.authenticator.verify(bearer).ok());
             let view = self.0.plane.view();
             implied_tenant(&view, client, claims.as_ref().map(|claims| claims.tid.as_str())).or_else(|| {
-                match tenants_of_client(&view, client?)[..] {
+                match &tenants_of_client(&view, client?)[..] {
                     [only] => Some(only.tenant.slug.clone()),
                     _ => None,
                 }

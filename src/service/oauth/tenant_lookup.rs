@@ -141,7 +141,7 @@ fn unknown_client() -> Error {
 }
 
 pub(super) fn tenant_of_client(view: &View, client_id: &ClientId) -> Result<Arc<TenantEntry>> {
-    match tenants_of_client(view, client_id)[..] {
+    match &tenants_of_client(view, client_id)[..] {
         [only] => Ok(Arc::clone(only)),
         [] => Err(unknown_client()),
         _ => Err(Error::bad_input(

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::support::{ACME, finding, findings, raised, slug};
+use super::support::{ACME, client_id, finding, findings, raised, slug};
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
 use crate::{Command, Issuer, Machine, Reject};
 
@@ -63,4 +63,17 @@ fn a_host_belongs_to_one_tenant_until_that_gives_it_up() {
     machine.tenant("globex", at(URL));
     machine.run(Command::DeleteTenant { slug: slug("globex") }).unwrap();
     assert!(!machine.view().has_domains());
+}
+
+#[test]
+fn a_narrowed_view_remembers_no_client_of_another_tenant() {
+    let mut machine = raised(&[APPLICATIONS_FORMAT, ACCESS_FORMAT]);
+    machine.path_tenant(ACME);
+    machine.path_tenant("globex");
+    machine.client("web", json!({}), 1);
+    let (view, web) = (machine.view(), client_id("web"));
+    for _ in 0..2 {
+        assert_eq!(view.tenants_with_client(&web)[0].tenant.slug, slug(ACME));
+    }
+    assert!(view.narrowed_to(&slug("globex")).tenants_with_client(&web).is_empty());
 }
