@@ -13,7 +13,7 @@ use hellojohn_control::documents::{Alg, PublicJwk};
 use serde::Deserialize;
 
 use super::signature_cache::SignatureCache;
-use super::{MAX_TOKEN_BYTES, TokenError, TokenType, strict_json};
+use super::{MAX_TOKEN_BYTES, TokenDigest, TokenError, TokenType, strict_json};
 use crate::keys::{jwk_members, verify_signature};
 
 #[derive(Clone, Deserialize)]
@@ -60,6 +60,7 @@ pub(super) struct Jws<'a> {
     message: &'a str,
     signature: &'a str,
     pub(super) header: JwsHeader,
+    pub(super) digest: TokenDigest,
 }
 
 impl<'a> Jws<'a> {
@@ -73,13 +74,17 @@ impl<'a> Jws<'a> {
         if header.typ != typ.as_str() {
             return Err(TokenError::WrongType);
         }
-        Ok((Self { message, signature, header }, payload))
+        Ok((Self { message, signature, header, digest: TokenDigest::of(token) }, payload))
     }
 
     /// A token for which [`Self::parse`] has given this header before.
-    pub(super) fn parsed_before(token: &'a str, header: JwsHeader) -> Result<Self, TokenError> {
+    pub(super) fn parsed_before(
+        token: &'a str,
+        digest: TokenDigest,
+        header: JwsHeader,
+    ) -> Result<Self, TokenError> {
         let (message, signature) = token.rsplit_once('.').ok_or(TokenError::Malformed)?;
-        Ok(Self { message, signature, header })
+        Ok(Self { message, signature, header, digest })
     }
 
     /// Verifies the signature with the key that the header names. `keys` looks into **one** key set.
@@ -94,11 +99,7 @@ impl<'a> Jws<'a> {
         }
         let key = jwk_members(alg, &jwk).ok_or(TokenError::UnfitKey)?;
         let verify = || verify_signature(alg, key, self.message, self.signature);
-        if PROVEN.check(key, self.message, self.signature, verify) {
-            Ok(())
-        } else {
-            Err(TokenError::Signature)
-        }
+        if PROVEN.check(key, self.digest, verify) { Ok(()) } else { Err(TokenError::Signature) }
     }
 }
 

@@ -13,7 +13,7 @@ use super::jws::JwsHeader;
 /// A new entry replaces the one in its slot.
 const SLOTS: usize = 1024;
 /// Longer tokens are not cached, which keeps the cache within a few megabytes.
-const LONGEST: usize = 2048;
+pub(super) const LONGEST: usize = 2048;
 
 static PARSED: [ArcSwapOption<ParsedToken>; SLOTS] = [const { ArcSwapOption::const_empty() }; SLOTS];
 
@@ -24,12 +24,12 @@ struct ParsedToken {
 }
 
 /// SHA-256 of a whole token, so that the cache holds no credential.
-#[derive(PartialEq, Eq)]
-pub(super) struct TokenDigest([u8; 32]);
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct TokenDigest(pub(super) [u8; 32]);
 
 impl TokenDigest {
-    pub(super) fn of(token: &str) -> Option<Self> {
-        (token.len() <= LONGEST).then(|| Self(Sha256::digest(token).into()))
+    pub(crate) fn of(token: &str) -> Self {
+        Self(Sha256::digest(token).into())
     }
 
     pub(super) fn look_up(&self) -> Option<(JwsHeader, AccessClaims)> {

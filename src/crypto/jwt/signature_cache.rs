@@ -9,12 +9,13 @@ use std::sync::Arc;
 use arc_swap::ArcSwapOption;
 use sha2::{Digest as _, Sha256};
 
+use super::TokenDigest;
 use crate::keys::JwkMembers;
 
 /// Size of the cache. A new entry replaces the one in its slot.
 const SLOTS: usize = 4096;
 
-/// SHA-256 over key, message and signature.
+/// SHA-256 over a key and a whole token.
 type SignatureDigest = [u8; 32];
 
 /// A cache of fixed size that is read without a lock.
@@ -31,11 +32,10 @@ impl SignatureCache {
     pub(crate) fn check(
         &self,
         key: JwkMembers<'_>,
-        message: &str,
-        signature: &str,
+        token: TokenDigest,
         verify: impl FnOnce() -> bool,
     ) -> bool {
-        let fact = digest_of(key, message, signature);
+        let fact = digest_of(key, token);
         let Some(slot) = self.slot(&fact) else { return verify() };
         if slot.load().as_deref() == Some(&fact) {
             return true;
@@ -54,9 +54,9 @@ impl SignatureCache {
 }
 
 /// Each part is hashed with its length, so moving bytes between parts changes the hash.
-fn digest_of([alg, first, second]: JwkMembers<'_>, message: &str, signature: &str) -> SignatureDigest {
-    let mut hash = Sha256::new();
-    for part in [alg, first, second, message, signature] {
+fn digest_of([alg, first, second]: JwkMembers<'_>, token: TokenDigest) -> SignatureDigest {
+    let mut hash = Sha256::new_with_prefix(token.0);
+    for part in [alg, first, second] {
         hash.update(u64::try_from(part.len()).unwrap_or(u64::MAX).to_be_bytes());
         hash.update(part);
     }
@@ -74,14 +74,14 @@ mod tests {
         let proven = SignatureCache::new();
         let mut verified = 0;
         for _ in 0..3 {
-            assert!(proven.check(KEY, "a.b", "sig", || {
+            assert!(proven.check(KEY, TokenDigest::of("a.b.sig"), || {
                 verified += 1;
                 true
             }));
         }
         assert_eq!(verified, 1);
         for _ in 0..3 {
-            assert!(!proven.check(KEY, "a.b", "forged", || {
+            assert!(!proven.check(KEY, TokenDigest::of("a.b.forged"), || {
                 verified += 1;
                 false
             }));
@@ -92,7 +92,7 @@ mod tests {
     #[test]
     fn a_cached_signature_counts_for_its_own_key_and_message_only() {
         let proven = SignatureCache::new();
-        assert!(proven.check(KEY, "a.b", "sig", || true));
+        assert!(proven.check(KEY, TokenDigest::of("a.b.sig"), || true));
         let others = [
             (["ES256", "x", "z"], "a.b", "sig"),
             (["RS256", "x", "y"], "a.b", "sig"),
@@ -103,7 +103,7 @@ mod tests {
             (KEY, "a.bs", "ig"),
         ];
         for (key, message, signature) in others {
-            assert!(!proven.check(key, message, signature, || false));
+            assert!(!proven.check(key, TokenDigest::of(&format!("{message}.{signature}")), || false));
         }
     }
 }

@@ -7,7 +7,7 @@ use hellojohn_control::{Kid, Timestamp};
 
 use super::claims::AccessClaims;
 use super::jws::Jws;
-use super::parsed_cache::TokenDigest;
+use super::parsed_cache::{LONGEST, TokenDigest};
 use super::strict_json;
 use super::{MAX_TOKEN_BYTES, SKEW_SECS, TokenType};
 
@@ -76,8 +76,8 @@ pub struct ExpectedClaims<'a> {
 pub struct UnverifiedToken<'a> {
     jws: Jws<'a>,
     claims: AccessClaims,
-    /// Set if the cache lacks the token.
-    to_cache: Option<TokenDigest>,
+    /// Whether the cache lacks the token and would take it.
+    to_cache: bool,
 }
 
 /// Hides the token.
@@ -93,13 +93,15 @@ impl<'a> UnverifiedToken<'a> {
     /// # Errors
     /// The token has another type, or its form, header or claims are not exactly those of ours.
     pub fn parse(token: &'a str) -> Result<Self, TokenError> {
-        let digest = TokenDigest::of(token);
-        if let Some((header, claims)) = digest.as_ref().and_then(TokenDigest::look_up) {
-            return Ok(Self { jws: Jws::parsed_before(token, header)?, claims, to_cache: None });
+        let digest = (token.len() <= LONGEST).then(|| TokenDigest::of(token));
+        if let Some(digest) = digest
+            && let Some((header, claims)) = digest.look_up()
+        {
+            return Ok(Self { jws: Jws::parsed_before(token, digest, header)?, claims, to_cache: false });
         }
         let (jws, payload) = Jws::parse(token, TokenType::Access)?;
         let claims = strict_json::parse(&payload).map_err(|_| TokenError::Claims)?;
-        Ok(Self { jws, claims, to_cache: digest })
+        Ok(Self { jws, claims, to_cache: digest.is_some() })
     }
 
     /// The issuer that it names.
@@ -127,8 +129,8 @@ impl<'a> UnverifiedToken<'a> {
     ) -> Result<AccessClaims, TokenError> {
         self.jws.verify(keys)?;
         check_claims(&self.claims, now, expect)?;
-        if let Some(digest) = self.to_cache {
-            digest.keep(self.jws.header, self.claims.clone());
+        if self.to_cache {
+            self.jws.digest.keep(self.jws.header, self.claims.clone());
         }
         Ok(self.claims)
     }
