@@ -4,7 +4,7 @@
 //! The caller passes the key's document; its view says which key is active.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use base64::Engine as _;
@@ -43,6 +43,10 @@ pub struct SigningKeyHandle {
     key: PrivateKey,
     public_jwk: PublicJwk,
     paseto: Option<PasetoKey>,
+    /// The encoded headers, by [`TokenType`].
+    access_header: OnceLock<String>,
+    id_header: OnceLock<String>,
+    logout_header: OnceLock<String>,
 }
 
 impl SigningKeyHandle {
@@ -74,22 +78,35 @@ impl SigningKeyHandle {
 
     /// Signs `claims`, which must serialise to a JSON object, as a compact JWS (RFC 7515 §3.1).
     pub fn sign<T: Serialize>(&self, typ: TokenType, claims: &T) -> Result<String, SignError> {
-        let algorithm = match self.alg {
-            Alg::EdDsa => Algorithm::EdDSA,
-            Alg::Es256 => Algorithm::ES256,
-            Alg::Rs256 => Algorithm::RS256,
-        };
-        let mut header = Header::new(algorithm);
-        header.typ = Some(typ.as_str().to_owned());
-        header.kid = Some(self.kid.as_str().to_owned());
         let mut token = String::with_capacity(USUAL_BYTES);
-        append(&mut token, &header)?;
+        token.push_str(self.encoded_header(typ)?);
         token.push('.');
         append(&mut token, claims)?;
         let signature = self.key.sign(token.as_bytes()).map_err(refused)?;
         token.push('.');
         URL_SAFE_NO_PAD.encode_string(signature, &mut token);
         check_length(token)
+    }
+
+    fn encoded_header(&self, typ: TokenType) -> Result<&str, SignError> {
+        let kept = match typ {
+            TokenType::Access => &self.access_header,
+            TokenType::Id => &self.id_header,
+            TokenType::Logout => &self.logout_header,
+        };
+        if let Some(encoded) = kept.get() {
+            return Ok(encoded);
+        }
+        let mut header = Header::new(match self.alg {
+            Alg::EdDsa => Algorithm::EdDSA,
+            Alg::Es256 => Algorithm::ES256,
+            Alg::Rs256 => Algorithm::RS256,
+        });
+        header.typ = Some(typ.as_str().to_owned());
+        header.kid = Some(self.kid.as_str().to_owned());
+        let mut encoded = String::new();
+        append(&mut encoded, &header)?;
+        Ok(kept.get_or_init(|| encoded))
     }
 }
 
@@ -147,6 +164,9 @@ impl KeyOpener {
             key: private,
             public_jwk: key.public_jwk.clone(),
             paseto,
+            access_header: OnceLock::new(),
+            id_header: OnceLock::new(),
+            logout_header: OnceLock::new(),
         });
         self.opened.rcu(|current| {
             let mut next = OpenedKeys::clone(current);
