@@ -56,20 +56,25 @@ impl FromRow<'_, PgRow> for TokenLookupRow {
 }
 
 // `OFFSET 0` forces a look-up for each row. A plan made while the tables were small would read them completely.
+// Only the primary key has an ordered range of ids. For `=`, a table without statistics is read by any index of the tenant.
+// The first `LIMIT` cuts nothing off. Without it the generic plan expects ten rows and looks dearer than one for a smaller
+// batch, so PostgreSQL plans each execution anew. That takes as long as the statement itself.
 const FIND_TOKENS: &str = concat!(
-    "SELECT q.n, t.*, f.*, u.* FROM unnest($1::text[], $2::bytea[]) WITH ORDINALITY AS q (tenant, hash, n) \
+    "SELECT q.n, t.*, f.*, u.* FROM (SELECT * FROM unnest($1::text[], $2::bytea[]) WITH ORDINALITY AS q (tenant, hash, n) \
+        LIMIT cardinality($1)) AS q \
      CROSS JOIN LATERAL (SELECT ",
     token_columns!(),
     " FROM refresh_tokens t WHERE t.tenant = q.tenant AND t.token_hash = q.hash OFFSET 0) AS t \
      CROSS JOIN LATERAL (SELECT ",
     family_columns!(),
-    " FROM token_families f WHERE f.tenant = q.tenant AND f.id = t.family_id OFFSET 0) AS f \
+    " FROM token_families f WHERE f.tenant = q.tenant AND f.id BETWEEN t.family_id AND t.family_id ORDER BY f.id LIMIT 1) AS f \
      CROSS JOIN LATERAL (SELECT ",
     user_columns!(),
-    " FROM users WHERE tenant = q.tenant AND id = f.f_user_id OFFSET 0) AS u"
+    " FROM users WHERE tenant = q.tenant AND id BETWEEN f.f_user_id AND f.f_user_id ORDER BY id LIMIT 1) AS u"
 );
 
 // After a wait for a lock PostgreSQL checks the conditions again on the present rows. Scope names contain no spaces.
+// `LIMIT` and `BETWEEN` are as in `FIND_TOKENS`.
 macro_rules! rotate {
     ($locked:literal) => {
         concat!(
@@ -78,9 +83,9 @@ macro_rules! rotate {
             ", $15::uuid[], $16::uuid[], $17::uuid[], $18::bytea[], $19::timestamptz[], $20::bytea[], $21::text[], $22::timestamptz[], \
                 $23::timestamptz[]) WITH ORDINALITY AS q (",
             event_columns!(),
-            ", family, used, successor, sealed, until, hash, scope, created_at, expires_at, n)), \
+            ", family, used, successor, sealed, until, hash, scope, created_at, expires_at, n) LIMIT cardinality($1)), \
             locked AS (SELECT asked.*, token.place FROM asked CROSS JOIN LATERAL (SELECT revoked_at FROM token_families f \
-                WHERE f.tenant = asked.tenant AND f.id = asked.family FOR UPDATE",
+                WHERE f.tenant = asked.tenant AND f.id BETWEEN asked.family AND asked.family ORDER BY f.id LIMIT 1 FOR UPDATE",
             $locked,
             ") AS family CROSS JOIN LATERAL (SELECT ctid AS place FROM refresh_tokens t \
                 WHERE t.tenant = asked.tenant AND t.id = asked.used OFFSET 0) AS token WHERE family.revoked_at IS NULL), \
