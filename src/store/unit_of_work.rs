@@ -20,6 +20,7 @@ use super::pg::authorization_codes::AuthorizationCodes;
 use super::pg::browser_sessions::BrowserSessions;
 use super::pg::client_assertions::ClientAssertions;
 use super::pg::consents::Consents;
+use super::pg::deferred_writes::DeferredWrites;
 use super::pg::denied_jtis::DeniedJtis;
 use super::pg::device_requests::DeviceRequests;
 use super::pg::directory_entries::DirectoryEntries;
@@ -80,6 +81,7 @@ pub(super) struct OpenTransaction {
     tells: bool,
     pub(super) roles: RoleNotes,
     pub(super) events: EventNotes,
+    pub(super) deferred: Option<Box<DeferredWrites>>,
 }
 
 /// One call to the database, and the parts of the session that its outcome changes.
@@ -177,6 +179,7 @@ impl UnitOfWork {
             tells,
             roles: RoleNotes::default(),
             events: EventNotes::default(),
+            deferred: None,
         }))
     }
 
@@ -184,6 +187,9 @@ impl UnitOfWork {
     ///
     /// With `Unavailable` the outcome is unknown: the connection broke between the request and its answer.
     pub async fn commit(mut self) -> Result<(), StoreError> {
+        if self.session("commit")?.deferred.is_some() {
+            Box::pin(self.write_deferred("deferred_writes")).await?;
+        }
         let session = self.session("commit")?;
         if session.failed {
             return Err(StoreError::internal(

@@ -154,6 +154,22 @@ impl AccessPolicy {
         Box::pin(async { self.check(&mut stores.read(&request.entry.tenant).await?, request).await }).await
     }
 
+    /// Whether the request passes, and the decision needs no more than the user's row and these roles.
+    pub(crate) fn allows_without_reading(
+        &self,
+        request: &AccessRequest<'_>,
+        roles: Option<&HeldRoles>,
+    ) -> bool {
+        let facts = match roles {
+            _ if !needs_facts(request) => AccountFacts::default(),
+            Some(roles) if !has_sso_only_provider(&request.entry.tenant) => {
+                AccountFacts { roles: roles.clone(), providers: Vec::new() }
+            }
+            Some(_) | None => return false,
+        };
+        self.decide(request, &facts).is_ok()
+    }
+
     /// As [`Self::check_alone`], for a caller that has just read the user's roles.
     pub(crate) async fn check_with_roles(
         &self,

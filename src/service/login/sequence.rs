@@ -17,13 +17,13 @@ use hellojohn_store::UnitOfWork;
 use super::LoginService;
 use super::audited::{AuditedError, AuditedResult};
 use super::login_target::LoginTarget;
+use crate::Code;
 use crate::access::AccessRefusal;
 use crate::audit::{AccountAction, AccountEvent};
 use crate::events::report_login;
 use crate::login::pending_login::MfaRequired;
 use crate::second_factors::{SecondFactorProof, trusted_device};
 use crate::sessions::NewSession;
-use crate::{Code, Error};
 
 /// The result of a login whose first factor was right.
 #[derive(Debug)]
@@ -113,8 +113,9 @@ impl LoginService {
             };
 
         // Second factor.
-        let mut account = self.0.factors.of_account(&mut work, tenant, user).await?;
-        let methods = if first.is_two_factors() { Vec::new() } else { account.methods().await? };
+        let (mut account, has_factor) = self.0.factors.at_login(&mut work, tenant, user).await?;
+        let methods =
+            if first.is_two_factors() || !has_factor { Vec::new() } else { account.methods().await? };
         // A browser gets its session, in which the person can set one up. No application accepts it before.
         if is_demanded && methods.is_empty() && matches!(target, LoginTarget::Tokens(_)) {
             return Err(AccessRefusal::MfaRequired.into());
@@ -157,9 +158,7 @@ impl LoginService {
 
         // Session.
         let now = self.0.clock.now();
-        if !work.users().record_login(user.id, user.password_hash.as_ref(), first, now).await? {
-            return Err(Error::internal("an account changed while it was locked").into());
-        }
+        work.users().record_login_of_locked(user, first, now)?;
         work.sources().note_login(tenant, user.id, first, now).await?;
         let device = self.remember_device(&mut work, tenant, user, event.requester, now).await?;
         let by_code =

@@ -297,19 +297,53 @@ impl OAuthService {
         now: Timestamp,
     ) -> Result<AuthorizeOutcome> {
         let TenantClient { entry, client, .. } = &proven.tenant_client;
-        let mut work = self.0.stores.begin(&entry.tenant).await?;
-        work.read_roles_with_lock(client.access.is_some());
-        let user = work.users().find_for_update(login.user).await?;
-        let user = user.ok_or(Code::LoginRequired)?;
         let event = AccountEvent {
             requester: asked.requester,
             action: AccountAction::Authorize,
             outcome: AuditOutcome::Ok,
             tenant: &entry.tenant.slug,
-            actor: Some(user.id),
-            target: Some(user.id.0),
+            actor: Some(login.user),
+            target: Some(login.user.0),
             client_id: Some(client.client_id.as_str()),
         };
+        let code = OpaqueToken::generate_of(TokenKind::Code, self.0.rng.as_ref(), &entry.tenant.slug);
+        let row = AuthorizationCode {
+            user_id: login.user,
+            authorizer: login.authorizer,
+            client: client_ref(client),
+            redirect_uri: proven.redirect_uri.clone(),
+            redirect_uri_sent: proven.redirect_uri_sent,
+            scope: request.scope.clone(),
+            resources: request.resources.clone(),
+            nonce: request.nonce.clone(),
+            challenge: request.challenge,
+            created_at: now,
+            expires_at: now.plus(CODE_TTL),
+        };
+        let hash = TokenHash(code.hash());
+        let granted = || AuthorizeOutcome::Granted(proven.respond(vec![("code", code.expose().to_owned())]));
+        let access = AccessRequest {
+            point: AccessPoint::Authorize,
+            entry,
+            client: Some(client),
+            user: &login.account,
+            amr: &login.amr,
+            resources: &request.resources,
+        };
+        let involves_user = asked.consent_answer.is_some()
+            || request.prompt.consent
+            || client.is_agent()
+            || login.lacks_mfa
+            || device_user_code(asked.params).is_some();
+        if !involves_user
+            && Box::pin(self.store_consented_code(&access, login.roles.as_ref(), &hash, &row, &event)).await?
+        {
+            return Ok(granted());
+        }
+        let mut work = self.0.stores.begin(&entry.tenant).await?;
+        work.read_roles_with_lock(client.access.is_some());
+        let user = work.users().find_for_update(login.user).await?;
+        let user = user.ok_or(Code::LoginRequired)?;
         if asked.consent_answer == Some(false) {
             if let Some(user_code) = device_user_code(asked.params) {
                 Box::pin(deny_device(&mut work, user_code)).await?;
@@ -318,14 +352,7 @@ impl OAuthService {
             self.0.stores.commit_with_audit(work, &[event]).await?;
             return Err(Code::AccessDenied.into());
         }
-        let access = AccessRequest {
-            point: AccessPoint::Authorize,
-            entry,
-            client: Some(client),
-            user: &user,
-            amr: &login.amr,
-            resources: &request.resources,
-        };
+        let access = AccessRequest { user: &user, ..access };
         let verdict = self.0.access.check(&mut work, &access).await?;
         // A login that lacks MFA was not compared with the request's `acr`, and the user may have lost the role since.
         if let Some(refusal) = verdict.err().or(login.lacks_mfa.then_some(AccessRefusal::MfaRequired)) {
@@ -396,28 +423,14 @@ impl OAuthService {
                 .await?
                 .ok_or(Code::LoginRequired)?;
         }
-        let code = OpaqueToken::generate_of(TokenKind::Code, self.0.rng.as_ref(), &entry.tenant.slug);
-        let row = AuthorizationCode {
-            user_id: user.id,
-            authorizer: login.authorizer,
-            client: client_ref(client),
-            redirect_uri: proven.redirect_uri.clone(),
-            redirect_uri_sent: proven.redirect_uri_sent,
-            scope: request.scope.clone(),
-            resources: request.resources.clone(),
-            nonce: request.nonce.clone(),
-            challenge: request.challenge,
-            created_at: now,
-            expires_at: now.plus(CODE_TTL),
-        };
         if let Some(user_code) = device_user_code(asked.params) {
             Box::pin(allow_device(&mut work, user_code, row)).await?;
             self.0.stores.commit_with_audit(work, &[event]).await?;
             return Ok(AuthorizeOutcome::Granted(proven.respond(Vec::new())));
         }
-        work.authorization_codes().insert(&TokenHash(code.hash()), &row).await?;
+        work.authorization_codes().insert(&hash, &row).await?;
         self.0.stores.commit_with_audit(work, &[event]).await?;
-        Ok(AuthorizeOutcome::Granted(proven.respond(vec![("code", code.expose().to_owned())])))
+        Ok(granted())
     }
 
     fn consent_prompt(

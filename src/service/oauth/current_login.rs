@@ -10,6 +10,7 @@ use hellojohn_domain::authorization_code::AuthorizingSession;
 use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::refresh_token::TokenFamily;
 use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::pg::browser_sessions::UnlockedRoles;
 
 use super::OAuthService;
 use super::authorization_request::{AuthorizationRequest, TwoFactors};
@@ -27,6 +28,10 @@ const SKEW: Duration = Duration::from_secs(60);
 /// The login of a person at this browser.
 pub(super) struct CurrentLogin {
     pub(super) user: UserId,
+    /// The account, read without a lock.
+    pub(super) account: Box<User>,
+    /// Its roles, if the client is restricted and the login is a browser session.
+    pub(super) roles: Option<UnlockedRoles>,
     pub(super) authorizer: AuthorizingSession,
     /// When the session began.
     began: Timestamp,
@@ -47,14 +52,14 @@ impl OAuthService {
     ) -> Result<Option<CurrentLogin>> {
         let found = match asked.bearer.as_ref().filter(|_| self.0.settings.allow_bearer_session) {
             Some(bearer) => self.login_of_token(&entry.tenant, bearer.expose()).await?,
-            None => self.login_of_cookie(&entry.tenant, asked.sessions).await?,
+            None => self.login_of_cookie(&entry.tenant, asked.sessions, client.access.is_some()).await?,
         };
-        let Some((login, user)) = found else { return Ok(None) };
+        let Some(login) = found else { return Ok(None) };
         let request = AccessRequest {
             point: AccessPoint::BrowserLogin,
             entry,
             client: Some(client),
-            user: &user,
+            user: &login.account,
             amr: &login.amr,
             resources: &[],
         };
@@ -65,7 +70,7 @@ impl OAuthService {
         })
     }
 
-    async fn login_of_token(&self, tenant: &Tenant, bearer: &str) -> Result<Option<(CurrentLogin, User)>> {
+    async fn login_of_token(&self, tenant: &Tenant, bearer: &str) -> Result<Option<CurrentLogin>> {
         let TokenOwner { principal, user, .. } =
             match self.0.authenticator.find_owner(bearer, AccessPoint::AccountApi).await {
                 Err(error) if error.code() == Code::InvalidToken => return Ok(None),
@@ -79,7 +84,16 @@ impl OAuthService {
         let family = self.0.stores.read(tenant).await?.refresh_tokens().find_family(person.session).await?;
         Ok(family.map(|TokenFamily { id, created_at: began, auth_time, amr, .. }| {
             let authorizer = AuthorizingSession::Family(id);
-            (CurrentLogin { user: user.id, authorizer, began, auth_time, amr, lacks_mfa: false }, user)
+            CurrentLogin {
+                user: user.id,
+                account: Box::new(user),
+                roles: None,
+                authorizer,
+                began,
+                auth_time,
+                amr,
+                lacks_mfa: false,
+            }
         }))
     }
 
@@ -87,12 +101,23 @@ impl OAuthService {
         &self,
         tenant: &Tenant,
         cookie: &CookieTokens,
-    ) -> Result<Option<(CurrentLogin, User)>> {
+        with_roles: bool,
+    ) -> Result<Option<CurrentLogin>> {
         let Some(token) = cookie.of(&tenant.slug) else { return Ok(None) };
-        Ok(self.0.sessions.browser_user(token).await?.map(|BrowserUser { session, user, .. }| {
+        let found = self.0.sessions.browser_user_and_roles(token, with_roles).await?;
+        Ok(found.map(|(BrowserUser { session, user, .. }, roles)| {
             let BrowserSession { id, created_at: began, auth_time, amr, .. } = session;
             let authorizer = AuthorizingSession::Browser(id);
-            (CurrentLogin { user: user.id, authorizer, began, auth_time, amr, lacks_mfa: false }, user)
+            CurrentLogin {
+                user: user.id,
+                account: Box::new(user),
+                roles,
+                authorizer,
+                began,
+                auth_time,
+                amr,
+                lacks_mfa: false,
+            }
         }))
     }
 }

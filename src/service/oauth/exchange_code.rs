@@ -10,12 +10,11 @@ use hellojohn_control::documents::{Client, GrantType};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
-use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::refresh_token::{
     Authentication, FamilyGrant, FamilyId, RevocationReason, TokenFamily, TokenHash,
 };
-use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::locked_code::LockedCode;
 
 use super::authorization_request::{may_not_use, missing_parameter};
 use super::{OAuthService, Params};
@@ -85,18 +84,13 @@ impl OAuthService {
     ) -> Result<TokenSet> {
         let TenantClient { entry, client, .. } = tenant_client;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let found = work.authorization_codes().find(&hash).await?;
-        let (code, _) = found.ok_or_else(|| invalid_code("unknown"))?;
+        work.read_roles_with_lock(client.access.is_some());
+        let locked = work.authorization_codes().lock(&hash).await?.ok_or_else(|| invalid_code("unknown"))?;
+        let LockedCode { code, user, .. } = &*locked;
         // A code of another client must stay usable for that client.
         if code.client.uuid != client.id {
             return Err(invalid_code("another client's"));
         }
-        work.read_roles_with_lock(client.access.is_some());
-        let user = work.users().find_for_update(code.user_id).await?;
-        let user = user.ok_or_else(|| invalid_code("account_gone"))?;
-        // Both are read under the lock: they may have changed while this request waited for it.
-        let found = work.authorization_codes().find(&hash).await?;
-        let (code, used) = found.ok_or_else(|| invalid_code("unknown"))?;
         let now = self.0.clock.now();
         let event = AccountEvent {
             requester,
@@ -107,14 +101,14 @@ impl OAuthService {
             target: None,
             client_id: Some(client.client_id.as_str()),
         };
-        if let Redemption::Used(yielded) = used {
+        if let Redemption::Used(yielded) = locked.used {
             return Err(self.revoke_reused_code(work, &event, yielded, now).await?);
         }
-        let standing = match self.check_code(&mut work, tenant_client, &code, &user, params, now).await? {
+        let standing = match self.check_code(&mut work, tenant_client, &locked, params, now).await? {
             Ok(standing) => standing,
             Err(why) => {
                 // A code with wrong parameters may have been stolen, so it is spent.
-                work.authorization_codes().use_up(&hash, None, now).await?;
+                work.authorization_codes().use_up(&hash, None, now)?;
                 let event = AccountEvent { outcome: AuditOutcome::Refused(why), ..event };
                 self.0.stores.commit_with_audit(work, &[event]).await?;
                 return Err(invalid_code(why));
@@ -128,20 +122,17 @@ impl OAuthService {
             scope: resources::allowed_scopes_at(entry, client, &standing.resources, &code.scope),
             grant: FamilyGrant::AuthorizationCode,
             browser_session: standing.browser_session,
-            resources: code.resources,
+            resources: code.resources.clone(),
             target: resources::select_requested(standing.resources, &wanted)?,
-            nonce: code.nonce,
+            nonce: code.nonce.clone(),
         };
         let (family, set) =
-            self.0.sessions.start_token_family(&mut work, tenant_client, &user, opening, now).await?;
+            self.0.sessions.start_token_family(&mut work, tenant_client, user, opening, now).await?;
         if redemption == CodeRedemption::Trial {
             work.rollback();
             return Ok(set);
         }
-        let used = work.authorization_codes().use_up(&hash, Some(family), now).await;
-        if !used? {
-            return Err(Error::internal("a code was used by somebody else under the lock of its account"));
-        }
+        work.authorization_codes().use_up(&hash, Some(family), now)?;
         let event = AccountEvent { target: Some(family.0), ..event };
         self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(set)
@@ -172,11 +163,11 @@ impl OAuthService {
         &self,
         work: &mut UnitOfWork,
         tenant_client: &TenantClient,
-        code: &AuthorizationCode,
-        user: &User,
+        locked: &LockedCode,
         params: &Params,
         now: Timestamp,
     ) -> Result<std::result::Result<CodeGrant, &'static str>> {
+        let LockedCode { code, user, .. } = locked;
         if now >= code.expires_at {
             return Ok(Err("expired"));
         }
@@ -186,8 +177,7 @@ impl OAuthService {
         if let Err(refusal) = check_status(user) {
             return Ok(Err(refusal.audit_reason()));
         }
-        let consent = work.consents().find(user.id, tenant_client.client.id).await?;
-        if consent.and_then(|consent| consent.revoked_at).is_some_and(|revoked| revoked >= code.created_at) {
+        if locked.consent_revoked_at.is_some_and(|revoked| revoked >= code.created_at) {
             return Ok(Err("consent_revoked"));
         }
         let Some(resources) =
@@ -196,12 +186,9 @@ impl OAuthService {
             return Ok(Err("resources_removed"));
         };
         let authenticated = match code.authorizer {
-            AuthorizingSession::Browser(session) => {
-                let live = work.browser_sessions().find_live(session, now).await?;
-                let live = live.filter(|session| session.user_id == user.id);
-                live.map(|BrowserSession { amr, auth_time, sid, .. }| {
-                    (Authentication { amr, auth_time }, Some(sid))
-                })
+            AuthorizingSession::Browser(_) => {
+                let live = locked.session.as_ref().filter(|session| session.expires_at > now);
+                live.map(|session| (session.authentication.clone(), Some(session.sid)))
             }
             AuthorizingSession::Family(family) => {
                 let family = work.refresh_tokens().find_family(family).await?;

@@ -11,6 +11,7 @@ mod authorize_outcome;
 mod claims_parameter;
 mod client_authentication;
 mod client_credentials;
+mod consented_code;
 mod csrf_token;
 mod current_login;
 mod device;

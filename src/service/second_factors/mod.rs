@@ -180,6 +180,7 @@ macro_rules! kinds {
         }
     };
 }
+// A kind with a table of its own must also join `Totp::find_with_others`, or logins skip it.
 kinds!(PasskeyKind, TotpKind, SmsCodeKind, RecoveryCodeKind);
 
 impl FactorAccount<'_> {
@@ -236,6 +237,27 @@ impl SecondFactors {
             pending: None,
             awaits_mailed_code: false,
         })
+    }
+
+    /// As [`Self::of_account`], and whether the account has any factor. If not, no kind need be asked.
+    pub(crate) async fn at_login<'a>(
+        &'a self,
+        work: &'a mut UnitOfWork,
+        tenant: &'a Tenant,
+        user: &'a User,
+    ) -> Result<(FactorAccount<'a>, bool)> {
+        let (totp, has_others) = work.totp().find_with_others(user.id).await?;
+        let has_factor = totp.is_some() || has_others;
+        let account = FactorAccount {
+            parts: &self.0,
+            work,
+            tenant,
+            user,
+            totp,
+            pending: None,
+            awaits_mailed_code: false,
+        };
+        Ok((account, has_factor))
     }
 
     /// Verifies a second factor for an action of an account that has one. Counts a wrong one.

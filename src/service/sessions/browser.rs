@@ -17,6 +17,7 @@ use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_domain::rng;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::browser_sessions::{SessionWithUser, UnlockedRoles};
 
 use crate::access::{AccessPoint, AccessRequest};
 use crate::audit::{AccountEvent, Requester};
@@ -252,17 +253,32 @@ impl Sessions {
     /// # Errors
     /// `storage_unavailable`: the caller must treat it as no session.
     pub async fn browser_user(&self, token: &OpaqueToken) -> Result<Option<BrowserUser>> {
+        Ok(self.browser_user_and_roles(token, false).await?.map(|(login, _)| login))
+    }
+
+    /// As [`Self::browser_user`]. The same statement reads the user's roles, if they are wanted.
+    pub(crate) async fn browser_user_and_roles(
+        &self,
+        token: &OpaqueToken,
+        with_roles: bool,
+    ) -> Result<Option<(BrowserUser, Option<UnlockedRoles>)>> {
         let Some(entry) = self.0.plane.view().tenant(token.tenant()).cloned() else { return Ok(None) };
         // Nothing is locked and only one statement writes, so no transaction is needed.
         let mut work = self.0.stores.read(&entry.tenant).await?;
-        let found = work.browser_sessions().find(&TokenHash(token.hash()), self.0.clock.now()).await?;
-        let Some(session) = found else { return Ok(None) };
-        let Some(login) = self.admit_browser_session(&mut work, session).await? else { return Ok(None) };
+        let (hash, now) = (TokenHash(token.hash()), self.0.clock.now());
+        let Some(SessionWithUser { session, user, last_use, roles }) =
+            work.browser_sessions().find_with_user(&hash, now, with_roles).await?
+        else {
+            return Ok(None);
+        };
+        let Some(login) = Box::pin(self.admit_user(&mut work, session, user)).await? else { return Ok(None) };
         let noted_before = Timestamp::from_millis(login.at.millis().saturating_sub(NOTED_EVERY_MILLIS));
-        work.browser_sessions().touch(login.session.id, login.at, noted_before).await?;
+        if last_use <= noted_before {
+            work.browser_sessions().touch(login.session.id, login.at, noted_before).await?;
+        }
         // Behind a pooler there is a transaction all the same.
         work.commit().await?;
-        Ok(Some(login))
+        Ok(Some((login, roles)))
     }
 
     /// The user of a session that has not ended, if they could still log in where it began. An application and the console must
@@ -272,10 +288,19 @@ impl Sessions {
         work: &mut UnitOfWork,
         session: BrowserSession,
     ) -> Result<Option<BrowserUser>> {
+        let Some(user) = work.users().find_by_id(session.user_id).await? else { return Ok(None) };
+        Box::pin(self.admit_user(work, session, user)).await
+    }
+
+    async fn admit_user(
+        &self,
+        work: &mut UnitOfWork,
+        session: BrowserSession,
+        user: User,
+    ) -> Result<Option<BrowserUser>> {
         let Ok(BrowserTarget { entry, client, .. }) = self.target_of_session(&session) else {
             return Ok(None);
         };
-        let Some(user) = work.users().find_by_id(session.user_id).await? else { return Ok(None) };
         let login = BrowserUser { session, user, at: self.0.clock.now() };
         let request = login.access_request(AccessPoint::AccountPages, &entry, client.as_deref());
         Ok(self.0.access.check(work, &request).await?.is_ok().then_some(login))

@@ -170,9 +170,7 @@ impl Sessions {
         let (token, row) = may_refresh(client)
             .then(|| self.new_refresh_token((entry, client), &family, scope.clone(), now))
             .unzip();
-        work.refresh_tokens()
-            .insert_family(&family, row.as_ref(), hears_logout, user_agent.as_deref())
-            .await?;
+        work.refresh_tokens().insert_family(&family, row.as_ref(), hears_logout, user_agent.as_deref())?;
         let refresh = token.map(|token| SecretString::from(token.expose()));
         let rights = RightsClaims::of(entry, client, &scope);
         let authority = self.read_role_claims(work, entry, (user.id, &family.amr), &rights).await?;

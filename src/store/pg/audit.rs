@@ -15,6 +15,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::audit_scan::quick_statement;
+use super::deferred_writes::BoundQuery;
 use super::pending_events::write_events;
 use super::rows::{from_db, to_db};
 use super::scan::{ScanResult, ScannedRow};
@@ -224,7 +225,7 @@ macro_rules! event_filters {
     };
 }
 
-pub(super) use {event_arrays, event_columns, event_filters, insert_events};
+pub(super) use {bound_events, event_arrays, event_columns, event_filters, insert_events};
 
 const INSERT: &str = insert_events!(bound_events!());
 
@@ -257,11 +258,18 @@ pub(super) fn bind_events<'q>(
     statement: &'static str,
     events: impl Iterator<Item = &'q AuditRow> + Clone,
 ) -> Query<'q, Postgres, PgArguments> {
+    add_events(sqlx::query(statement), events)
+}
+
+fn add_events<'q, 'e>(
+    query: BoundQuery<'q>,
+    events: impl Iterator<Item = &'e AuditRow> + Clone,
+) -> BoundQuery<'q> {
     fn all<'q, T>(events: impl Iterator<Item = &'q AuditRow>, column: fn(&'q AuditRow) -> T) -> Vec<T> {
         events.map(column).collect()
     }
     let rows = || events.clone();
-    sqlx::query(statement)
+    query
         .bind(all(rows(), |event| event.tenant.as_str()))
         .bind(all(rows(), |event| event.at))
         .bind(all(rows(), |event| event.id))
@@ -279,9 +287,14 @@ pub(super) fn bind_events<'q>(
 }
 
 impl AuditEvents<'_> {
-    /// Stores events with the unit of work.
+    /// Stores events with the unit of work. The same statement makes its deferred writes.
     pub async fn insert(&mut self, events: &[AuditRow]) -> Result<(), StoreError> {
-        let (connection, _, call) = self.0.call("audit.insert")?;
+        const NAME: &str = "audit.insert";
+        if !events.is_empty() && self.0.session(NAME)?.deferred.is_some() {
+            self.0.defer(NAME, INSERT, |query, _| add_events(query, events.iter()))?;
+            return Box::pin(self.0.write_deferred(NAME)).await;
+        }
+        let (connection, _, call) = self.0.call(NAME)?;
         call.run(bind_events(INSERT, events.iter()).execute(connection)).await?;
         Ok(())
     }

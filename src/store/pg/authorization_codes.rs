@@ -3,14 +3,17 @@
 //! Order of locks: account, then code. A redemption locks the account's row, so of several at the same time only one
 //! finds the code unused.
 
-use hellojohn_control::{ScopeName, Timestamp};
+use hellojohn_control::{ScopeName, Slug, Timestamp};
 use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
 use hellojohn_domain::browser_session::ClientRef;
 use hellojohn_domain::refresh_token::{FamilyId, TokenHash};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
 
+use super::audit::{AuditRow, bind_events, bound_events, event_arrays, event_columns, insert_events};
+use super::browser_sessions::UnlockedRoles;
+use super::deferred_writes::BoundQuery;
 use super::rows::{all_parsed, hash, moment, optional_moment, parsed, to_db, undecodable};
 use crate::error::StoreError;
 use crate::unit_of_work::UnitOfWork;
@@ -19,19 +22,46 @@ use crate::unit_of_work::UnitOfWork;
 #[derive(Debug)]
 pub struct AuthorizationCodes<'a>(pub(crate) &'a mut UnitOfWork);
 
-const INSERT: &str = "INSERT INTO authorization_codes (tenant, code_hash, user_id, browser_session, family, client_uuid, \
-    client_id, redirect_uri, redirect_uri_sent, scope, resources, nonce, challenge, created_at, expires_at) \
-    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)";
+macro_rules! insert_code {
+    () => {
+        "INSERT INTO authorization_codes (tenant, code_hash, user_id, browser_session, family, client_uuid, client_id, \
+         redirect_uri, redirect_uri_sent, scope, resources, nonce, challenge, created_at, expires_at) "
+    };
+}
 
-const FIND: &str = "SELECT user_id, browser_session, family, client_uuid, client_id, redirect_uri, redirect_uri_sent, \
-    scope, resources, nonce, challenge, created_at, expires_at, used_at, yielded FROM authorization_codes \
-    WHERE tenant = $1 AND code_hash = $2";
+macro_rules! code_columns {
+    () => {
+        "user_id, browser_session, family, client_uuid, client_id, redirect_uri, redirect_uri_sent, scope, resources, \
+         nonce, challenge, created_at AS issued_at, expires_at, used_at, yielded"
+    };
+}
+pub(super) use code_columns;
+
+const INSERT: &str =
+    concat!(insert_code!(), "VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)");
+
+// The consent is locked too, after the account: only a locked row is checked as it is after the wait for the account.
+// `held_roles` has a snapshot of its own, and `OFFSET 0` keeps it from running before the lock.
+const INSERT_IF_CONSENTED: &str = concat!(
+    "WITH made AS (",
+    insert_code!(),
+    "SELECT $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26, $27, $28, $29 \
+        FROM (SELECT id FROM users WHERE tenant = $15 AND id = $17 AND status = 'active' AND updated_at = $30 \
+            AND email_verified = $31 AND directory IS NOT DISTINCT FROM $32 OFFSET 0 FOR NO KEY UPDATE) AS u \
+        CROSS JOIN LATERAL (SELECT FROM consents WHERE tenant = $15 AND user_id = u.id AND client_uuid = $20 \
+            AND (revoked_at IS NULL AND scopes @> $24) IS TRUE FOR SHARE) AS consent \
+        WHERE $33::jsonb IS NULL OR held_roles($15, u.id) = $33 RETURNING 1) ",
+    insert_events!(concat!(bound_events!(), ", made"))
+);
+
+const FIND: &str =
+    concat!("SELECT ", code_columns!(), " FROM authorization_codes WHERE tenant = $1 AND code_hash = $2");
 
 const USE: &str = "UPDATE authorization_codes SET used_at = $3, yielded = $4 \
     WHERE tenant = $1 AND code_hash = $2 AND used_at IS NULL";
 
 /// A code and its use.
-struct StoredCode(AuthorizationCode, Redemption);
+pub(super) struct StoredCode(pub(super) AuthorizationCode, pub(super) Redemption);
 
 impl FromRow<'_, PgRow> for StoredCode {
     fn from_row(row: &PgRow) -> sqlx::Result<Self> {
@@ -56,40 +86,67 @@ impl FromRow<'_, PgRow> for StoredCode {
             resources: row.try_get("resources")?,
             nonce: row.try_get("nonce")?,
             challenge,
-            created_at: moment(row, "created_at")?,
+            created_at: moment(row, "issued_at")?,
             expires_at: moment(row, "expires_at")?,
         };
         Ok(Self(code, used))
     }
 }
 
+fn bind_code<'q>(
+    query: BoundQuery<'q>,
+    tenant: &Slug,
+    hash: &TokenHash,
+    code: &AuthorizationCode,
+) -> BoundQuery<'q> {
+    let (browser, family) = match code.authorizer {
+        AuthorizingSession::Browser(session) => (Some(session.0), None),
+        AuthorizingSession::Family(family) => (None, Some(family.0)),
+    };
+    let scope: Vec<&str> = code.scope.iter().map(ScopeName::as_str).collect();
+    query
+        .bind(tenant.as_str())
+        .bind(hash.0.as_slice())
+        .bind(code.user_id.0)
+        .bind(browser)
+        .bind(family)
+        .bind(code.client.uuid)
+        .bind(code.client.client_id.as_str())
+        .bind(&code.redirect_uri)
+        .bind(code.redirect_uri_sent)
+        .bind(scope)
+        .bind(&code.resources)
+        .bind(&code.nonce)
+        .bind(code.challenge.as_ref().map(<[u8; 32]>::as_slice))
+        .bind(to_db(code.created_at))
+        .bind(to_db(code.expires_at))
+}
+
 impl AuthorizationCodes<'_> {
     /// Stores a new code.
     pub async fn insert(&mut self, hash: &TokenHash, code: &AuthorizationCode) -> Result<(), StoreError> {
-        let (browser, family) = match code.authorizer {
-            AuthorizingSession::Browser(session) => (Some(session.0), None),
-            AuthorizingSession::Family(family) => (None, Some(family.0)),
-        };
-        let scope: Vec<&str> = code.scope.iter().map(ScopeName::as_str).collect();
         let (connection, tenant, call) = self.0.call("authorization_codes.insert")?;
-        let query = sqlx::query(INSERT)
-            .bind(tenant.as_str())
-            .bind(hash.0.as_slice())
-            .bind(code.user_id.0)
-            .bind(browser)
-            .bind(family)
-            .bind(code.client.uuid)
-            .bind(code.client.client_id.as_str())
-            .bind(&code.redirect_uri)
-            .bind(code.redirect_uri_sent)
-            .bind(scope)
-            .bind(&code.resources)
-            .bind(&code.nonce)
-            .bind(code.challenge.as_ref().map(<[u8; 32]>::as_slice))
-            .bind(to_db(code.created_at))
-            .bind(to_db(code.expires_at));
-        call.run(query.execute(connection)).await?;
+        call.run(bind_code(sqlx::query(INSERT), tenant, hash, code).execute(connection)).await?;
         Ok(())
+    }
+
+    /// Locks the account and stores a new code with its audit row, in one statement. False, and nothing is written, if
+    /// the account has changed since `user` and `roles` were read, or no live consent covers the code's scope.
+    pub async fn insert_if_consented(
+        &mut self,
+        hash: &TokenHash,
+        code: &AuthorizationCode,
+        user: &User,
+        roles: Option<&UnlockedRoles>,
+        event: &AuditRow,
+    ) -> Result<bool, StoreError> {
+        let (connection, tenant, call) = self.0.call("authorization_codes.insert_if_consented")?;
+        let query = bind_code(bind_events(INSERT_IF_CONSENTED, std::iter::once(event)), tenant, hash, code)
+            .bind(to_db(user.updated_at))
+            .bind(user.email_verified)
+            .bind(&user.directory)
+            .bind(roles.map(|roles| &roles.as_read));
+        Ok(call.run(query.execute(connection)).await?.rows_affected() == 1)
     }
 
     /// The code with this hash, even if used or expired.
@@ -103,19 +160,20 @@ impl AuthorizationCodes<'_> {
         Ok(found.map(|StoredCode(code, used)| (code, used)))
     }
 
-    /// Marks the code as used, with what it `yielded`, if anything. False if it was used before.
-    pub async fn use_up(
+    /// Marks a locked code as used, with what it `yielded`, if anything. The write is deferred. If the code was used
+    /// before, the unit of work fails.
+    pub fn use_up(
         &mut self,
         hash: &TokenHash,
         yielded: Option<FamilyId>,
         now: Timestamp,
-    ) -> Result<bool, StoreError> {
-        let (connection, tenant, call) = self.0.call("authorization_codes.use_up")?;
-        let query = sqlx::query(USE)
-            .bind(tenant.as_str())
-            .bind(hash.0.as_slice())
-            .bind(to_db(now))
-            .bind(yielded.map(|family| family.0));
-        Ok(call.run(query.execute(connection)).await?.rows_affected() == 1)
+    ) -> Result<(), StoreError> {
+        self.0.defer("authorization_codes.use_up", USE, |query, tenant| {
+            query
+                .bind(tenant.as_str())
+                .bind(hash.0.as_slice())
+                .bind(to_db(now))
+                .bind(yielded.map(|family| family.0))
+        })
     }
 }

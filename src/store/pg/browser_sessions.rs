@@ -9,15 +9,17 @@ use std::net::IpAddr;
 use hellojohn_control::Timestamp;
 use hellojohn_domain::browser_session::{BrowserSession, ClientRef};
 use hellojohn_domain::event::{EventType, NewEvent};
+use hellojohn_domain::held_roles::HeldRoles;
 use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
-use hellojohn_domain::user::UserId;
-use serde_json::json;
+use hellojohn_domain::user::{User, UserId};
+use serde_json::{Value, json};
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use uuid::Uuid;
 
 use super::outbox::{and_notify, and_notify_clients_of_browser};
 use super::rows::{moment, optional_parsed, parsed, to_db};
+use super::users::user_columns;
 use crate::error::StoreError;
 use crate::pg::rows::{DomainRow, read_row};
 use crate::unit_of_work::UnitOfWork;
@@ -25,6 +27,25 @@ use crate::unit_of_work::UnitOfWork;
 /// The browser sessions of the unit of work's tenant.
 #[derive(Debug)]
 pub struct BrowserSessions<'a>(pub(crate) &'a mut UnitOfWork);
+
+/// A session and its account, read without a lock.
+#[derive(Debug)]
+pub struct SessionWithUser {
+    pub session: BrowserSession,
+    pub user: User,
+    /// The last use that was stored.
+    pub last_use: Timestamp,
+    /// If they were asked for.
+    pub roles: Option<UnlockedRoles>,
+}
+
+/// Roles that were read without the lock of their account.
+#[derive(Debug)]
+pub struct UnlockedRoles {
+    pub held: HeldRoles,
+    /// What a later statement compares under the lock.
+    pub(super) as_read: Value,
+}
 
 const INSERT: &str = "INSERT INTO browser_sessions (tenant, id, token_hash, user_id, client_uuid, client_id, amr, \
     auth_time, created_at, expires_at, last_used_at, user_agent, ip) \
@@ -35,14 +56,34 @@ const EXTEND: &str = "UPDATE browser_sessions SET expires_at = GREATEST(expires_
 
 const SET_AMR: &str = "UPDATE browser_sessions SET amr = $3 WHERE tenant = $1 AND id = $2";
 
-const FIND: &str = "SELECT b.tenant, b.id, COALESCE(b.sid, b.id) AS sid, b.user_id, b.client_uuid, b.client_id, b.amr, b.auth_time, b.created_at, \
-    b.expires_at FROM browser_sessions b \
-    WHERE b.tenant = $1 AND b.token_hash = $2 AND b.revoked_at IS NULL AND b.expires_at > $3";
+macro_rules! session_columns {
+    () => {
+        "b.tenant, b.id AS b_id, COALESCE(b.sid, b.id) AS sid, b.user_id, b.client_uuid, b.client_id, b.amr, b.auth_time, \
+         b.created_at AS b_created_at, b.expires_at"
+    };
+}
+
+const FIND: &str = concat!(
+    "SELECT ",
+    session_columns!(),
+    " FROM browser_sessions b WHERE b.tenant = $1 AND b.token_hash = $2 AND b.revoked_at IS NULL AND b.expires_at > $3"
+);
+
+const FIND_WITH_USER: &str = concat!(
+    "SELECT u.*, b.last_used_at, CASE WHEN $4 THEN held_roles($1, u.id) END AS roles, ",
+    session_columns!(),
+    " FROM browser_sessions b CROSS JOIN LATERAL (SELECT ",
+    user_columns!(),
+    " FROM users WHERE tenant = $1 AND id = b.user_id OFFSET 0) AS u \
+    WHERE b.tenant = $1 AND b.token_hash = $2 AND b.revoked_at IS NULL AND b.expires_at > $3"
+);
 
 // Locked until the end of the unit of work, so that a concurrent logout waits and sees what was granted meanwhile.
-const FIND_LIVE: &str = "SELECT b.tenant, b.id, COALESCE(b.sid, b.id) AS sid, b.user_id, b.client_uuid, b.client_id, b.amr, b.auth_time, b.created_at, \
-    b.expires_at FROM browser_sessions b \
-    WHERE b.tenant = $1 AND b.id = $2 AND b.revoked_at IS NULL AND b.expires_at > $3 FOR SHARE OF b";
+const FIND_LIVE: &str = concat!(
+    "SELECT ",
+    session_columns!(),
+    " FROM browser_sessions b WHERE b.tenant = $1 AND b.id = $2 AND b.revoked_at IS NULL AND b.expires_at > $3 FOR SHARE OF b"
+);
 
 const TOUCH: &str = "UPDATE browser_sessions SET last_used_at = $3 \
     WHERE tenant = $1 AND id = $2 AND last_used_at <= $4 RETURNING set_config('synchronous_commit', 'off', true)";
@@ -102,15 +143,30 @@ impl DomainRow for BrowserSession {
     fn read(row: &PgRow) -> sqlx::Result<Self> {
         let (uuid, client_id) = (row.try_get("client_uuid")?, optional_parsed(row, "client_id")?);
         Ok(Self {
-            id: FamilyId(row.try_get("id")?),
+            id: FamilyId(row.try_get("b_id")?),
             sid: FamilyId(row.try_get("sid")?),
             tenant: parsed(row, "tenant")?,
             user_id: UserId(row.try_get("user_id")?),
             client: client_id.map(|client_id| ClientRef { uuid, client_id }),
             amr: row.try_get("amr")?,
             auth_time: moment(row, "auth_time")?,
-            created_at: moment(row, "created_at")?,
+            created_at: moment(row, "b_created_at")?,
             expires_at: moment(row, "expires_at")?,
+        })
+    }
+}
+
+impl DomainRow for SessionWithUser {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
+        let roles = match row.try_get::<Option<Value>, _>("roles")? {
+            Some(as_read) => Some(UnlockedRoles { held: HeldRoles::read(row)?, as_read }),
+            None => None,
+        };
+        Ok(Self {
+            session: BrowserSession::read(row)?,
+            user: User::read(row)?,
+            last_use: moment(row, "last_used_at")?,
+            roles,
         })
     }
 }
@@ -181,6 +237,22 @@ impl BrowserSessions<'_> {
     ) -> Result<Option<BrowserSession>, StoreError> {
         let (connection, tenant, call) = self.0.call("browser_sessions.find")?;
         let query = sqlx::query(FIND).bind(tenant.as_str()).bind(hash.0.as_slice()).bind(to_db(now));
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
+    }
+
+    /// As [`Self::find`], with the account.
+    pub async fn find_with_user(
+        &mut self,
+        hash: &TokenHash,
+        now: Timestamp,
+        with_roles: bool,
+    ) -> Result<Option<SessionWithUser>, StoreError> {
+        let (connection, tenant, call) = self.0.call("browser_sessions.find_with_user")?;
+        let query = sqlx::query(FIND_WITH_USER)
+            .bind(tenant.as_str())
+            .bind(hash.0.as_slice())
+            .bind(to_db(now))
+            .bind(with_roles);
         call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 

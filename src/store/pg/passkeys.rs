@@ -73,7 +73,7 @@ impl Passkeys<'_> {
         statement!(self.0, "passkeys.of_user", query_as(OF_USER), [user.0], fetch_all)
     }
 
-    /// Whether the account has a passkey or a phone number. One statement, because every login asks.
+    /// Whether the account has a passkey or a phone number.
     pub async fn has_key_or_number(&mut self, user: UserId) -> Result<bool, StoreError> {
         statement!(self.0, "passkeys.has_key_or_number", query_scalar(HAS_KEY_OR_NUMBER), [user.0], fetch_one)
     }

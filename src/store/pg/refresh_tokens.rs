@@ -69,11 +69,12 @@ macro_rules! token_columns {
 }
 pub(super) use token_columns;
 
-const INSERT_FAMILY: &str = "WITH family AS (INSERT INTO token_families (tenant, id, user_id, client_uuid, client_id, \
+const INSERT_FAMILY: &str = "INSERT INTO token_families (tenant, id, user_id, client_uuid, client_id, \
     amr, auth_time, created_at, expires_at, grant_type, browser_session, resources, hears_logout, user_agent) \
-    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) RETURNING tenant, id) \
-    INSERT INTO refresh_tokens (tenant, id, family_id, token_hash, scope, created_at, expires_at) \
-    SELECT tenant, $15, id, $16, $17, $18, $19 FROM family WHERE $15::uuid IS NOT NULL";
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)";
+
+const INSERT_TOKEN: &str = "INSERT INTO refresh_tokens (tenant, id, family_id, token_hash, scope, created_at, expires_at) \
+    VALUES ($1, $2, $3, $4, $5, $6, $7)";
 
 const FIND_BY_HASH: &str = concat!(
     "SELECT ",
@@ -159,7 +160,9 @@ impl RefreshTokens<'_> {
     /// Starts a family. It must belong to the unit of work's tenant and not be revoked. `hears_logout`: whether its
     /// client is told when the session ends. The account's owner sees `user_agent`. `first` is its first token, if the
     /// client may refresh.
-    pub async fn insert_family(
+    ///
+    /// The write is deferred: statements before the audit rows or the commit do not see the family.
+    pub fn insert_family(
         &mut self,
         family: &TokenFamily,
         first: Option<&RefreshToken>,
@@ -167,35 +170,42 @@ impl RefreshTokens<'_> {
         user_agent: Option<&str>,
     ) -> Result<(), StoreError> {
         const NAME: &str = "refresh_tokens.insert_family";
-        let (connection, tenant, call) = self.0.call(NAME)?;
-        if family.tenant != *tenant || family.revoked.is_some() {
+        if family.tenant != self.0.session(NAME)?.tenant || family.revoked.is_some() {
             return Err(StoreError::internal(
                 NAME,
                 "a family of another tenant, or one that is revoked already",
             ));
         }
-        let scope: Option<Vec<&str>> = first.map(|token| token.scope.iter().map(ScopeName::as_str).collect());
-        let query = sqlx::query(INSERT_FAMILY)
-            .bind(tenant.as_str())
-            .bind(family.id.0)
-            .bind(family.user_id.0)
-            .bind(family.client_uuid)
-            .bind(family.client_id.as_str())
-            .bind(&family.amr)
-            .bind(to_db(family.auth_time))
-            .bind(to_db(family.created_at))
-            .bind(to_db(family.expires_at))
-            .bind(family.grant.as_str())
-            .bind(family.browser_session.map(|session| session.0))
-            .bind(&family.resources)
-            .bind(hears_logout)
-            .bind(user_agent)
-            .bind(first.map(|token| token.id.0))
-            .bind(first.map(|token| token.token_hash.0.as_slice()))
-            .bind(scope)
-            .bind(first.map(|token| to_db(token.created_at)))
-            .bind(first.map(|token| to_db(token.expires_at)));
-        call.run(query.execute(connection)).await?;
+        self.0.defer(NAME, INSERT_FAMILY, |query, tenant| {
+            query
+                .bind(tenant.as_str())
+                .bind(family.id.0)
+                .bind(family.user_id.0)
+                .bind(family.client_uuid)
+                .bind(family.client_id.as_str())
+                .bind(&family.amr)
+                .bind(to_db(family.auth_time))
+                .bind(to_db(family.created_at))
+                .bind(to_db(family.expires_at))
+                .bind(family.grant.as_str())
+                .bind(family.browser_session.map(|session| session.0))
+                .bind(&family.resources)
+                .bind(hears_logout)
+                .bind(user_agent)
+        })?;
+        if let Some(token) = first {
+            let scope: Vec<&str> = token.scope.iter().map(ScopeName::as_str).collect();
+            self.0.defer(NAME, INSERT_TOKEN, |query, tenant| {
+                query
+                    .bind(tenant.as_str())
+                    .bind(token.id.0)
+                    .bind(family.id.0)
+                    .bind(token.token_hash.0.as_slice())
+                    .bind(scope)
+                    .bind(to_db(token.created_at))
+                    .bind(to_db(token.expires_at))
+            })?;
+        }
         self.0.report(|tenant| NewEvent {
             client_id: Some(family.client_id.to_string()),
             session_id: Some(family.id.0),

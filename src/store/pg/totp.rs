@@ -24,6 +24,13 @@ const FIND: &str = "SELECT id, secret, last_step, created_at, \
     (SELECT count(*) FROM recovery_codes r WHERE r.tenant = $1 AND r.user_id = $2) AS recovery_codes \
     FROM totp_factors WHERE tenant = $1 AND user_id = $2";
 
+const FIND_WITH_OTHERS: &str = "SELECT f.*, f.id IS NOT NULL AS has_totp, \
+        EXISTS (SELECT 1 FROM passkeys WHERE tenant = $1 AND user_id = $2) \
+        OR EXISTS (SELECT 1 FROM phone_numbers WHERE tenant = $1 AND user_id = $2) AS has_others \
+    FROM (SELECT) AS one LEFT JOIN (SELECT id, secret, last_step, created_at, \
+        (SELECT count(*) FROM recovery_codes r WHERE r.tenant = $1 AND r.user_id = $2) AS recovery_codes \
+        FROM totp_factors WHERE tenant = $1 AND user_id = $2) AS f ON true";
+
 // A factor that replaces another keeps its `address_verified`, because the person has shown the old factor.
 const ACTIVATE: &str = concat!(
     "INSERT INTO totp_factors AS f (tenant, user_id, id, secret, last_step, created_at, address_verified) \
@@ -86,6 +93,17 @@ impl Totp<'_> {
         let (connection, tenant, call) = self.0.call("totp.find")?;
         let query = sqlx::query(FIND).bind(tenant.as_str()).bind(user.0);
         call.run(query.try_map(read_row).fetch_optional(connection)).await
+    }
+
+    /// As [`Self::find`], and whether the account has a passkey or a phone number.
+    pub async fn find_with_others(&mut self, user: UserId) -> Result<(Option<TotpFactor>, bool), StoreError> {
+        let (connection, tenant, call) = self.0.call("totp.find_with_others")?;
+        let query = sqlx::query(FIND_WITH_OTHERS).bind(tenant.as_str()).bind(user.0).try_map(|row: PgRow| {
+            let has_totp: bool = row.try_get("has_totp")?;
+            let has_others: bool = row.try_get("has_others")?;
+            Ok((has_totp.then(|| TotpFactor::read(&row)).transpose()?, has_others))
+        });
+        call.run(query.fetch_one(connection)).await
     }
 
     /// Makes a secret the active one. `step` is the time step of its first code.

@@ -293,6 +293,21 @@ impl Users<'_> {
         Ok(call.run(query.execute(connection)).await?.rows_affected() == 1)
     }
 
+    /// As [`Users::record_login`] for an account that is locked, as a deferred write. If the account does not fit, the
+    /// unit of work fails.
+    pub fn record_login_of_locked(
+        &mut self,
+        user: &User,
+        by: &FirstFactor,
+        now: Timestamp,
+    ) -> Result<(), StoreError> {
+        let statement = if *by == FirstFactor::Password { SUCCEED } else { SUCCEED_ELSEWHERE };
+        let verified = user.password_hash.as_ref().map(PasswordHash::as_str);
+        self.0.defer("users.record_login", statement, |query, tenant| {
+            query.bind(tenant.as_str()).bind(user.id.0).bind(verified).bind(to_db(now))
+        })
+    }
+
     /// Replaces the password hash if it still is `expected`, so that a rehash never undoes a password change.
     pub async fn replace_password_hash(
         &mut self,

@@ -55,6 +55,7 @@ mod seed;
 mod session;
 mod session_ends;
 mod session_tenants;
+mod sign_on_races;
 mod social;
 mod stats;
 mod sweeps;

@@ -32,9 +32,11 @@ async fn logins_sign_ons_and_refreshes_take_a_fixed_number_of_statements() {
     // The first sign-on also stores the consent and the username.
     world.tokens_for_app(&cookie).await;
 
-    let tokens = with_statements(9, world.login("acme", ANN)).await;
+    let tokens = with_statements(6, world.login("acme", ANN)).await;
     TokenPair::of(&with_statements(2, world.refresh(&tokens.refresh)).await);
-    let code = with_statements(9, world.auth_code(&cookie, &ASK)).await;
-    TokenPair::of(&with_statements(10, world.redeem(&code, &[])).await);
+    // The last use of a session is stored once a minute.
+    world.sql("UPDATE browser_sessions SET last_used_at = expires_at").await;
+    let code = with_statements(2, world.auth_code(&cookie, &ASK)).await;
+    TokenPair::of(&with_statements(4, world.redeem(&code, &[])).await);
     world.end().await;
 }

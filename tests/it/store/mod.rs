@@ -97,7 +97,7 @@ async fn logged_in(database: &Database, slug: &str, user: &User) -> (TokenFamily
     let family = family(slug, user);
     let first = token(&family, now());
     let mut work = database.begin_in(&tenant(slug), &life()).await.unwrap();
-    work.refresh_tokens().insert_family(&family, Some(&first), false, None).await.unwrap();
+    work.refresh_tokens().insert_family(&family, Some(&first), false, None).unwrap();
     work.commit().await.unwrap();
     (family, first)
 }

@@ -181,7 +181,7 @@ async fn those_who_end_many_sessions_do_not_lock_each_other_out() {
             for number in [3, 2, 1] {
                 let id = FamilyId(Uuid::from_u128(cases * 16 + number));
                 let family = TokenFamily { id, client_uuid: client, ..super::family("acme", &ann) };
-                work.refresh_tokens().insert_family(&family, None, false, None).await.unwrap();
+                work.refresh_tokens().insert_family(&family, None, false, None).unwrap();
             }
             work.commit().await.unwrap();
             let mut holding = db.connection().await;
@@ -375,15 +375,13 @@ async fn a_family_of_another_tenant_is_not_written() {
     let mut work = database.begin_in(&tenant("other"), &life()).await.unwrap();
     let named_acme = super::family("acme", &ann);
     assert!(matches!(
-        work.refresh_tokens().insert_family(&named_acme, None, false, None).await,
+        work.refresh_tokens().insert_family(&named_acme, None, false, None),
         Err(StoreError::Internal(_))
     ));
     // Nor can a family be hung on another tenant's account.
     let named_other = super::family("other", &ann);
-    assert!(matches!(
-        work.refresh_tokens().insert_family(&named_other, None, false, None).await,
-        Err(StoreError::Internal(_))
-    ));
+    work.refresh_tokens().insert_family(&named_other, None, false, None).unwrap();
+    assert!(matches!(work.commit().await, Err(StoreError::Internal(_))));
 }
 
 #[tokio::test]

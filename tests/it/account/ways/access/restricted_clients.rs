@@ -8,6 +8,7 @@ use super::groups::{change_members, put_group};
 use crate::account::audit::capture_all;
 use crate::account::mail::Mailing;
 use crate::account::oauth::{ASK, sent, value, with};
+use crate::account::sign_on_races::overtaken_by;
 use crate::account::world::{PASSWORD, World};
 use crate::harness::node::until;
 
@@ -134,6 +135,18 @@ async fn a_login_that_waits_for_a_removal_is_refused() {
     };
     let (answer, ()) = tokio::join!(world.try_login("acme", ANN, PASSWORD), commit);
     assert_eq!(answer.refusal().1, "access_denied");
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sign_on_that_waits_for_a_removal_gets_no_code() {
+    let world = World::with_apps().await;
+    restrict(&world, "app").await;
+    make_member(&world, ANN).await;
+    let cookie = world.browser("acme", ANN).await;
+    world.tokens_for_app(&cookie).await;
+    overtaken_by(&world, "DELETE FROM user_roles", Box::pin(world.authorize(&cookie, &ASK))).await;
+    assert_eq!(world.count("SELECT count(*) FROM authorization_codes WHERE used_at IS NULL").await, 0);
     world.end().await;
 }
 
