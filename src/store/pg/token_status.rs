@@ -60,13 +60,15 @@ impl FromRow<'_, PgRow> for TokenStatus {
 /// The statement, with more columns.
 ///
 /// `IS TRUE` keeps the planner on the primary key. On a young table it chose the index of all sessions of the user.
+/// The `LIMIT` cuts nothing off. It makes the generic plan look cheap, so that PostgreSQL does not plan each small batch anew.
 macro_rules! standings {
     ($more:literal) => {
         concat!(
             "SELECT n, u.*, q_jti <> '' AND EXISTS (SELECT 1 FROM denied_jti WHERE tenant = q_tenant AND jti = q_jti) AS denied, \
             COALESCE(session_live, false) AS session_live, client_uuid, grant_type, amr",
             $more,
-            " FROM unnest($1::text[], $2::text[], $3::uuid[], $4::uuid[]) WITH ORDINALITY AS q (q_tenant, q_jti, q_session, q_user, n) \
+            " FROM (SELECT * FROM unnest($1::text[], $2::text[], $3::uuid[], $4::uuid[]) \
+                WITH ORDINALITY AS q (q_tenant, q_jti, q_session, q_user, n) LIMIT cardinality($1)) AS q \
             JOIN LATERAL (SELECT ",
             user_columns!(),
             " FROM users WHERE tenant = q_tenant AND id = q_user) AS u ON true \
