@@ -26,7 +26,8 @@ impl<T> FairQueue<T> {
     pub(super) fn push(&mut self, tenant: &str, job: T) {
         let last = self.jobs.iter().rfind(|queued| queued.tenant == tenant);
         let round = last.map_or(self.round, |queued| queued.round) + 1;
-        let place = self.jobs.partition_point(|queued| queued.round <= round);
+        // First in its round, because a storm has a job in every round already. A round that has begun takes no more jobs.
+        let place = self.jobs.partition_point(|queued| queued.round < round);
         self.jobs.insert(place, QueuedJob { round, tenant: tenant.to_owned(), job });
     }
 
@@ -69,6 +70,17 @@ mod tests {
         assert!(queue.is_full_for("calm", 16));
         assert!(queue.is_full_for("third", 9), "twice the room is the limit for all");
         let order: Vec<_> = std::iter::from_fn(|| queue.pop()).take(5).collect();
-        assert_eq!(order, [0, 100, 1, 101, 2]);
+        assert_eq!(order, [100, 0, 101, 1, 2]);
+    }
+
+    #[test]
+    fn tenants_that_keep_arriving_do_not_starve_a_waiting_one() {
+        let mut queue = FairQueue::default();
+        queue.push("waiting", 0);
+        let order = [1, 2].map(|job| {
+            queue.push(&job.to_string(), job);
+            queue.pop()
+        });
+        assert_eq!(order, [Some(1), Some(0)]);
     }
 }
