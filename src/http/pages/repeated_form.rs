@@ -48,6 +48,9 @@ pub(super) async fn answer_once(state: &AppState, request: Request, handler: For
     };
     let form = Zeroizing::new([parts.uri.to_string().as_bytes(), b"\n", &bytes].concat());
     let turn = match tenant_of(state, &parts, &bytes) {
+        Some((tenant, may_claim)) if is_password_login(&parts, &bytes) => {
+            state.login_service.claim_login_form(&tenant, &form, may_claim).await.ok().flatten()
+        }
         Some((tenant, may_claim)) => {
             state.login_service.claim_form(&tenant, &form, may_claim).await.ok().flatten()
         }
@@ -93,6 +96,12 @@ fn tenant_of(state: &AppState, parts: &Parts, form: &[u8]) -> Option<(Slug, bool
         None => visit.find_tenant().ok()?.slug().clone(),
     };
     Some((tenant, checked.is_ok()))
+}
+
+fn is_password_login(parts: &Parts, form: &[u8]) -> bool {
+    area_of(parts.uri.path()) == Some("login")
+        && oauth2::parse_query(str::from_utf8(form).ok())
+            .is_ok_and(|params| params.get("password").is_some() && params.get("do").is_none())
 }
 
 fn cookie(headers: &HeaderMap, name: &str) -> String {

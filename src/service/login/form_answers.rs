@@ -71,6 +71,21 @@ impl LoginService {
         timeout(LONGEST_WAIT, wait).await.map_err(|_| Code::DeadlineExceeded)?
     }
 
+    /// As [`Self::claim_form`], for a login with a password. It claims nothing when the hash pool has no room, so that the
+    /// excess of a storm is refused without database work.
+    ///
+    /// # Errors
+    /// Those of [`Self::claim_form`].
+    pub async fn claim_login_form(
+        &self,
+        tenant: &Slug,
+        form: &[u8],
+        may_claim: bool,
+    ) -> Result<Option<FormTurn>> {
+        let Ok(_admitted) = self.0.hashes.admit(tenant.as_str()) else { return Ok(None) };
+        self.claim_form(tenant, form, may_claim).await
+    }
+
     /// Runs `work`, which gives the caller's result and the answer to keep, if any. It goes on for at most `limit` when the
     /// caller is dropped, because a browser hangs up on the first request when it sends the second.
     ///

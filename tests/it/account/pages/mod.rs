@@ -2,6 +2,7 @@
 
 mod account;
 mod apps;
+mod busy;
 mod consent;
 mod console;
 mod email;
