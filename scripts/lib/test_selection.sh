@@ -5,7 +5,7 @@
 ONLY_IN_ALL=(
   # Browsers and outside programs.
   browser::apache:: browser::console:: browser::double_tap:: browser::forgotten:: browser::framing:: browser::history::
-  browser::forward_auth::
+  browser::forward_auth:: account::pages::busy::a_browser_
   browser::groups:: browser::instant_logout:: browser::keyboard:: browser::look:: browser::ways::
   applications::gitea:: applications::kubernetes:: applications::minio:: applications::oauth2_proxy::
   applications::upstreams:: applications::vault::

@@ -6,6 +6,7 @@
 //! and pass no address with a token on to other sites. Templates escape every value.
 
 mod account;
+mod busy_retry;
 mod consent;
 mod console_login;
 mod csrf;
@@ -38,6 +39,7 @@ mod social_return;
 mod verify_email;
 
 use axum::http::{HeaderMap, header};
+pub(crate) use busy_retry::keep_page_for_retry;
 pub(crate) use csrf::FormCookie;
 pub(crate) use error::{ErrorPlace, error_page, tenant_of_error};
 pub(crate) use form_post::post_back;

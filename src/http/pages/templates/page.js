@@ -25,6 +25,47 @@ addEventListener("submit", event => {
 });
 addEventListener("pageshow", release);
 
+// A busy node answers a marked form with 204, which leaves this page as it is, and names the wait in a cookie.
+for (const form of all("form[data-retry]")) {
+  const RETRIES = 5, LOOKS = 600;
+  const plain = form.action, marked = new URL(plain), [page] = crypto.getRandomValues(new Uint32Array(1));
+  marked.searchParams.set("retry", page);
+  const status = form.appendChild(document.createElement("div"));
+  status.setAttribute("aria-live", "polite");
+  let refusals = 0, looking, retry;
+  const cancel = () => {
+    clearTimeout(retry);
+    status.replaceChildren();
+  };
+  const takeWait = () => {
+    const wait = document.cookie.match(`hj_retry=${page}\\.(\\d+)`)?.[1];
+    if (wait) document.cookie = "hj_retry=; Path=/; Max-Age=0";
+    return Number(wait);
+  };
+  const retryAfter = (wait, button) => {
+    refusals++;
+    release();
+    const when = new Intl.RelativeTimeFormat(document.documentElement.lang).format(wait, "second");
+    const textContent = form.dataset.retry.replace("{when}", when);
+    status.append(Object.assign(document.createElement("p"), { className: "notice", textContent }));
+    retry = setTimeout(() => form.requestSubmit(button), (wait + Math.random()) * 1000);
+  };
+  // Half a password is never sent, and the back button starts no login.
+  for (const name of ["input", "submit", "pagehide"]) addEventListener(name, cancel, true);
+  addEventListener("pagehide", () => clearInterval(looking));
+  addEventListener("submit", ({ target, submitter, defaultPrevented }) => {
+    if (target !== form || defaultPrevented || !form.requestSubmit) return;
+    form.action = refusals < RETRIES ? marked : plain;
+    let looks = 0;
+    clearInterval(looking);
+    looking = setInterval(() => {
+      const wait = takeWait();
+      if (wait || ++looks === LOOKS) clearInterval(looking);
+      if (wait) retryAfter(wait, submitter);
+    }, 200);
+  });
+}
+
 // Takes the typed address along to the next page.
 for (const link of all("a[data-hint]")) {
   link.addEventListener("click", () => {

@@ -95,6 +95,9 @@ where
         is_busy = error.service().code() == Code::Busy;
         remember(&error, &asker, edge);
     }
+    if is_busy && asker.is_page && asker.method == Method::POST {
+        pages::keep_page_for_retry(&mut response, &asker.uri, edge.settings().public_https);
+    }
     let headers = response.headers_mut();
     // Callers that wait for their retry would otherwise hold all connections of the listener.
     if is_busy && is_http1 {
