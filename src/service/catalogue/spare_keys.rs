@@ -33,13 +33,18 @@ impl SpareKeys {
 }
 
 impl CatalogueService {
+    /// How many keys are made ahead.
+    pub fn spare_key_count(&self) -> usize {
+        self.spare_keys.lock().len()
+    }
+
     /// Begins to make one more spare key, unless there are enough, a key is being made, or new tenants need none.
     pub(super) fn make_spare_key(&self) {
+        let Ok(permit) = Arc::clone(&self.minting).try_acquire_owned() else { return };
         let needed = self.defaults_of_new_tenants(&self.plane.view()) == ClientDefaults::Compatible;
-        if !needed || self.spare_keys.lock().len() >= SPARE {
+        if !needed || self.spare_key_count() >= SPARE {
             return;
         }
-        let Ok(permit) = Arc::clone(&self.minting).try_acquire_owned() else { return };
         let (sealing, spare) = (self.sealing.clone(), self.spare_keys.clone());
         tokio::task::spawn_blocking(move || {
             match sealing.new_private_key(Alg::Rs256) {

@@ -19,6 +19,7 @@ mod refusals;
 mod resources;
 mod revoke;
 mod rotation;
+mod spare_keys;
 mod token;
 mod unsupported;
 mod userinfo;
