@@ -59,6 +59,10 @@ impl AuditCopy {
             let Some(last) = portion.last() else { break };
             global.insert_control_audit(&portion, |record| self.stores.events_of_write(record)).await?;
             self.progress.copied.fetch_max(last.seq, Ordering::Relaxed);
+            // Newer records wait for the next run. Under constant writes each log entry would get its own transaction.
+            if portion.len() < PORTION {
+                break;
+            }
         }
         self.trim().await
     }
