@@ -62,10 +62,10 @@ impl Timer {
     /// Waits until the next run is due, the view has changed or somebody wakes the job.
     async fn rest(&mut self, due: Instant) {
         let changed = async {
-            sleep(SETTLE).await;
             match &mut self.views {
-                // An error means that the node is gone; then there is nothing to wake up for.
                 Some(views) => {
+                    sleep(SETTLE).await;
+                    // An error means that the node is gone; then there is nothing to wake up for.
                     if views.changed().await.is_err() {
                         std::future::pending::<()>().await;
                     }
