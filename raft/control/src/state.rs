@@ -180,7 +180,7 @@ impl TenantEntry {
     }
 }
 
-fn json_bytes(document: &impl Serialize) -> usize {
+pub(crate) fn json_bytes(document: &impl Serialize) -> usize {
     // Room for a usual document, so that the buffer does not grow.
     let mut json = Vec::with_capacity(1024);
     serde_json::to_writer(&mut json, document).map_or(0, |()| json.len())

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use crate::command::Command;
 use crate::documents::{Client, ScopeCatalogue, Tenant};
-use crate::state::ReplicatedState;
+use crate::state::{ReplicatedState, json_bytes};
 
 /// What stands for a secret.
 const HIDDEN: &str = "changed";
@@ -123,12 +123,6 @@ fn without_stamps(document: &impl Serialize) -> Value {
 }
 
 impl DocumentMembers {
-    /// The settings are most of a tenant, and every node would turn them into JSON twice to find them equal.
-    fn without_settings(tenant: &Tenant) -> Self {
-        let members = json!({"name": tenant.name, "status": tenant.status});
-        Self { members, depth: usize::MAX, secrets: Vec::new() }
-    }
-
     /// Whether the member still has the value that the write gave it.
     pub fn still_has(&self, member: &ChangedMember) -> bool {
         let Some((name, parents)) = member.path.split_last() else { return false };
@@ -153,8 +147,7 @@ impl Difference {
                 if let [Some(before), Some(after)] = tenants
                     && before.settings == after.settings
                 {
-                    let [before, after] = [before, after].map(DocumentMembers::without_settings);
-                    return Some(Self::of_members(DocumentFate::Changed, &before, &after));
+                    return Some(Self::outside_settings(before, after));
                 }
                 Self::between(tenants, |like| Tenant::new(like.slug.clone(), like.created_at))
             }
@@ -169,6 +162,21 @@ impl Difference {
             }
             _ => None,
         }
+    }
+
+    /// The settings are most of a tenant, and every node would turn them into JSON twice to find them equal.
+    fn outside_settings(before: &Tenant, after: &Tenant) -> Self {
+        let changed = |name: &str, before: Value, after: Value| ChangedMember {
+            path: vec![name.to_owned()],
+            before,
+            after,
+            secret: false,
+        };
+        let name =
+            (before.name != after.name).then(|| changed("name", json!(before.name), json!(after.name)));
+        let status = (before.status != after.status)
+            .then(|| changed("status", json!(before.status), json!(after.status)));
+        Self { document: DocumentFate::Changed, members: name.into_iter().chain(status).collect() }
     }
 
     /// `defaults` stands in for a document that is not there.
@@ -200,7 +208,7 @@ impl Difference {
 
     /// Its size in a snapshot.
     pub(super) fn bytes(&self) -> usize {
-        serde_json::to_vec(self).map_or(0, |bytes| bytes.len())
+        json_bytes(self)
     }
 }
 
@@ -246,13 +254,21 @@ fn hide(value: &mut Value, secrets: &[Value]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::documents::TenantStatus;
     use crate::{Slug, Timestamp};
 
     #[test]
     fn only_the_settings_are_left_out_of_a_tenant() {
         let tenant = Tenant::new(Slug::parse("acme").unwrap(), Timestamp::default());
-        let mut all = DocumentMembers::from(&tenant).members;
-        all.as_object_mut().unwrap().remove("settings");
-        assert_eq!(DocumentMembers::without_settings(&tenant).members, all);
+        let all = DocumentMembers::from(&tenant).members;
+        let names: BTreeSet<&str> = all.as_object().unwrap().keys().map(String::as_str).collect();
+        assert_eq!(names, BTreeSet::from(["name", "settings", "status"]));
+        for name in ["acme", "Other"] {
+            for status in [TenantStatus::Active, TenantStatus::Suspended] {
+                let after = Tenant { name: name.to_owned(), status, ..tenant.clone() };
+                let whole = Difference::between::<Tenant>([Some(&tenant), Some(&after)], Tenant::clone);
+                assert_eq!(Some(Difference::outside_settings(&tenant, &after)), whole);
+            }
+        }
     }
 }

@@ -16,7 +16,8 @@ use crate::limits;
 pub struct AuditQueue {
     head: ChainHead,
     dropped: u64,
-    records: OrdMap<u64, Arc<AuditRecord>>,
+    /// Each with the size of its difference.
+    records: OrdMap<u64, (usize, Arc<AuditRecord>)>,
     /// The size of their differences.
     bytes: usize,
 }
@@ -56,13 +57,14 @@ impl AuditQueue {
                 return Err(BrokenChain::Changed { seq: end.seq });
             }
         }
-        let bytes = records.iter().map(|record| bytes_of(record)).sum();
-        let records = records.into_iter().map(|record| (record.seq, record)).collect();
+        let records: OrdMap<u64, (usize, Arc<AuditRecord>)> =
+            records.into_iter().map(|record| (record.seq, (bytes_of(&record), record))).collect();
+        let bytes = records.values().map(|(bytes, _)| *bytes).sum();
         Ok(Self { head, dropped, records, bytes })
     }
 
     pub(crate) fn image(&self) -> AuditImage {
-        let records = self.records.values().cloned().collect();
+        let records = self.records.values().map(|(_, record)| Arc::clone(record)).collect();
         AuditImage { head: self.head, dropped: self.dropped, records }
     }
 
@@ -93,20 +95,20 @@ impl AuditQueue {
 
     /// The records that wait and come after `seq`, oldest first.
     pub fn after(&self, seq: u64) -> impl Iterator<Item = &Arc<AuditRecord>> {
-        self.records.range((Bound::Excluded(seq), Bound::Unbounded)).map(|(_, record)| record)
+        self.records.range((Bound::Excluded(seq), Bound::Unbounded)).map(|(_, (_, record))| record)
     }
 
     /// Adds a record; without its difference if that is too large, alone or with those that wait.
     pub(crate) fn append(&mut self, written: NewAuditRecord<'_>) {
         let mut record = AuditRecord::after(self.head, written);
-        let bytes = bytes_of(&record);
+        let mut bytes = bytes_of(&record);
         if bytes <= limits::DIFFERENCE_BYTES && self.bytes + bytes <= limits::WAITING_DIFFERENCE_BYTES {
             self.bytes += bytes;
         } else {
-            record.difference = None;
+            (record.difference, bytes) = (None, 0);
         }
         self.head = record.head();
-        self.records.insert(record.seq, Arc::new(record));
+        self.records.insert(record.seq, (bytes, Arc::new(record)));
         while self.records.len() > limits::AUDIT_RECORDS
             && let Some(oldest) = self.first()
         {
@@ -123,7 +125,7 @@ impl AuditQueue {
     }
 
     fn remove(&mut self, seq: u64) {
-        self.bytes -= self.records.remove(&seq).map_or(0, |record| bytes_of(&record));
+        self.bytes -= self.records.remove(&seq).map_or(0, |(bytes, _)| bytes);
     }
 }
 

@@ -119,14 +119,16 @@ macro_rules! document {
                 // One buffer for all paths: every node checks every member at each write.
                 let mut path = String::with_capacity(parent.len() + 32);
                 $( $(
-                    path.clear();
-                    path.extend([parent, $crate::documents::declare::document!(@name $case $field $($camel)?)]);
-                    <$ty as MemberValue>::check(
-                        &self.$field,
-                        $crate::documents::declare::document!(@or_unit $($rule)?),
-                        &path,
-                        errors,
-                    );
+                    if !<$ty as MemberValue>::is_absent(&self.$field) {
+                        path.clear();
+                        path.extend([parent, $crate::documents::declare::document!(@name $case $field $($camel)?)]);
+                        <$ty as MemberValue>::check(
+                            &self.$field,
+                            $crate::documents::declare::document!(@or_unit $($rule)?),
+                            &path,
+                            errors,
+                        );
+                    }
                 )* )+
             }
 

@@ -70,7 +70,7 @@ pub trait MemberValue: Clone + PartialEq {
         value.and_then(Self::shown)
     }
 
-    /// Whether the member is left out of the document.
+    /// Whether the member is left out of the document. It is then not checked.
     fn is_absent(&self) -> bool {
         false
     }

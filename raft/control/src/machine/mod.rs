@@ -98,6 +98,8 @@ impl Machine {
             if result.is_ok() && self.state.format() >= APPLICATIONS_FORMAT {
                 written.difference = Difference::of(&envelope.command, &before, &self.state);
             }
+            // While `before` shares the queue, appending would copy its nodes.
+            drop(before);
             self.state.audit.append(written);
         }
         result

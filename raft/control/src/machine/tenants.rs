@@ -34,8 +34,8 @@ impl Machine {
             return Err(limit("tenants", limits::TENANTS));
         }
         let base = match &existing {
-            Some(entry) => Tenant::clone(&entry.tenant),
-            None => Tenant::new(slug.clone(), at),
+            Some(entry) => Arc::clone(&entry.tenant),
+            None => Arc::new(Tenant::new(slug.clone(), at)),
         };
         let mut tenant = base.merged(patch, self.state.format()).map_err(invalid)?;
         if tenant.settings.issuer_override != base.settings.issuer_override {
@@ -58,7 +58,7 @@ impl Machine {
         } else {
             add_needed_keys(&old_keys, &tenant, new_keys, at)?
         };
-        if existing.is_some() && tenant == base && !keys_changed {
+        if existing.is_some() && tenant == *base && !keys_changed {
             return Ok(Outcome::Tenant { created: false, tenant: Arc::new(tenant) });
         }
         tenant.revision = self.next_revision(current, &tenant_name(slug));
