@@ -215,6 +215,14 @@ impl<'a> RealmConversion<'a> {
                 "Check their providers, and name the users' groups or roles in access.allow.",
             );
         }
+        if some_text(&client["attributes"]["minimum.acr.value"]).is_some() {
+            document["access"] = json!({"allow": []});
+            self.note(
+                id,
+                "Clients allow no user, because they have a minimum ACR value.",
+                "Name the users' groups or roles in access.allow. For MFA, also name them in two_factor_roles.",
+            );
+        }
         for method in &flow.other_methods {
             self.note(
                 method,

@@ -84,6 +84,7 @@ impl RealmConversion<'_> {
                 "Require that method at the provider, and enable them.",
             );
         }
+        self.note_saml_losses(alias, &provider["config"]);
         if document["kind"] == "saml" && document["saml"]["subjectAttribute"].is_null() {
             self.note(
                 alias,
@@ -102,6 +103,23 @@ impl RealmConversion<'_> {
         );
         self.settings["socialProviders"][&name] = document;
         Some(name)
+    }
+
+    fn note_saml_losses(&mut self, alias: &str, config: &Value) {
+        if some_text(&config["singleLogoutServiceUrl"]).is_some() {
+            self.note(
+                alias,
+                "SAML providers lose their logout URL.",
+                "Register hellojohn's metadata at the provider, then set saml.sloUrl.",
+            );
+        }
+        if is_on(&config["forceAuthn"]) {
+            self.note(
+                alias,
+                "SAML providers lose forceAuthn, so a session at the provider is enough to log in.",
+                "Require a new login at the provider.",
+            );
+        }
     }
 
     fn has_own_checks(&self, provider: &Value) -> bool {

@@ -118,6 +118,20 @@ fn a_saml_provider_that_was_asked_for_mfa_is_disabled() {
 }
 
 #[test]
+fn a_saml_providers_logout_url_and_forced_login_are_listed() {
+    let mut changes: Value = serde_json::from_str(PROVIDERS).unwrap();
+    let without = converted(EXPORTS[0], &changes);
+    let config = &mut changes["/identityProviders"][2]["config"];
+    config["singleLogoutServiceUrl"] = json!("https://idp.example/slo");
+    config["forceAuthn"] = json!("true");
+    let with = converted(EXPORTS[0], &changes);
+    for note in ["lose their logout URL", "lose forceAuthn"] {
+        let listed = [&without, &with].map(|result| result["notes"].as_str().unwrap().contains(note));
+        assert_eq!(listed, [false, true], "{note}");
+    }
+}
+
+#[test]
 fn a_device_client_keeps_its_grant_and_the_rules_of_its_flow() {
     let mut changes = json!({"/clients/1/standardFlowEnabled": false,
         "/clients/1/attributes": {"oauth2.device.authorization.grant.enabled": "true"}});
