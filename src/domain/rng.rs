@@ -1,6 +1,7 @@
 //! The only source of randomness. All other code takes a `&dyn Rng`, so that tests can control it.
 
 use std::fmt::Debug;
+use std::time::Duration;
 
 use rand::Rng as _;
 
@@ -26,6 +27,12 @@ pub fn bytes<const N: usize>(rng: &dyn Rng) -> [u8; N] {
     let mut out = [0; N];
     rng.fill(&mut out);
     out
+}
+
+/// A random pause before a retry: one to two seconds for each try so far.
+pub fn retry_pause(rng: &dyn Rng, tried: u32) -> Duration {
+    let [jitter] = bytes::<1>(rng);
+    Duration::from_millis(1_000 + 4 * u64::from(jitter)) * tried
 }
 
 /// A random (version 4) UUID.

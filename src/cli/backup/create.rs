@@ -3,7 +3,6 @@
 use std::io::IsTerminal as _;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hellojohn_cluster::offline::Archive;
@@ -200,8 +199,7 @@ impl CreateBackup {
                 }
                 result => return result,
             }
-            let [jitter] = rng::bytes::<1>(context.rng.as_ref());
-            tokio::time::sleep(Duration::from_millis(1_000 + 4 * u64::from(jitter)) * tried).await;
+            tokio::time::sleep(rng::retry_pause(context.rng.as_ref(), tried)).await;
         }
     }
 }

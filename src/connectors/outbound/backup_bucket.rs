@@ -146,8 +146,7 @@ impl BackupBucket {
             {
                 return Ok(answer);
             }
-            let [jitter] = rng::bytes::<1>(self.rng.as_ref());
-            tokio::time::sleep(Duration::from_millis(1_000 + 4 * u64::from(jitter)) * tried).await;
+            tokio::time::sleep(rng::retry_pause(self.rng.as_ref(), tried)).await;
         }
         Box::pin(send_once(request)).await
     }
