@@ -10,7 +10,7 @@ use crate::documents::{ClientPatch, KeySet, NewClientSecret, NewKey, Scope, Tena
 use crate::state::Formation;
 use crate::{ClientId, FinishedReseal, Kid, ResealedValue, Slug};
 
-/// An intent to change the control plane.
+/// An intent to change the control plane. Patches are boxed, because they are large and a command is moved often.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
 pub enum Command {
@@ -75,7 +75,7 @@ pub enum Command {
         /// Which tenant.
         slug: Slug,
         /// The changes.
-        patch: TenantPatch,
+        patch: Box<TenantPatch>,
         /// Keys to use if the tenant becomes a path issuer and lacks them.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         new_keys: Vec<NewKey>,
@@ -105,7 +105,7 @@ pub enum Command {
         /// Which client.
         client_id: ClientId,
         /// The changes.
-        patch: ClientPatch,
+        patch: Box<ClientPatch>,
         /// The client's id if it is created.
         new_id: Uuid,
         /// The secret that it gets if it becomes confidential.

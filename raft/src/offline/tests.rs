@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use hellojohn_control::documents::TenantPatch;
 use hellojohn_control::{Batch, Command, Envelope, Issuer, Slug, Timestamp};
 use openraft::storage::{RaftLogStorage as _, RaftLogStorageExt as _};
 use openraft::{EntryPayload, LeaderId, Membership, Vote};
@@ -61,7 +60,7 @@ fn history(ids: &[u64], end: u64) -> Vec<Entry> {
         vec![membership(0, ids), command(1, Command::FormCluster { cluster_id: CLUSTER, members })];
     entries.extend((2..end).map(|index| {
         let slug = Slug::parse(&format!("t{index}")).unwrap();
-        command(index, Command::PutTenant { slug, patch: TenantPatch::default(), new_keys: Vec::new() })
+        command(index, Command::PutTenant { slug, patch: Box::default(), new_keys: Vec::new() })
     }));
     entries
 }

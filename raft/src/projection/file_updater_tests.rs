@@ -31,7 +31,7 @@ fn views_of<const N: usize>(slugs: &[String], titles: [&str; N]) -> [Arc<View>; 
             idempotency: None,
             command: Command::PutTenant {
                 slug: Slug::parse(slug).unwrap(),
-                patch: TenantPatch { name: Patch::Set(title.to_owned()), ..TenantPatch::default() },
+                patch: Box::new(TenantPatch { name: Patch::Set(title.to_owned()), ..TenantPatch::default() }),
                 new_keys: Vec::new(),
             },
         });

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use hellojohn_control::documents::TenantPatch;
 use hellojohn_control::{Command, Envelope, Issuer, Slug, Timestamp};
 use hellojohn_raft::network::AddressBook;
 use hellojohn_raft::{
@@ -347,7 +346,7 @@ pub(super) fn put_tenant(slug: &str) -> Envelope {
         idempotency: None,
         command: Command::PutTenant {
             slug: Slug::parse(slug).unwrap(),
-            patch: TenantPatch::default(),
+            patch: Box::default(),
             new_keys: Vec::new(),
         },
     }

@@ -234,7 +234,7 @@ impl CatalogueService {
         let command = |patch| Command::PutClient {
             slug: slug.clone(),
             client_id: client_id.clone(),
-            patch,
+            patch: Box::new(patch),
             new_id,
             new_secret: secret.kept.clone(),
         };

@@ -184,7 +184,7 @@ mod tests {
         for command in [
             Command::FormCluster { cluster_id: Uuid::nil(), members },
             Command::RaiseFormat { to: APPLICATIONS_FORMAT, seen: [1].into(), issuer: None },
-            Command::PutTenant { slug: slug.clone(), patch, new_keys: Vec::new() },
+            Command::PutTenant { slug: slug.clone(), patch: Box::new(patch), new_keys: Vec::new() },
             Command::PutScopes {
                 slug: slug.clone(),
                 scopes: serde_json::from_value(json!(catalogue)).unwrap(),

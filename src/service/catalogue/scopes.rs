@@ -108,7 +108,7 @@ impl CatalogueService {
             let command = Command::PutClient {
                 slug: slug.clone(),
                 client_id: client.client_id.clone(),
-                patch: ClientPatch { scopes: Patch::Set(left), ..ClientPatch::default() },
+                patch: Box::new(ClientPatch { scopes: Patch::Set(left), ..ClientPatch::default() }),
                 new_id: self.sealing.new_id(),
                 new_secret: self.sealing.new_client_secret().1,
             };

@@ -228,8 +228,11 @@ impl CatalogueService {
         let patch = self.sealing.seal_patch(slug, input).map_err(errors::from_seal_failure)?;
         let mut new_keys = self.missing_keys(slug, wants_path, wanted_algs.as_deref()).await?;
         for _ in 0..KEY_ATTEMPTS {
-            let command =
-                Command::PutTenant { slug: slug.clone(), patch: patch.clone(), new_keys: new_keys.clone() };
+            let command = Command::PutTenant {
+                slug: slug.clone(),
+                patch: Box::new(patch.clone()),
+                new_keys: new_keys.clone(),
+            };
             match self.write(context, command).await {
                 Ok(written) => {
                     return match written.outcome {

@@ -125,7 +125,7 @@ fn on_tenants() -> impl Strategy<Value = Command> {
     let mode = prop_oneof![Just(ScopesMode::Replace), Just(ScopesMode::Merge)];
     prop_oneof![
         10 => (slug(), tenant_patch(), vec(key(), 0..3))
-            .prop_map(|(slug, patch, new_keys)| Command::PutTenant { slug, patch, new_keys }),
+            .prop_map(|(slug, patch, new_keys)| Command::PutTenant { slug, patch: Box::new(patch), new_keys }),
         1 => slug().prop_map(|slug| Command::DeleteTenant { slug }),
         5 => (slug(), vec(scope(), 0..4), mode)
             .prop_map(|(slug, scopes, mode)| Command::PutScopes { slug, scopes, mode }),
@@ -136,7 +136,7 @@ fn on_clients() -> impl Strategy<Value = Command> {
     prop_oneof![
         6 => (slug(), client_id(), client_patch(), any::<u8>(), secret()).prop_map(
             |(slug, client_id, patch, id, new_secret)| Command::PutClient {
-                slug, client_id, patch, new_id: Uuid::from_u128(id.into()), new_secret,
+                slug, client_id, patch: Box::new(patch), new_id: Uuid::from_u128(id.into()), new_secret,
             }
         ),
         2 => (slug(), client_id()).prop_map(|(slug, client_id)| Command::DeleteClient { slug, client_id }),
@@ -194,11 +194,14 @@ fn beginning() -> Vec<Command> {
     let patch = object(vec![("settings", json!({"issuerMode": "path"}))]);
     let new_keys = vec![key_of(Kid::parse("kid-first").unwrap(), Alg::EdDsa)];
     vec![
-        Command::PutTenant { slug: slug.clone(), patch, new_keys },
+        Command::PutTenant { slug: slug.clone(), patch: Box::new(patch), new_keys },
         Command::PutClient {
             slug,
             client_id: ClientId::parse("web").unwrap(),
-            patch: object(vec![("client_type", json!("confidential")), ("scopes", json!(["openid"]))]),
+            patch: Box::new(object(vec![
+                ("client_type", json!("confidential")),
+                ("scopes", json!(["openid"])),
+            ])),
             new_id: Uuid::from_u128(1),
             new_secret: NewClientSecret { id: Uuid::from_u128(2), hash: SecretHash::new([2; 32]) },
         },

@@ -74,21 +74,25 @@ pub(crate) fn new_key(kid: &str) -> NewKey {
 
 pub(crate) fn put_tenant(name: &str, title: &str) -> Command {
     let patch = TenantPatch { name: Patch::Set(title.to_owned()), ..TenantPatch::default() };
-    Command::PutTenant { slug: slug(name), patch, new_keys: Vec::new() }
+    Command::PutTenant { slug: slug(name), patch: Box::new(patch), new_keys: Vec::new() }
 }
 
 pub(crate) fn put_path_tenant(name: &str) -> Command {
     let settings: SettingsPatch = serde_json::from_str(r#"{"issuerMode":"path"}"#).unwrap();
     assert_eq!(settings.issuer_mode, Patch::Set(IssuerMode::Path));
     let patch = TenantPatch { settings: Patch::Set(settings), ..TenantPatch::default() };
-    Command::PutTenant { slug: slug(name), patch, new_keys: vec![new_key(&format!("key-of-{name}"))] }
+    Command::PutTenant {
+        slug: slug(name),
+        patch: Box::new(patch),
+        new_keys: vec![new_key(&format!("key-of-{name}"))],
+    }
 }
 
 pub(crate) fn put_client(tenant: &str, id: &str, title: &str) -> Command {
     Command::PutClient {
         slug: slug(tenant),
         client_id: ClientId::parse(id).unwrap(),
-        patch: ClientPatch { name: Patch::Set(title.to_owned()), ..ClientPatch::default() },
+        patch: Box::new(ClientPatch { name: Patch::Set(title.to_owned()), ..ClientPatch::default() }),
         new_id: Uuid::from_u128(7),
         new_secret: NewClientSecret { id: Uuid::from_u128(8), hash: SecretHash::new([1; 32]) },
     }

@@ -30,7 +30,10 @@ impl TenantDraft<'_> {
                 let written = self.add_step(Command::PutClient {
                     slug: self.slug.clone(),
                     client_id: name.clone(),
-                    patch: ClientPatch { resources: Patch::Set(resources), ..ClientPatch::default() },
+                    patch: Box::new(ClientPatch {
+                        resources: Patch::Set(resources),
+                        ..ClientPatch::default()
+                    }),
                     new_id: client.id,
                     new_secret: self.catalogue.sealing.new_client_secret().1,
                 });

@@ -56,7 +56,7 @@ impl TenantDraft<'_> {
         self.add_step(Command::PutClient {
             slug: slug.clone(),
             client_id: client_id.clone(),
-            patch,
+            patch: Box::new(patch),
             new_id: catalogue.sealing.new_id(),
             new_secret: brought.clone().unwrap_or_else(|| catalogue.sealing.new_client_secret().1),
         })?;

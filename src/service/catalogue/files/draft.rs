@@ -162,7 +162,7 @@ impl TenantDraft<'_> {
     }
 
     pub(super) fn tenant_command(&self, patch: TenantPatch) -> Command {
-        Command::PutTenant { slug: self.slug.clone(), patch, new_keys: Vec::new() }
+        Command::PutTenant { slug: self.slug.clone(), patch: Box::new(patch), new_keys: Vec::new() }
     }
 
     /// Rehearses a write, and keeps it if it changes anything. Returns whether it does.

@@ -49,7 +49,9 @@ impl TenantDraft<'_> {
                 catalogue.missing_keys(slug, wants_path(&input), wanted_algs(&input).as_deref()).await?;
         }
         let (patch, deletions) = split_deletions(&self.seal(input.clone(), current)?)?;
-        if self.add_step(Command::PutTenant { slug: slug.clone(), patch, new_keys })? || deletions.is_some() {
+        if self.add_step(Command::PutTenant { slug: slug.clone(), patch: Box::new(patch), new_keys })?
+            || deletions.is_some()
+        {
             self.input = Some(Box::new(input));
         }
         Ok(deletions)
