@@ -1,0 +1,16 @@
+# shellcheck shell=bash
+# What the benchmarks share. Each prints its section of docs/benchmarks.md, and everything else on stderr.
+
+# True when the run only shows that the benchmark works: the smallest sizes, any build, a busy machine.
+quick() { [[ ${HJ_BENCH_QUICK:-} == 1 ]]; }
+
+# missed MESSAGE: a bound on speed or size is missed. It ends the script, so call it once, after the section is printed.
+# scripts/bench puts the message on the page, as "A bound was missed: MESSAGE."
+missed() {
+  if quick; then
+    note "not judged in a quick run: $*"
+  else
+    printf 'missed: %s\n' "$*" >&2
+    exit 3
+  fi
+}
