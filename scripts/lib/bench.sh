@@ -4,6 +4,9 @@
 # True when the run only shows that the benchmark works: the smallest sizes, any build, a busy machine.
 quick() { [[ ${HJ_BENCH_QUICK:-} == 1 ]]; }
 
+# headline LINE…: an item for the figures of the README, which scripts/bench collects.
+headline() { printf '  %s\n' "$@" | sed '1s/^ /-/' >>"${HJ_HEADLINES:-/dev/null}"; }
+
 # missed MESSAGE: a bound on speed or size is missed. It ends the script, so call it once, after the section is printed.
 # scripts/bench puts the message on the page, as "A bound was missed: MESSAGE."
 missed() {

@@ -4,6 +4,8 @@
 # The newest release. This build must work beside it, and be as fast.
 # shellcheck disable=SC2034 # for the scripts that source this file
 PREVIOUS_RELEASE=7af013ef
+# shellcheck disable=SC2034 # for the scripts that source this file
+FIRST_RELEASE=e250931
 
 # released_build COMMIT PROFILE: prints the program of that release. Builds it unless it was built before; false when this clone lacks the commit.
 released_build() {

@@ -1,0 +1,76 @@
+# shellcheck shell=bash
+# What bench-oidc and bench-release share: nodes with the tenant `bench`, and the checks of a turn. Needs size.sh and bench.sh.
+
+connections=16
+if quick; then connections=2; fi
+
+# admin METHOD PATH BODY. It retries, because a new cluster raises its format a moment after its start.
+admin() {
+  curl -sSf -m 60 --retry 30 --retry-all-errors --retry-delay 1 -X "$1" -H "Authorization: Bearer $(<"$HJ_HOME/token")" \
+    "$(node_url "$(wait_for 60 cluster_leader)")/v1/admin/tenants/bench$2" -d "$3"
+}
+
+# start_with_tenant SETTING…: PostgreSQL and the nodes of HJ_HOME, with the cheapest password hash.
+start_with_tenant() {
+  local n
+  cluster_certificates
+  pg_start
+  cluster_configure database
+  hj 1 migrate >/dev/null
+  for n in "${HJ_NODES[@]}"; do
+    # The rate limits stay on, but all requests come from one IP address. A write that timed out would lose a client's secret.
+    printf '%s\n' RATE_MAX_REQUESTS=10000000 RATE_LOGIN_LIMIT=1000000 CLUSTER_WRITE_TIMEOUT_MS=20000 \
+      ARGON2_MEMORY_KIB=8 ARGON2_ITERATIONS=1 ARGON2_PARALLELISM=1 "$@" >>"$HJ_HOME/node$n.env"
+    node_start "$n"
+  done
+  cluster_wait_ready
+  # A node is ready a moment before its keys are on its disk.
+  wait_for 60 size_token 1 2>/dev/null || die "no token for an administrator; the log of the node is in $HJ_HOME/logs"
+  admin PUT '' '{}' >/dev/null
+  admin PUT '/scopes?mode=merge' '{"scopes": [{"name": "api:read", "description": "The API"}]}' >/dev/null
+}
+
+# Autovacuum would do this in the middle of some turn. Until then PostgreSQL keeps the plans that it made for empty tables.
+analyze() { pg_as "$(pg_bin)/vacuumdb" -h "$(pg_directory)/run" -p "$HJ_PG_PORT" -U postgres --all --analyze-only --quiet; }
+
+# send_for SECONDS URL HEADER WHAT…: the load of oidc.lua; prints what came of it as JSON.
+send_for() {
+  local threads=$connections patience=5s
+  if [[ $4 == GET || $4 == POST ]]; then threads=1; fi
+  if quick; then patience=60s; fi
+  wrk -t "$threads" -c "$connections" -d "${1}s" --timeout "$patience" -s "$HJ_ROOT/scripts/lib/oidc.lua" -H "$3" "$2" -- "${@:4}" | tail -n 1
+}
+
+# sample URL HEADER WHAT…: one answer to what oidc.lua sends.
+sample() {
+  local code ask=(curl -sSf -m 60 -H "$2" "$1")
+  case $3 in
+    GET) "${ask[@]}" ;;
+    POST) "${ask[@]}" -d "$4" ;;
+    REFRESH) "${ask[@]}" -d "grant_type=refresh_token&refresh_token=$(sed -n "$(($5 + connections))p" "$4")" ;;
+    SIGN_ON)
+      code=$(curl -sSf -m 60 -o /dev/null -w '%{redirect_url}' -b "$(head -n 1 "$4")" "$5" | grep -o 'code=[^&]*')
+      "${ask[@]}" -d "$6&$code"
+      ;;
+  esac
+}
+
+# work_of URL HEADER WHAT…: what an answer shows of the work behind it: the tokens with their algorithms, or what was found.
+work_of() {
+  sample "$@" | jq -r 'def alg: split(".")[0] | gsub("-"; "+") | gsub("_"; "/") | try (@base64d | fromjson.alg) catch "opaque";
+    [(.access_token // empty | "access:\(alg)"), (.id_token // empty | "id:\(alg)"),
+      (("refresh_token", "active", "email", "keys", "issuer") as $name | select(.[$name]) | $name)] | join(",")'
+}
+
+# check_plausible TURN: the server has answered, and took between a microsecond for each answer and all the time that the
+# processors had. On the busy machine of a quick run, a turn can pass without an answer.
+check_plausible() {
+  quick || jq -e --argjson cores "$(nproc)" '.answers > 0 and .p50_ms > 0 and .cpu >= .answers / 1e6 and .cpu <= (.seconds + 2) * $cores' \
+    <<<"$1" >/dev/null || die "the figures of a turn are not plausible: $1"
+}
+
+# Functions for jq. A turn of a quick run can take no measurable time.
+# shellcheck disable=SC2034 # for the scripts that source this file
+JQ_FIGURES='def median: sort | (.[(length - 1) / 2 | floor] + .[length / 2 | floor]) / 2;
+  def ratio(one; other): if other > 0 then one / other else 0 end;
+  def round2: . * 100 | round / 100;'
