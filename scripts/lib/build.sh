@@ -107,3 +107,14 @@ build_drill() {
   # shellcheck disable=SC2034 # for the scripts that source this file
   HJ_DRILL=$(cargo_target_dir)/debug/hellojohn-drill
 }
+
+# Sets HJ_DRILL after find_or_build: HJ_DRILL_PROGRAM (default: HJ_PROGRAM-drill), else a new build.
+find_or_build_drill() {
+  if [[ -z ${HJ_PROGRAM:-} ]]; then
+    build_drill
+    return
+  fi
+  local drill=${HJ_DRILL_PROGRAM:-$HJ_BIN-drill}
+  HJ_DRILL=$(type -P "$drill") || die "there is no drill program $drill; set HJ_DRILL_PROGRAM to the path of a hellojohn-drill"
+  HJ_DRILL=$(readlink -f "$HJ_DRILL")
+}
