@@ -70,21 +70,23 @@ pg_directory() {
 
 # Starts the private server of HJ_HOME unless it runs, and makes the database. Keeps what it holds.
 pg_start() {
-  local bin directory
+  local bin directory unsynced=''
+  # Syncs would take a large part of a benchmark's quick run.
+  if [[ ${HJ_BENCH_QUICK:-} == 1 ]]; then unsynced=1; fi
   bin=$(pg_bin) || die "no PostgreSQL programs found; install the package postgresql and run this again"
   directory=$(pg_directory)
   if [[ ! -e $directory/data/PG_VERSION ]]; then
     say "making a private PostgreSQL in $HJ_HOME/postgres"
     pg_as rm -rf "$directory/data.new"
     pg_as "$bin/initdb" -D "$directory/data.new" -U postgres -E UTF8 --locale=C --pwfile "$directory/password" \
-      --auth-local=trust --auth-host=scram-sha-256 >/dev/null ||
+      --auth-local=trust --auth-host=scram-sha-256 ${unsynced:+--no-sync} >/dev/null ||
       die "initdb failed; its words are above"
     pg_as mv "$directory/data.new" "$directory/data"
   fi
   if ! pg_as "$bin/pg_ctl" -D "$directory/data" status >/dev/null 2>&1; then
     say "starting PostgreSQL on 127.0.0.1:$HJ_PG_PORT and a socket in $HJ_HOME/postgres/run"
     pg_as "$bin/pg_ctl" -D "$directory/data" -w -t 60 -l "$directory/server.log" -o "-k '$directory/run' \
-      -c listen_addresses=127.0.0.1 -c port=$HJ_PG_PORT -c unix_socket_permissions=0700 -c max_connections=200" \
+      -c listen_addresses=127.0.0.1 -c port=$HJ_PG_PORT -c unix_socket_permissions=0700 -c max_connections=200${unsynced:+ -c fsync=off}" \
       start >/dev/null </dev/null || {
       tail -n 5 "$directory/server.log" >&2
       die "PostgreSQL did not start; its log is $HJ_HOME/postgres/server.log, its last lines are above"
