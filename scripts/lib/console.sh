@@ -1,11 +1,6 @@
 # shellcheck shell=bash
 # A cluster whose tenant `crowd` has a month of history, and a session in its console. Needs size.sh and crowd.sh.
 
-# admin PATH CURL_ARGUMENT…: a call of the administrators' API at the leader.
-admin() {
-  curl -fsS -H "Authorization: Bearer $(<"$HJ_HOME/token")" "$(node_url "$(cluster_leader)")/v1/admin$1" "${@:2}"
-}
-
 # console_cluster_up SETTING…: statistics leave out events from before a tenant's creation. So the cluster first runs with a
 # clock that is 31 days behind, to create the tenant.
 console_cluster_up() {
@@ -22,10 +17,11 @@ console_cluster_up() {
   cluster_configure no-database
   for n in "${HJ_NODES[@]}"; do node_start "$n"; done
   cluster_wait_ready
-  wait_for 20 size_token 1 || die "node1 has no signing key"
+  wait_for 60 size_token 1 || die "node1 has no signing key"
   admin /tenants/crowd -X PUT -d '{"name": "Acme"}' >/dev/null
   nodes_stop "${HJ_NODES[@]}"
-  "$HJ_ROOT/scripts/up" RATE_ENABLED=0 "$@" >/dev/null
+  # On a busy machine its seeding can time out.
+  wait_for 60 "$HJ_ROOT/scripts/up" RATE_ENABLED=0 "$@" >/dev/null
   HJ_BIN=$HJ_HOME/bin/hellojohn
   size_token 1
   admin /users -d '{"tenant_id": "crowd", "email": "template@example.com"}' >/dev/null

@@ -1,6 +1,22 @@
 # shellcheck shell=bash
 # Many accounts in the tenant `crowd`, made in PostgreSQL itself. Sourced by the benchmarks that need them.
 
+CROWD_PASSWORD='correct horse battery staple'
+CROWD_LOGIN='{"tenant_id": "crowd", "client_id": "web", "email": "template@example.com", "password": "'$CROWD_PASSWORD'"}'
+
+# admin PATH CURL_ARGUMENT…: a call of the administrators' API at the leader. The retries outlast an election.
+admin() {
+  curl -fsS -m 60 --retry 5 --retry-all-errors -H "Authorization: Bearer $(<"$HJ_HOME/token")" \
+    "$(node_url "$(cluster_leader || echo 1)")/v1/admin$1" "${@:2}"
+}
+
+# Creates the tenant, its client `web` and the account template@example.com.
+crowd_create() {
+  admin /tenants/crowd -X PUT -d '{}' >/dev/null
+  admin /tenants/crowd/clients/web -X PUT -d '{"scopes": ["openid", "profile", "email"]}' >/dev/null
+  wait_for 30 curl -fsS -m 60 -o /dev/null "$(node_url 1)/v1/auth/register" -d "$CROWD_LOGIN" || die "no user can register at node1"
+}
+
 psql() {
   local directory bin
   directory=$(pg_directory)

@@ -1,6 +1,7 @@
 """The load of scripts/bench-events. Reads an administrator's token from stdin.
 
-Arguments: listeners, the port for changes, and port and process id of the listeners' node.
+Arguments: listeners, users to disable, seconds to idle, the port for changes, and port and
+process id of the listeners' node. The exit code is 3 when a bound is missed.
 """
 
 import asyncio
@@ -15,11 +16,11 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
-LISTENERS, ADMIN_PORT, PAGE_PORT, PAGE_PID = map(int, sys.argv[1:])
+LISTENERS, SAMPLES, IDLE_SECONDS = map(int, sys.argv[1:4])
+ADMIN_PORT, PAGE_PORT, PAGE_PID = map(int, sys.argv[4:])
 ADMIN = sys.stdin.read().strip()
 HOST = "127.0.0.1"
 LISTENERS_OF_USER = 5
-SAMPLES = 50
 TEXT, PING, PONG = 1, 9, 10
 
 # When a user's first page, and the webhook, have learned that the user is disabled.
@@ -32,10 +33,11 @@ async def read_http(reader: asyncio.StreamReader) -> tuple[bytes, bytes]:
     return head, await reader.readexactly(int(length or 0))
 
 
-async def call(port: int, request: str, document: object, tries: int = 1) -> Any:
+async def call(port: int, request: str, document: object) -> Any:
+    """Repeats a refused request. The pauses count towards the measured time."""
     body = json.dumps(document)
     bearer = f"Authorization: Bearer {ADMIN}\r\n" if "/admin/" in request else ""
-    for _ in range(tries):
+    for _ in range(20):
         reader, writer = await asyncio.open_connection(HOST, port)
         writer.write(
             f"{request} HTTP/1.1\r\nHost: {HOST}\r\nConnection: close\r\n"
@@ -112,10 +114,9 @@ async def create_tenant(webhook_port: int) -> None:
         "events": ["user.disabled"],
     }
     tenant = {"settings": {"events": {}, "webhooks": {"bench": hook}}}
-    # A new cluster takes up the newest format shortly after its start.
-    await call(PAGE_PORT, "PUT /v1/admin/tenants/crowd", tenant, tries=60)
+    await call(PAGE_PORT, "PUT /v1/admin/tenants/crowd", tenant)
     client = {"scopes": ["openid"]}
-    await call(PAGE_PORT, "PUT /v1/admin/tenants/crowd/clients/web", client, tries=10)
+    await call(PAGE_PORT, "PUT /v1/admin/tenants/crowd/clients/web", client)
 
 
 async def measure_delays(users: list[str]) -> float:
@@ -145,7 +146,7 @@ async def main() -> bool:
 
     async def add_user(first: int) -> str:
         async with turns:
-            made = await call(PAGE_PORT, "POST /v1/auth/register", account(first), 5)
+            made = await call(PAGE_PORT, "POST /v1/auth/register", account(first))
             tokens = await call(PAGE_PORT, "POST /v1/auth/login", account(first))
             user: str = made["user"]["id"]
             for _ in range(min(LISTENERS_OF_USER, LISTENERS - first)):
@@ -159,10 +160,9 @@ async def main() -> bool:
     async with asyncio.TaskGroup() as group:
         firsts = range(0, LISTENERS, LISTENERS_OF_USER)
         users = await asyncio.gather(*map(add_user, firsts))
-        # Until each listener has had a ping.
-        await asyncio.sleep(26)
+        await asyncio.sleep(IDLE_SECONDS)
         memory = megabytes("VmHWM")
-        print(f"| its peak with {len(listeners)} idle listeners | {memory:.0f} MB |")
+        print(f"| its peak with {len(listeners):,} idle listeners | {memory:.0f} MB |")
         began = time.monotonic()
         await call(PAGE_PORT, "POST /v1/auth/login", account(0))
         print(f"| a login at that node | {(time.monotonic() - began) * 1000:.0f} ms |")
@@ -173,4 +173,4 @@ async def main() -> bool:
 
 
 if not asyncio.run(asyncio.wait_for(main(), 600)):
-    sys.exit("bounds are broken: 400 MB, and one second for each event")
+    sys.exit(3)
