@@ -12,7 +12,6 @@ mod bare;
 mod bench;
 mod etcd;
 mod fill;
-mod hashes;
 mod hellojohn;
 mod mail_sink;
 mod mann_whitney;
@@ -67,8 +66,6 @@ enum LoadCommand {
     },
     /// Play people and administrators on the user plane (hellojohn only); prints one JSON object.
     People(people::PeopleLoad),
-    /// Compare passwords with nothing around it, the yardstick of logins; prints one JSON object.
-    Hashes(hashes::Hashes),
     /// Serve copies of answers with axum and nothing else, the yardstick of answers that are ready in memory, until it is ended.
     Bare(bare::Bare),
     /// Measure what signatures cost; prints one JSON object for each algorithm.
@@ -156,7 +153,6 @@ fn main() -> ExitCode {
                 fill::run(&load, fill::Size { tenants, each, round }).await
             }
             LoadCommand::People(people) => people::run(people).await,
-            LoadCommand::Hashes(hashes) => hashes::run(&hashes),
             LoadCommand::Bare(bare) => bare::run(bare).await,
             LoadCommand::Signatures(signatures) => signatures::run(&signatures),
             LoadCommand::Timing(timing) => timing::run(&timing).await,

@@ -34,9 +34,6 @@ pub(crate) struct PeopleLoad {
     /// Seconds to measure, after one second of warming up.
     #[arg(long, default_value_t = 10)]
     seconds: u64,
-    /// After a refusal that says when to try again, wait until then.
-    #[arg(long)]
-    patient: bool,
     /// The domain of the addresses.
     #[arg(long, default_value = "example.com")]
     domain: String,
@@ -221,11 +218,6 @@ impl PeopleClient {
                 if (200..300).contains(&status) {
                     seen.latencies.push(done - started);
                 }
-            }
-            if self.people.patient
-                && let Some(pause) = retry_after
-            {
-                tokio::time::sleep(pause).await;
             }
         }
     }
