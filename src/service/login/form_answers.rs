@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use hellojohn_cluster::host_tenant;
 use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_crypto::hash_pool::AdmittedLogin;
 use hellojohn_crypto::sealed_answer::FormKey;
 use hellojohn_crypto::secret::SecretBytes;
 use hellojohn_domain::rng;
@@ -48,6 +49,16 @@ impl LoginService {
     /// # Errors
     /// `tenant_not_found`, `storage_unavailable`, `deadline_exceeded`.
     pub async fn claim_form(&self, tenant: &Slug, form: &[u8], may_claim: bool) -> Result<Option<FormTurn>> {
+        self.take_turn(tenant, form, may_claim, None).await
+    }
+
+    async fn take_turn(
+        &self,
+        tenant: &Slug,
+        form: &[u8],
+        may_claim: bool,
+        mut admitted: Option<AdmittedLogin<'_>>,
+    ) -> Result<Option<FormTurn>> {
         let entry = self.0.plane.view().tenant(tenant).cloned().ok_or(Code::TenantNotFound)?;
         let key = Box::new(FormKey::of(form).map_err(Error::internal)?);
         let wait = async move {
@@ -64,6 +75,8 @@ impl LoginService {
                 if answer.is_some() || !may_claim {
                     return Ok(answer.map(FormTurn::Again));
                 }
+                // Waiting copies of one form must not use up the places of the tenant's logins.
+                drop(admitted.take());
                 let [jitter] = rng::bytes(self.0.rng.as_ref());
                 sleep(Duration::from_millis(LOOK_AGAIN + u64::from(jitter))).await;
             }
@@ -82,8 +95,8 @@ impl LoginService {
         form: &[u8],
         may_claim: bool,
     ) -> Result<Option<FormTurn>> {
-        let Ok(_admitted) = self.0.hashes.admit(tenant.as_str()) else { return Ok(None) };
-        self.claim_form(tenant, form, may_claim).await
+        let Ok(admitted) = self.0.hashes.admit(tenant.as_str()) else { return Ok(None) };
+        self.take_turn(tenant, form, may_claim, Some(admitted)).await
     }
 
     /// Runs `work`, which gives the caller's result and the answer to keep, if any. It goes on for at most `limit` when the
