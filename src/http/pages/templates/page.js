@@ -32,8 +32,9 @@ for (const form of all("form[data-retry]")) {
   marked.searchParams.set("retry", page);
   const status = form.appendChild(document.createElement("div"));
   status.setAttribute("aria-live", "polite");
-  let refusals = 0, looking, retry;
+  let refusals = 0, cancelled, looking, retry;
   const cancel = () => {
+    cancelled = true;
     clearTimeout(retry);
     status.replaceChildren();
   };
@@ -45,6 +46,7 @@ for (const form of all("form[data-retry]")) {
   const retryAfter = (wait, button) => {
     refusals++;
     release();
+    if (cancelled) return;
     const when = new Intl.RelativeTimeFormat(document.documentElement.lang).format(wait, "second");
     const textContent = form.dataset.retry.replace("{when}", when);
     status.append(Object.assign(document.createElement("p"), { className: "notice", textContent }));
@@ -52,9 +54,13 @@ for (const form of all("form[data-retry]")) {
   };
   // Half a password is never sent, and the back button starts no login.
   for (const name of ["input", "submit", "pagehide"]) addEventListener(name, cancel, true);
+  addEventListener("click", ({ target }) => target.closest("a") && cancel(), true);
   addEventListener("pagehide", () => clearInterval(looking));
   addEventListener("submit", ({ target, submitter, defaultPrevented }) => {
-    if (target !== form || defaultPrevented || !form.requestSubmit) return;
+    if (target !== form || !form.requestSubmit) return;
+    // Also for the second half of a double click, which is not sent.
+    cancelled = false;
+    if (defaultPrevented) return;
     form.action = refusals < RETRIES ? marked : plain;
     let looks = 0;
     clearInterval(looking);
