@@ -100,7 +100,7 @@ def beside_libsodium() -> list[Figure]:
     return [
         Figure("a login, with PostgreSQL, ms", median(ours)),
         Figure("libsodium's Argon2id, ms", median(theirs)),
-        Figure("ratio", ratio, 1),
+        Figure("ratio to libsodium", ratio, 1),
         Figure(f"memory {IDLE} seconds after the last login, MB", megabytes("VmRSS"), 50),
     ]
 
@@ -233,7 +233,7 @@ def main() -> None:
     print("\n| figure | measured | limit |\n|---|---:|---:|")
     for name, value, limit in figures:
         print(
-            f"| {name} | {round(value, 2 if value < 10 else 0):,g} | {'' if limit is None else f'{limit:,}'} |"
+            f"| {name} | {round(value, 2 if value < 100 else 0):,g} | {'' if limit is None else f'{limit:,}'} |"
         )
     missed = [name for name, value, limit in figures if limit is not None and value > limit]
     if missed and not QUICK:
