@@ -3,8 +3,9 @@
 use std::time::{Duration, Instant};
 
 const SHORTEST: Duration = Duration::from_secs(1);
+/// Two processors need most of this time for 5,000 logins.
 /// Callers that do not wait use up times too. After this one the times begin again.
-const LONGEST: Duration = Duration::from_secs(240);
+const LONGEST: Duration = Duration::from_secs(600);
 
 pub(super) struct RetryTimes {
     /// The moving average of the time between two finished jobs while all threads work.
@@ -52,7 +53,7 @@ mod tests {
         }
         let waits: Vec<_> = (0..2000).map(|_| times.take(now).as_secs()).collect();
         assert_eq!(waits.iter().filter(|wait| **wait == 100).count(), 10);
-        assert!((0..5000).all(|_| (SHORTEST..=LONGEST).contains(&times.take(now))));
+        assert!((0..10_000).all(|_| (SHORTEST..=LONGEST).contains(&times.take(now))));
         times.clear();
         assert_eq!(times.take(now), SHORTEST);
     }
