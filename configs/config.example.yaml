@@ -445,6 +445,13 @@ pictures:
   # The secret of the access key.
   # PICTURES_S3_SECRET_ACCESS_KEY; default: unset (no bucket)
   s3_secret_access_key:
+  # The session token of a temporary access key.
+  # PICTURES_S3_SESSION_TOKEN; default: unset (a permanent key)
+  s3_session_token:
+  # `key` uses the access key above. `platform` uses the variables `AWS_*`, IRSA, Pod Identity or the
+  # instance's role.
+  # PICTURES_S3_CREDENTIALS; default: key
+  s3_credentials: key
 
 # Backup and restore.
 backup:
@@ -478,6 +485,13 @@ backup:
   # The secret of the access key.
   # BACKUP_S3_SECRET_ACCESS_KEY; default: unset (no bucket)
   s3_secret_access_key:
+  # The session token of a temporary access key.
+  # BACKUP_S3_SESSION_TOKEN; default: unset (a permanent key)
+  s3_session_token:
+  # `key` uses the access key above. `platform` uses the variables `AWS_*`, IRSA, Pod Identity or the
+  # instance's role.
+  # BACKUP_S3_CREDENTIALS; default: key
+  s3_credentials: key
 
 # Password policy.
 password:

@@ -57,7 +57,7 @@ pub fn check(config: &Config, clock: &Arc<dyn Clock>) -> Findings {
     }
     findings.attempt(mail_server(config, OutboundClient::new(AllowedAddresses::new(config))));
     findings.attempt(hash_params(config));
-    findings.attempt(S3Bucket::new(&config.pictures).map_err(BootError::from));
+    findings.attempt(S3Bucket::for_pictures(&config.pictures).map_err(BootError::from));
     if let Some(Some(dsn)) = findings.attempt(dsn(config)) {
         findings.warnings.extend(dsn.file_faults().iter().map(|fault| format!("STORAGE_DSN: {fault}")));
     }

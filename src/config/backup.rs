@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::pictures::{credential, plain_name};
+use super::s3::{S3Credentials, credentials_source};
 use super::secret::Secret;
 use super::setting::{RawValue, section};
 use super::value::dsn::{self, PostgresUrl};
@@ -46,6 +47,11 @@ section! {
         /// The secret of the access key.
         s3_secret_access_key: Option<Secret> = Unset("no bucket"), env ["BACKUP_S3_SECRET_ACCESS_KEY"], Secret,
             credential;
+        /// The session token of a temporary access key.
+        s3_session_token: Option<Secret> = Unset("a permanent key"), env ["BACKUP_S3_SESSION_TOKEN"], Secret,
+            credential;
+        /// `key` uses the access key above. `platform` uses the variables `AWS_*`, IRSA, Pod Identity or the instance's role.
+        s3_credentials: S3Credentials = Literal("key"), env ["BACKUP_S3_CREDENTIALS"], Public, credentials_source;
     }
 }
 

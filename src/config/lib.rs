@@ -33,6 +33,7 @@ pub mod password;
 pub mod pictures;
 pub mod rate;
 pub mod register;
+pub mod s3;
 pub mod secret;
 pub mod server;
 pub mod setting;

@@ -10,6 +10,7 @@ use super::error::{ConfigError, ConfigErrors, ErrorKind, Warning};
 use super::grpc::GrpcConfig;
 use super::layers::{Flag, Resolved, Source};
 use super::pictures::PicturesConfig;
+use super::s3::{AwsVariables, S3Credentials};
 use super::section_reader::SectionReader;
 use super::setting::ShownSetting;
 use super::{
@@ -152,7 +153,12 @@ pub struct Loaded {
 
 /// Builds the configuration from `inputs`, or reports everything that is wrong with them.
 pub fn load(inputs: &Inputs) -> Result<Loaded, ConfigErrors> {
-    let (config, resolved) = read_layers(inputs, read)?;
+    let (mut config, resolved) = read_layers(inputs, read)?;
+    for credentials in [&mut config.pictures.s3_credentials, &mut config.backup.s3_credentials] {
+        if let S3Credentials::Platform(variables) = credentials {
+            *variables = AwsVariables::among(inputs.variables()?);
+        }
+    }
     let sources = shown(&resolved);
     Ok(Loaded { config, sources, warnings: resolved.warnings })
 }

@@ -1,5 +1,6 @@
 //! `pictures`: uploaded pictures of users and logos of tenants.
 
+use super::s3::{S3Credentials, credentials_source};
 use super::secret::Secret;
 use super::section_reader::SectionReader;
 use super::setting::{RawValue, section};
@@ -34,16 +35,22 @@ section! {
         /// The secret of the access key.
         s3_secret_access_key: Option<Secret> = Unset("no bucket"), env ["PICTURES_S3_SECRET_ACCESS_KEY"], Secret,
             credential;
+        /// The session token of a temporary access key.
+        s3_session_token: Option<Secret> = Unset("a permanent key"), env ["PICTURES_S3_SESSION_TOKEN"], Secret,
+            credential;
+        /// `key` uses the access key above. `platform` uses the variables `AWS_*`, IRSA, Pod Identity or the instance's role.
+        s3_credentials: S3Credentials = Literal("key"), env ["PICTURES_S3_CREDENTIALS"], Public, credentials_source;
     }
 }
 
 impl PicturesConfig {
     pub(super) fn validate(&self, intake: &mut SectionReader<'_>) {
+        let uses_platform = matches!(self.s3_credentials, S3Credentials::Platform(_));
         let parts = [
             ("pictures.s3_endpoint", self.s3_endpoint.is_some()),
             ("pictures.s3_bucket", self.s3_bucket.is_some()),
-            ("pictures.s3_access_key_id", self.s3_access_key_id.is_some()),
-            ("pictures.s3_secret_access_key", self.s3_secret_access_key.is_some()),
+            ("pictures.s3_access_key_id", uses_platform || self.s3_access_key_id.is_some()),
+            ("pictures.s3_secret_access_key", uses_platform || self.s3_secret_access_key.is_some()),
         ];
         for (key, is_set) in parts {
             if self.store == PictureStore::S3 && !is_set {

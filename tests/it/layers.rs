@@ -24,6 +24,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("sqlx", &["src/store/", "src/boot/private_postgres"]),
     ("axum", &["src/http/", "src/boot/"]),
     ("redis", &["src/store/limiter/"]),
+    ("object_store", &["src/connectors/outbound/s3/"]),
     ("lettre", &["src/connectors/mail/"]),
     ("minijinja", &["src/connectors/mail/", "src/http/pages/", "src/http/console/", "src/http/api/openapi/"]),
 ];

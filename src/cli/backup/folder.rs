@@ -4,11 +4,10 @@ use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use hellojohn_config::BackupConfig;
 use hellojohn_config::backup::BackupLocation;
-use hellojohn_connectors::outbound::{BackupBucket, BackupBucketError, BucketUpload};
+use hellojohn_connectors::outbound::{BucketUpload, S3Bucket, S3Error};
 use hellojohn_control::Timestamp;
 use tempfile::NamedTempFile;
 
@@ -25,7 +24,7 @@ pub(super) enum BackupFolder {
     Directory(PathBuf),
     /// The prefix is empty or ends with a slash.
     Bucket {
-        bucket: Box<BackupBucket>,
+        bucket: Box<S3Bucket>,
         prefix: String,
     },
 }
@@ -71,8 +70,7 @@ impl BackupFolder {
                 Ok((Self::Directory(path), None))
             }
             BackupLocation::S3 { bucket, key } => {
-                let bucket =
-                    BackupBucket::new(config, bucket, Arc::clone(&context.clock), Arc::clone(&context.rng));
+                let bucket = S3Bucket::for_backups(config, bucket, context.rng.as_ref());
                 let bucket = Box::new(bucket.map_err(|error| CommandError::usage(error.to_string()))?);
                 let (prefix, name) = if given.is_some() && key.ends_with(SUFFIX) {
                     let (prefix, name) = key.rsplit_once('/').unwrap_or(("", key.as_str()));
@@ -244,7 +242,7 @@ fn persist(file: NamedTempFile, path: &Path) -> io::Result<()> {
 /// Where the bytes of an archive come from.
 pub(super) enum BackupInput<'a> {
     File(File, PathBuf),
-    Object { bucket: &'a BackupBucket, key: String, offset: u64 },
+    Object { bucket: &'a S3Bucket, key: String, offset: u64 },
 }
 
 impl BackupInput<'_> {
@@ -276,9 +274,9 @@ pub(super) fn cannot(verb: &str, path: &Path) -> impl FnOnce(io::Error) -> Comma
     }
 }
 
-impl From<BackupBucketError> for CommandError {
-    fn from(error: BackupBucketError) -> Self {
+impl From<S3Error> for CommandError {
+    fn from(error: S3Error) -> Self {
         Self::failed(error.to_string())
-            .remedy("check BACKUP_S3_ENDPOINT, the bucket, its region and the access key")
+            .remedy("check BACKUP_S3_ENDPOINT, the bucket, its region and the credentials")
     }
 }

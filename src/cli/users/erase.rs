@@ -40,8 +40,8 @@ impl EraseUsers {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let config = Box::new(context.config()?.config);
         let (slug, pools) = (&self.deleted_tenant, global_pool(&config)?);
-        let bucket =
-            S3Bucket::new(&config.pictures).map_err(|error| CommandError::failed(error.to_string()))?;
+        let bucket = S3Bucket::for_pictures(&config.pictures)
+            .map_err(|error| CommandError::failed(error.to_string()))?;
         // A restore of the control plane brings a tenant back, and the database still has it as deleted.
         let api = self.connection.authorised(context).await?;
         if api.find(&format!("/v1/admin/tenants/{slug}?consistency=linearizable")).await?.is_some() {

@@ -23,7 +23,7 @@ pub(super) const WHOLE: Duration = Duration::from_secs(10);
 /// Most redirects of a download.
 const MAX_REDIRECTS: usize = 3;
 /// Most bytes of an answer that are read.
-const MAX_ANSWER: usize = 256 * 1024;
+pub(super) const MAX_ANSWER: usize = 256 * 1024;
 
 /// Why a call has no answer. Contains nothing that the call sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -159,7 +159,7 @@ impl OutboundClient {
 }
 
 /// A call that is about to be made.
-pub struct OutboundCall(pub(super) RequestBuilder);
+pub struct OutboundCall(RequestBuilder);
 
 impl fmt::Debug for OutboundCall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

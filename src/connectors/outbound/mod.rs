@@ -6,16 +6,14 @@
 //! repeat what a call sends.
 
 mod allowed_addresses;
-mod backup_bucket;
 mod call;
 pub mod oauth_error;
-mod s3_bucket;
+mod s3;
 pub mod sms_gateway;
 
 pub use allowed_addresses::{AllowedAddresses, ForbiddenAddress};
-pub use backup_bucket::{BackupBucket, BackupBucketError, BucketUpload};
 pub use call::{OutboundCall, OutboundClient, OutboundError, OutboundResponse};
-pub use s3_bucket::{S3Bucket, S3Error};
+pub use s3::{BucketUpload, S3Bucket, S3Error};
 
 #[cfg(test)]
 mod tests;

@@ -68,7 +68,7 @@ pub fn picture_id(url: &str) -> Option<Uuid> {
 impl PictureService {
     pub fn new(config: Arc<Config>, stores: UserStores) -> std::result::Result<Self, S3Error> {
         Ok(Self(Arc::new(PictureParts {
-            bucket: S3Bucket::new(&config.pictures)?,
+            bucket: S3Bucket::for_pictures(&config.pictures)?,
             config,
             stores,
             uploads: Semaphore::new(UPLOADS_AT_ONCE),

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
-use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_config::Inputs;
-use hellojohn_connectors::outbound::BackupBucket;
+use hellojohn_connectors::outbound::S3Bucket;
 use hellojohn_control::Timestamp;
 use hellojohn_domain::clock::{Clock as _, SystemClock};
 use hellojohn_domain::rng::OsRng;
@@ -301,7 +300,7 @@ async fn a_bucket_keeps_the_newest_backups_and_takes_large_ones_in_parts() {
 
     let inputs = Inputs { env: cluster.env("node1"), ..Inputs::default() };
     let config = hellojohn_config::load(&inputs).unwrap().config.backup;
-    let bucket = BackupBucket::new(&config, "backups", Arc::new(SystemClock), Arc::new(OsRng)).unwrap();
+    let bucket = S3Bucket::for_backups(&config, "backups", &OsRng).unwrap();
     let large = b"seventeen bytes. ".repeat(1 << 20);
     let mut upload = bucket.upload("large").await.unwrap();
     upload.write(&large).await.unwrap();
