@@ -76,7 +76,7 @@
   {{- if has $name $own -}}
     {{- fail (printf "settings.%s is decided by the chart; remove it, and see publicUrl, trustedProxies, nodes, console, grpc and nodeCertificate" $name) -}}
   {{- end -}}
-  {{- if regexMatch "(_MASTER_KEY|_SECRET|_PASS|_PASSWORD|_DSN|^DATABASE_URL|^BACKUP_S3_SECRET_ACCESS_KEY)$" $name -}}
+  {{- if regexMatch "(_MASTER_KEY|_SECRET|_PASS|_PASSWORD|_DSN|_S3_SESSION_TOKEN|^DATABASE_URL|^BACKUP_S3_SECRET_ACCESS_KEY)$" $name -}}
     {{- fail (printf "settings.%s is a secret; put it into the Secret that existingSecret names" $name) -}}
   {{- end -}}
 {{- end -}}
