@@ -1,8 +1,11 @@
 //! The bounded queue in which requests wait for a new primary.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::FutureExt as _;
+use futures::future::maybe_done;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout_at;
 use tokio_util::sync::CancellationToken;
@@ -15,6 +18,9 @@ const PLACES: usize = 1024;
 const PLACES_OF_NODE: usize = 2 * PLACES;
 /// Requests that run again at one time: half the queue of the password hashes.
 const TURNS: usize = 32;
+/// Fewer run at first. A new connection costs the server as much as many requests, and all nodes connect at once.
+const FIRST_TURNS: usize = 3;
+const WARM_UP: Duration = Duration::from_secs(1);
 
 /// How the pools of a node treat a failover. Its clones share the node's places.
 #[derive(Debug, Clone)]
@@ -35,20 +41,32 @@ impl FailoverSettings {
 pub(super) struct FailoverQueue {
     settings: FailoverSettings,
     places: Semaphore,
+    /// Keeps the order of arrival, because the end of an outage wakes the requests in any order.
+    line: Semaphore,
+    first_turns: Arc<Semaphore>,
     turns: Arc<Semaphore>,
 }
 
 impl FailoverQueue {
     pub(super) fn new(settings: &FailoverSettings) -> Self {
         let (places, turns) = (Semaphore::new(PLACES), Arc::new(Semaphore::new(TURNS)));
-        Self { settings: settings.clone(), places, turns }
+        let (line, first_turns) = (Semaphore::new(1), Arc::new(Semaphore::new(FIRST_TURNS)));
+        Self { settings: settings.clone(), places, line, first_turns, turns }
+    }
+
+    async fn next_turn(&self, front_of_line: impl Future) -> RepetitionTurn {
+        let warm = Instant::now() + WARM_UP;
+        front_of_line.await;
+        let first = timeout_at(warm.into(), Arc::clone(&self.first_turns).acquire_owned()).await;
+        let turn = Arc::clone(&self.turns).acquire_owned().await;
+        RepetitionTurn { _permits: [first.ok().and_then(Result::ok), turn.ok()] }
     }
 }
 
 /// The right to run again. Dropping it lets the next request of the queue run.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct RepetitionTurn {
-    _permit: Option<OwnedSemaphorePermit>,
+    _permits: [Option<OwnedSemaphorePermit>; 2],
 }
 
 /// Counts a request as waiting for as long as it lives.
@@ -89,6 +107,9 @@ impl DatabaseWatch {
             return None;
         };
         let (_waiting, deadline) = (WaitingRequest::count(), (arrived + *wait).into());
+        let mut line = pin!(maybe_done(self.queue.line.acquire()));
+        // The first poll takes a place.
+        line.as_mut().now_or_never();
         let recovered =
             self.stop.run_until_cancelled(timeout_at(deadline, self.recovers_after(failed))).await;
         if recovered != Some(Ok(true)) {
@@ -97,8 +118,7 @@ impl DatabaseWatch {
         }
         count("resumed");
         // A request that runs out of time goes ahead of the others.
-        let turn = timeout_at(deadline, Arc::clone(&self.queue.turns).acquire_owned()).await;
-        Some(RepetitionTurn { _permit: turn.ok().and_then(Result::ok) })
+        Some(timeout_at(deadline, self.queue.next_turn(line)).await.unwrap_or_default())
     }
 
     async fn recovers_after(&self, failed: Instant) -> bool {
@@ -138,6 +158,25 @@ mod tests {
         assert!(poll!(Box::pin(third.wait(now, now, 1))).is_ready());
         drop(waiting);
         assert!(poll!(Box::pin(third.wait(now, now, 1))).is_pending());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_oldest_requests_run_first_and_few_at_a_time() {
+        let (watch, now) =
+            (in_outage(&FailoverSettings::new(WAIT, CancellationToken::new())), Instant::now());
+        let mut waiting = [(); FIRST_TURNS + 1].map(|()| Box::pin(watch.wait(now, now, 1)));
+        for request in &mut waiting {
+            assert!(poll!(request).is_pending());
+        }
+        watch.open(None);
+        let ([oldest @ .., newest], mut turns) = (&mut waiting, Vec::new());
+        for request in oldest {
+            assert!(poll!(&mut *newest).is_pending());
+            turns.push(request.await.unwrap());
+        }
+        assert!(poll!(&mut *newest).is_pending());
+        turns.pop();
+        assert!(poll!(newest).is_ready());
     }
 
     #[tokio::test]
