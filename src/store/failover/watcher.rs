@@ -16,7 +16,7 @@ use super::status::DatabaseWatch;
 use crate::database::{Database, WeakDatabase};
 use crate::dsn::Dsn;
 use crate::error::{Outage, StoreError};
-use crate::pg::commit_probes::{PROBE_EVERY, commit_probe};
+use crate::pg::commit_probes::{PROBE_EVERY, commit_probe, prune_probes};
 use crate::pg::replication::DatabaseServers;
 use crate::readiness::WORKED;
 
@@ -26,6 +26,8 @@ const LATE: Duration = Duration::from_secs(1);
 const TRAILING: Duration = Duration::from_millis(400);
 /// The least pause between two probes, and between two looks at a search.
 const TICK: Duration = Duration::from_millis(50);
+/// Probes between two deletions of old ones, which cost far more than a probe.
+const PRUNE_EVERY: u8 = 30;
 
 struct DatabaseWatcher {
     database: WeakDatabase,
@@ -74,13 +76,16 @@ impl DatabaseWatcher {
 
     async fn run(&self) {
         let mut primary = None;
-        loop {
+        for round in (0..PRUNE_EVERY).cycle() {
             primary = self.check(primary).await;
             self.publish(primary.as_ref());
             match &mut primary {
                 Some(found) if self.tenant.is_none() => self.read_servers(found).await,
                 Some(_) => {}
                 None => self.probe_through_pool().await,
+            }
+            if let Some(found) = primary.as_mut().filter(|found| round == 0 && found.fault.is_none()) {
+                let _next_time = within(LATE, prune_probes(&mut found.connection)).await;
             }
             sleep(TICK).await;
             let _elapsed = timeout(PROBE_EVERY - TICK, self.watch.wake.notified()).await;

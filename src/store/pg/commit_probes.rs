@@ -18,13 +18,15 @@ pub(crate) const PROBE_EVERY: Duration = Duration::from_secs(1);
 /// A longer time between two probes was an outage.
 const LONGEST_PAUSE: Duration = Duration::from_millis(2500);
 
+const PROBE: &str = "INSERT INTO commit_probes DEFAULT VALUES";
+
 // A thousand rows cover the overlap of a refresh token while up to a hundred pools use the database.
-const PROBE: &str = "WITH old_probes AS (DELETE FROM commit_probes WHERE at = ANY (ARRAY(SELECT at FROM commit_probes \
-    WHERE at < (SELECT at FROM commit_probes WHERE at <= now() ORDER BY at DESC OFFSET 1000 LIMIT 1) FOR UPDATE SKIP LOCKED))) \
-    INSERT INTO commit_probes DEFAULT VALUES";
+const PRUNE: &str = "SET LOCAL synchronous_commit = off; \
+    DELETE FROM commit_probes WHERE at = ANY (ARRAY(SELECT at FROM commit_probes \
+    WHERE at < (SELECT at FROM commit_probes WHERE at <= now() ORDER BY at DESC OFFSET 1000 LIMIT 1) FOR UPDATE SKIP LOCKED))";
 
 const IS_STALLED: &str = "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' \
-    AND datname = current_database() AND query LIKE 'WITH old_probes%' AND query_start < now() - interval '0.5 s')";
+    AND datname = current_database() AND query LIKE 'INSERT INTO commit_probes%' AND query_start < now() - interval '0.5 s')";
 
 const AGES: &str =
     "SELECT extract(epoch FROM statement_timestamp() - at)::float8 FROM commit_probes ORDER BY at DESC";
@@ -32,6 +34,11 @@ const AGES: &str =
 /// Returns when the probe is as durable as any other commit.
 pub(crate) async fn commit_probe(connection: &mut PgConnection) -> sqlx::Result<()> {
     connection.execute(PROBE).await.map(drop)
+}
+
+/// Deletes old probes. It waits for no standby.
+pub(crate) async fn prune_probes(connection: &mut PgConnection) -> sqlx::Result<()> {
+    connection.execute(PRUNE).await.map(drop)
 }
 
 /// Whether an earlier probe waits for a standby. It keeps its server process even if its connection is closed.

@@ -6,6 +6,9 @@ use sqlx::{Executor as _, Row as _};
 
 use crate::dsn::Dsn;
 
+// Far cheaper to plan than the views below.
+const ANY_STANDBY: &str = "SELECT pid FROM pg_stat_get_wal_senders() LIMIT 1";
+
 // Logical replication is connected to a database, and physical replication is not. A cascading standby has no current LSN.
 const STANDBYS: &str = "SELECT r.application_name, \
     CASE WHEN current_setting('synchronous_standby_names') = '' OR current_setting('synchronous_commit') IN ('off', 'local') \
@@ -44,7 +47,9 @@ impl DatabaseServers {
 
     pub(crate) async fn read(dsn: &Dsn, connection: &mut PgConnection) -> sqlx::Result<Self> {
         let mut standbys = Vec::new();
-        for row in connection.fetch_all(STANDBYS).await? {
+        let has_any = connection.fetch_optional(ANY_STANDBY).await?.is_some();
+        let rows = if has_any { connection.fetch_all(STANDBYS).await? } else { Vec::new() };
+        for row in rows {
             let lag: Option<i64> = row.try_get(2)?;
             let lag_bytes = lag.map(|lag| u64::try_from(lag).unwrap_or(0));
             standbys.push(Standby { name: row.try_get(0)?, synchronous: row.try_get(1)?, lag_bytes });

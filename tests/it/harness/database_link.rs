@@ -106,7 +106,7 @@ impl DatabaseLink {
                     if sent.is_empty() {
                         return Ok(());
                     }
-                    is_watcher |= String::from_utf8_lossy(sent).contains("old_probes");
+                    is_watcher |= String::from_utf8_lossy(sent).contains("INSERT INTO commit_probes");
                     is_doomed |= !is_watcher && self.count_round_trip();
                     server.write_all(sent).await?;
                 }
