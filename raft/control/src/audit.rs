@@ -5,10 +5,12 @@
 mod difference;
 mod queue;
 mod record;
+mod restores;
 
 pub use difference::{ChangedMember, Difference, DocumentFate, DocumentMembers};
 pub use queue::{AuditImage, AuditQueue};
 pub use record::{AuditRecord, BrokenChain, ChainHash, ChainHead, verify};
+pub use restores::{RESTORE_ACTION, undone_by};
 
 pub(crate) use record::NewAuditRecord;
 
@@ -33,6 +35,7 @@ pub(crate) fn record_of<'a>(
     let reason = match result {
         // A repeated request has its record already, and trimming is not recorded.
         Ok(Outcome::Replayed { .. } | Outcome::AuditTrimmed { .. }) => return None,
+        Ok(_) if matches!(envelope.command, Command::RecordRestore { .. }) => None,
         Ok(_) if by_system && !changed => return None,
         Ok(_) => None,
         // The leader makes the key and proposes the command again.
@@ -60,6 +63,9 @@ pub(crate) fn record_of<'a>(
 fn target(command: &Command) -> Option<String> {
     match command {
         Command::RaiseFormat { to, .. } => Some(to.to_string()),
+        Command::RecordRestore { made_at, .. } | Command::RestoreTenant { made_at, .. } => {
+            Some(made_at.to_string())
+        }
         Command::RetireKeys { keys } => {
             let names: Vec<String> =
                 keys.iter().map(|key| format!("{}/{}", key.set.as_str(), key.kid)).collect();

@@ -6,9 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::audit::RESTORE_ACTION;
+use crate::databases::{IdentityAtAddress, MoveStep};
 use crate::documents::{ClientPatch, KeySet, NewClientSecret, NewKey, Scope, TenantPatch};
+use crate::image::TenantImage;
 use crate::state::Formation;
-use crate::{ClientId, FinishedReseal, Kid, ResealedValue, Slug};
+use crate::{ClientId, FinishedReseal, Kid, ResealedValue, Slug, Timestamp};
 
 /// An intent to change the control plane. Patches are boxed, because they are large and a command is moved often.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -178,6 +181,43 @@ pub enum Command {
         /// The master keys from now on.
         reseal: FinishedReseal,
     },
+    /// Remembers the identity of a database, unless one is known.
+    RecordDatabase {
+        /// The tenant whose own database it is; none for the global one.
+        tenant: Option<Slug>,
+        /// Its identity.
+        found: IdentityAtAddress,
+    },
+    /// Takes another database in place of the known one.
+    AcceptDatabase {
+        /// The tenant whose own database it is; none for the global one.
+        tenant: Option<Slug>,
+        /// Its identity; none before its migration.
+        found: Option<IdentityAtAddress>,
+    },
+    /// Changes the move of a tenant to another database.
+    MoveTenant {
+        /// Which tenant.
+        slug: Slug,
+        /// The change.
+        step: MoveStep,
+    },
+    /// Puts a tenant back as a backup has it.
+    RestoreTenant {
+        /// Its documents and keys.
+        image: Box<TenantImage>,
+        /// The [`crate::TenantEntry::version`] of the tenant that has the slug now.
+        replaces: Option<String>,
+        /// The time of the backup.
+        made_at: Timestamp,
+    },
+    /// Only adds the audit record of a database's restore.
+    RecordRestore {
+        /// The tenant whose own database it is; none for the global one.
+        tenant: Option<Slug>,
+        /// The time of the backup.
+        made_at: Timestamp,
+    },
 }
 
 /// A key in a set.
@@ -227,6 +267,11 @@ impl Command {
             Command::RetireKeys { .. } => "keys.retire",
             Command::Reseal { .. } => "keys.reseal",
             Command::FinishReseal { .. } => "keys.reseal.finish",
+            Command::RecordDatabase { .. } => "database.record",
+            Command::AcceptDatabase { .. } => "database.accept",
+            Command::MoveTenant { .. } => "tenant.move",
+            Command::RestoreTenant { .. } => "tenant.restore",
+            Command::RecordRestore { .. } => RESTORE_ACTION,
         }
     }
 
@@ -239,7 +284,12 @@ impl Command {
             | Command::PutClient { slug, .. }
             | Command::DeleteClient { slug, .. }
             | Command::RotateClientSecret { slug, .. }
+            | Command::MoveTenant { slug, .. }
             | Command::PutScopes { slug, .. } => Some(slug),
+            Command::RestoreTenant { image, .. } => Some(&image.tenant.slug),
+            Command::RecordDatabase { tenant, .. }
+            | Command::AcceptDatabase { tenant, .. }
+            | Command::RecordRestore { tenant, .. } => tenant.as_ref(),
             #[cfg(feature = "next-format")]
             Command::RenameTenant { slug, .. } => Some(slug),
             Command::RotateKeys { set, .. } | Command::ActivateKey { set, .. } => match set {
@@ -273,6 +323,14 @@ impl Command {
             Command::RotateKeys { key, .. } => Some(key.kid.as_str()),
             Command::ActivateKey { kid, .. } => Some(kid.as_str()),
             Command::ApplyTenant { message, .. } => message.as_deref(),
+            Command::MoveTenant { step, .. } => Some(match step {
+                MoveStep::Begin { .. } => "begin",
+                MoveStep::Retry { .. } => "copy",
+                MoveStep::Progress { .. } => "progress",
+                MoveStep::Switch { .. } => "switch",
+                MoveStep::Cancel { .. } => "cancel",
+                MoveStep::End { .. } => "end",
+            }),
             #[cfg(feature = "next-format")]
             Command::RenameTenant { .. } => None,
             Command::FormCluster { .. }
@@ -281,6 +339,10 @@ impl Command {
             | Command::PutTenant { .. }
             | Command::DeleteTenant { .. }
             | Command::PutScopes { .. }
+            | Command::RecordDatabase { .. }
+            | Command::AcceptDatabase { .. }
+            | Command::RestoreTenant { .. }
+            | Command::RecordRestore { .. }
             | Command::EnsureGlobalKeys { .. }
             | Command::Reseal { .. }
             | Command::FinishReseal { .. }

@@ -26,12 +26,16 @@ pub const APPLICATIONS_FORMAT: u16 = 5;
 
 /// The first format with ids of identity sources, budgets of tenants, groups, and providers that are their users' only login method.
 pub const ACCESS_FORMAT: u16 = 6;
+
+/// The first format with identities of databases, and with moves and restores of single tenants.
+pub const DATABASES_FORMAT: u16 = 7;
+
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which
 /// its nodes could go back.
 pub const FIRST_PUBLISHED_FORMAT: u16 = REGISTRATION_FORMAT;
 
 /// The newest format of the product.
-const NEWEST_FORMAT: u16 = 7;
+const NEWEST_FORMAT: u16 = DATABASES_FORMAT;
 
 /// The newest format that this build knows. For tests of upgrades, the feature `next-format` makes it one more.
 pub const FORMAT: u16 = NEWEST_FORMAT + cfg!(feature = "next-format") as u16;
@@ -69,6 +73,11 @@ impl Command {
                 grants.map(GrantType::patch_format).fold(Client::patch_format(patch), u16::max)
             }
             Command::Reseal { .. } | Command::FinishReseal { .. } => ACCESS_FORMAT,
+            Command::RecordDatabase { .. }
+            | Command::AcceptDatabase { .. }
+            | Command::MoveTenant { .. }
+            | Command::RestoreTenant { .. }
+            | Command::RecordRestore { .. } => DATABASES_FORMAT,
             Command::PutTenant { patch, .. } => Tenant::patch_format(patch),
             Command::PutScopes { scopes, .. } => {
                 scopes.iter().map(Scope::format).max().unwrap_or(FIRST_FORMAT)

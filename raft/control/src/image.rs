@@ -7,7 +7,9 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+use crate::Slug;
 use crate::audit::{AuditImage, AuditQueue, BrokenChain};
+use crate::databases::{DatabaseIdentities, TenantMove};
 use crate::deleted_revisions::DeletedRevisions;
 use crate::documents::{Client, ScopeCatalogue, SigningKey, Tenant};
 use crate::format::{FORMAT, is_known};
@@ -42,6 +44,12 @@ pub struct Image {
     /// The last change of the master keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reseal: Option<Arc<FinishedReseal>>,
+    /// The identities of the user databases.
+    #[serde(default, skip_serializing_if = "DatabaseIdentities::is_empty")]
+    pub identities: Arc<DatabaseIdentities>,
+    /// The tenants that move to another database.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub moves: Arc<BTreeMap<Slug, TenantMove>>,
 }
 
 /// A tenant with its clients, scopes and keys.
@@ -96,6 +104,8 @@ impl Image {
             requests,
             audit,
             reseal,
+            identities,
+            moves,
         } = state;
         Self {
             v: state.format(),
@@ -123,6 +133,8 @@ impl Image {
             idempotency: requests.entries().cloned().collect(),
             audit: audit.image(),
             reseal: reseal.clone(),
+            identities: Arc::clone(identities),
+            moves: Arc::clone(moves),
         }
     }
 
@@ -138,6 +150,8 @@ impl Image {
             idempotency,
             audit,
             reseal,
+            identities,
+            moves,
         } = self;
         let found = formation.as_deref().map_or(v, |formation| formation.format.max(v));
         if !(is_known(v) && is_known(found)) {
@@ -153,6 +167,8 @@ impl Image {
                 .ok_or_else(|| ImageError::Duplicate("an idempotency key".to_owned()))?,
             audit: AuditQueue::new(audit)?,
             reseal,
+            identities,
+            moves,
         };
         for TenantImage { tenant, clients, scopes, keys } in tenants {
             let slug = tenant.slug.clone();

@@ -7,6 +7,7 @@
 
 pub mod audit;
 pub mod command;
+pub mod databases;
 mod deleted_revisions;
 mod differences;
 mod discovery;

@@ -77,6 +77,13 @@ pub enum Outcome {
     },
     /// The secrets are sealed as asked.
     Resealed,
+    /// A fact about a database is stored.
+    Recorded,
+    /// A move has taken a step.
+    Moving {
+        /// Its current attempt.
+        attempt: i64,
+    },
     /// The keys are as asked.
     Keys {
         /// The key that the command was about, where it was about one.

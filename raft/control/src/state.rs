@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::audit::AuditQueue;
+use crate::databases::{DatabaseIdentities, TenantMove};
 use crate::deleted_revisions::DeletedRevisions;
 use crate::documents::{Client, ClientDefaults, ScopeCatalogue, Tenant};
 use crate::format::APPLICATIONS_FORMAT;
@@ -225,6 +226,8 @@ pub struct ReplicatedState {
     pub(crate) audit: AuditQueue,
     /// The last change of the master keys.
     pub(crate) reseal: Option<Arc<FinishedReseal>>,
+    pub(crate) identities: Arc<DatabaseIdentities>,
+    pub(crate) moves: Arc<BTreeMap<Slug, TenantMove>>,
 }
 
 impl ReplicatedState {
@@ -248,6 +251,8 @@ impl ReplicatedState {
             requests: RememberedRequests::default(),
             audit: AuditQueue::default(),
             reseal: None,
+            identities: Arc::default(),
+            moves: Arc::default(),
         }
     }
 

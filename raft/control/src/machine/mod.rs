@@ -4,8 +4,10 @@ mod apis;
 mod apply;
 mod clients;
 mod cluster;
+mod databases;
 mod keys;
 mod reseal;
+mod restore_tenant;
 mod tenants;
 mod workloads;
 
@@ -179,7 +181,17 @@ impl Machine {
             Command::ActivateKey { set, kid } => self.activate_key(set, kid, at),
             Command::RetireKeys { keys } => self.retire_keys(keys, at),
             Command::Reseal { values } => self.reseal(values, at),
-            Command::FinishReseal { reseal } => Ok(self.finish_reseal(reseal)),
+            Command::FinishReseal { reseal } => {
+                // A move carries a DSN and rows that the reseal has not seen.
+                self.check_no_move(None).map(|()| self.finish_reseal(reseal))
+            }
+            Command::RecordDatabase { tenant, found } => self.record_database(tenant.as_ref(), *found),
+            Command::AcceptDatabase { tenant, found } => self.accept_database(tenant.as_ref(), *found),
+            Command::MoveTenant { slug, step } => self.move_tenant(slug, step, at),
+            Command::RestoreTenant { image, replaces, .. } => {
+                self.restore_tenant(image, replaces.as_deref(), at)
+            }
+            Command::RecordRestore { .. } => Ok(Outcome::Recorded),
         }
     }
 

@@ -75,6 +75,8 @@ fn erase_secrets(outcome: &mut Outcome) {
         | Outcome::Client { .. }
         | Outcome::ClientDeleted { .. }
         | Outcome::Scopes { .. }
+        | Outcome::Recorded
+        | Outcome::Moving { .. }
         | Outcome::Resealed => {}
     }
 }

@@ -41,6 +41,12 @@ impl Machine {
         if tenant.settings.issuer_override != base.settings.issuer_override {
             self.check_issuer_is_free(&tenant)?;
         }
+        if tenant.settings.user_store != base.settings.user_store {
+            self.check_stays(slug)?;
+            if tenant.settings.user_store.is_none() {
+                self.forget_identity(slug);
+            }
+        }
         if tenant.settings.public_url != base.settings.public_url {
             self.release_host(&base);
             self.claim_host(&tenant)?;
@@ -91,7 +97,7 @@ impl Machine {
     }
 
     /// Two tenants under one issuer could sign for each other's people.
-    fn check_issuer_is_free(&self, tenant: &Tenant) -> Result<(), Reject> {
+    pub(super) fn check_issuer_is_free(&self, tenant: &Tenant) -> Result<(), Reject> {
         let Some(issuer) = &tenant.settings.issuer_override else { return Ok(()) };
         let mut others = self.state.tenants.values().filter(|entry| entry.tenant.slug != tenant.slug);
         let mut errors = DocumentErrors::default();
@@ -107,7 +113,7 @@ impl Machine {
     }
 
     /// The domain becomes the tenant's issuer, so it must not be the `issuerOverride` of another either.
-    fn claim_host(&mut self, tenant: &Tenant) -> Result<(), Reject> {
+    pub(super) fn claim_host(&mut self, tenant: &Tenant) -> Result<(), Reject> {
         let Some(host) = tenant.settings.public_host() else { return Ok(()) };
         let owner = self.state.hosts.insert(host.to_owned(), tenant.slug.clone());
         let same_issuer = self.state.tenants.values().map(|entry| &entry.tenant).find(|other| {
@@ -134,6 +140,8 @@ impl Machine {
     ) -> Result<Outcome, Reject> {
         let entry = Arc::clone(self.entry(slug)?);
         check(precondition, Some(entry.tenant.revision))?;
+        self.check_stays(slug)?;
+        self.forget_identity(slug);
         self.state.deleted_revisions.remember(tenant_name(slug), entry.tenant.revision);
         self.state.deleted_revisions.remember(scopes_name(slug), entry.scopes.revision);
         for (client_id, client) in &entry.clients {

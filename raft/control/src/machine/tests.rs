@@ -5,6 +5,7 @@ mod applications;
 mod apply;
 mod clients;
 mod cluster;
+mod databases;
 mod domains;
 mod format;
 mod key_rotation;

@@ -46,6 +46,11 @@ goldens! {
     TrimAudit in "18-trim_audit.json",
     Reseal in "28-reseal.json",
     FinishReseal in "28-reseal.json",
+    RecordDatabase in "31-databases.json",
+    AcceptDatabase in "31-databases.json",
+    MoveTenant in "31-databases.json",
+    RestoreTenant in "31-databases.json",
+    RecordRestore in "31-databases.json",
 }
 
 fn pretty(value: &impl serde::Serialize) -> String {

@@ -47,6 +47,8 @@ fn is_map(path: &str) -> bool {
         "/saml/attributes",
         "/acs_indexes",
         "/fixed_attributes",
+        "/identities/tenants",
+        "/moves",
     ];
     ["/members", "/socialProviders", "/tombstones", "/precondition", "/source_revisions"]
         .iter()

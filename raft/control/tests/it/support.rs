@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{Batch, Issuer, Machine};
 
 pub(crate) fn machine() -> Machine {
@@ -39,10 +40,10 @@ pub(crate) fn golden_batches() -> Vec<(String, Batch)> {
         .collect()
 }
 
-/// A machine to which all golden batches were applied.
+/// A machine to which the golden batches of the released formats were applied.
 pub(crate) fn golden_machine() -> Machine {
     let mut machine = machine();
-    for (name, batch) in golden_batches() {
+    for (name, batch) in golden_batches().into_iter().filter(|(_, batch)| batch.version() <= ACCESS_FORMAT) {
         for result in machine.apply(&batch).unwrap() {
             result.unwrap_or_else(|reject| panic!("{name}: {reject:?}"));
         }

@@ -116,6 +116,11 @@ fn commands_on_client() -> impl Iterator<Item = Command> {
         | Command::ActivateKey { .. }
         | Command::Reseal { .. }
         | Command::FinishReseal { .. }
+        | Command::RecordDatabase { .. }
+        | Command::AcceptDatabase { .. }
+        | Command::MoveTenant { .. }
+        | Command::RestoreTenant { .. }
+        | Command::RecordRestore { .. }
         | Command::RetireKeys { .. } => false,
     })
 }
