@@ -60,6 +60,7 @@ use hellojohn_store::Pools;
 
 use super::file_limit::make_room_for_listeners;
 use super::{BootError, ProcessHandles, forwarding, process_metrics};
+use crate::jobs::IdentityFile;
 
 /// What the services of a node are built from.
 #[derive(Debug)]
@@ -109,6 +110,7 @@ pub struct Services {
     pub schema: Arc<Schema>,
     /// Whether the node is in contact with a quorum.
     pub quorum: Arc<QuorumWatch>,
+    pub identity_file: IdentityFile,
     /// The outboxes of mails.
     pub mails: MailOutbox,
     /// The outboxes of text messages.
@@ -139,6 +141,8 @@ impl Services {
         } = inputs;
         let admin_tenants: Arc<[_]> = config.admin.tenants.clone().into();
         let sealing = Sealing::new(Arc::clone(&signing), Arc::clone(&secretbox), Arc::clone(&rng));
+        let identity_file = IdentityFile::of(&config);
+        identity_file.guard(&pools, plane.clone());
         let stores = UserStores::new(plane.clone(), Arc::clone(&pools), sealing.clone())
             .with_admin_tenants(&admin_tenants);
         let events = EventFeed::new(stores.clone(), process.stop.clone());
@@ -409,6 +413,7 @@ impl Services {
             limits,
             schema,
             quorum,
+            identity_file,
             mails,
             sms,
             logouts,

@@ -107,6 +107,7 @@ fn members(change: &Value) -> impl Iterator<Item = &Value> {
 fn listed(page: &Value) -> String {
     let row = |change: &Value| {
         let touched = match cell(change, "/document") {
+            _ if change["undone"] == true => "(undone by a restore)".to_owned(),
             fate if fate == "changed" => {
                 members(change).map(|one| cell(one, "/member")).collect::<Vec<_>>().join(" ")
             }
@@ -129,6 +130,7 @@ fn facts(change: &Value) -> String {
         ("actor", cell(change, "/actor")),
         ("IP address", cell(change, "/ip")),
         ("request", cell(change, "/request_id")),
+        ("undone", if change["undone"] == true { "by a restore" } else { "" }.to_owned()),
         ("no revert", cell(change, "/no_revert")),
     ])
 }

@@ -5,7 +5,7 @@ pub(super) mod disk;
 mod format;
 mod inspect;
 pub(super) mod key_check;
-mod lost_writes;
+pub(super) mod lost_writes;
 mod members;
 mod recover;
 mod reset_promise;

@@ -14,6 +14,7 @@ pub mod completions;
 pub mod config;
 pub mod connection;
 pub mod context;
+pub mod databases;
 pub mod dev;
 pub mod document;
 pub mod error;
@@ -130,6 +131,8 @@ fn dispatch(command: TopCommand, context: &mut CommandContext<'_>) -> Result<Exi
         TopCommand::Seed(seed) => block_on(seed.run(context)),
         TopCommand::Backup(backup) => block_on(backup.run(context)),
         TopCommand::Restore(restore) => block_on(restore.run(context)),
+        TopCommand::Databases(databases) => block_on(databases.run(context)),
+        TopCommand::Tenants(tenants) => block_on(tenants.run(context)),
         TopCommand::Keys(keys) => block_on(keys.run(context)),
         TopCommand::Admin(admin) => block_on(admin.run(context)),
         TopCommand::Users(users) => block_on(users.run(context)),

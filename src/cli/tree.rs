@@ -9,11 +9,13 @@ use clap::{Args, CommandFactory as _, Parser, Subcommand};
 use hellojohn_config::{Flag, Options};
 
 use super::admin::AdminCommand;
+use super::admin::tenants::TenantsCommand;
 use super::backup::{CreateBackup, RestoreBackup};
 use super::changes::ChangesCommand;
 use super::cluster::ClusterCommand;
 use super::completions::Completions;
 use super::config::ConfigCommand;
+use super::databases::DatabasesCommand;
 use super::dev::Dev;
 use super::events::ListEvents;
 use super::explain::Explain;
@@ -94,6 +96,12 @@ pub enum TopCommand {
     Seed(Seed),
     Backup(CreateBackup),
     Restore(RestoreBackup),
+    /// List the user databases, accept a replacement, and repair them
+    #[command(subcommand)]
+    Databases(DatabasesCommand),
+    /// Administer tenants, and move them between databases
+    #[command(subcommand)]
+    Tenants(TenantsCommand),
     /// List, rotate and retire signing keys
     #[command(subcommand)]
     Keys(KeysCommand),

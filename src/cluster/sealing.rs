@@ -129,6 +129,13 @@ impl Sealing {
         })
     }
 
+    /// A value for this setting that nobody knows.
+    pub fn unknown_setting(&self, slug: &Slug, which: SecretField<'_>) -> Result<Sealed, SealFailure> {
+        let (purpose, field) = purpose_and_field(which);
+        let (aad, (secret, _)) = (Aad { purpose, tenant: Some(slug), field }, self.new_client_secret());
+        Ok(self.secretbox.seal(self.rng.as_ref(), &aad, secret.expose().as_bytes())?)
+    }
+
     /// Seals a secret that an answer shows once, so that the answer to a repeated request can show it again.
     ///
     /// # Errors

@@ -3,6 +3,7 @@
 //! A job compares what is with what should be and closes the gap. If a run fails, the next one makes up for it.
 //! Must never serve a request, and logs a problem only when it begins, changes or ends.
 
+mod identity_file;
 mod timer;
 
 use std::fmt;
@@ -25,6 +26,7 @@ use hellojohn_service::pictures::PictureService;
 use hellojohn_service::quorum_watch::QuorumWatch;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::webhooks::WebhookService;
+pub use identity_file::IdentityFile;
 use metrics_exporter_prometheus::PrometheusHandle;
 pub use timer::Timer;
 use tokio_util::sync::CancellationToken;
@@ -46,6 +48,7 @@ pub struct JobParts {
     pub stores: UserStores,
     /// Copies audit records of the control plane to the global database.
     pub audit: AuditCopy,
+    pub identity_file: IdentityFile,
     pub events: EventFeed,
     pub limits: RateLimiter,
     pub mails: MailOutbox,
@@ -141,6 +144,13 @@ pub const JOBS: &[Job] = jobs! {
     "pictures", minutes(1), minutes(10), None, |node| node.catalogue.clean_bucket(&node.stores, &node.pictures);
     // Reads the time of the last good backup, for its metric and the console.
     "last backup", secs(30), secs(30), None, |node| node.catalogue.look_up_last_backup(&node.stores);
+    // Record the identities of databases that have none, and add restores to the list of changes. The leader's duty.
+    "identity", secs(2), secs(30), None, |node| node.catalogue.record_global_identity(&node.stores);
+    "own identities", secs(15), minutes(10), None, |node| node.catalogue.record_own_identities(&node.stores);
+    "restores", secs(10), secs(30), None, |node| node.catalogue.record_restores(&node.stores);
+    "identity file", secs(2), secs(10), None, |node| node.identity_file.update(&node.plane);
+    // Moves tenants to another database, one after the other. The leader's duty.
+    "moves", secs(1), minutes(24 * 60), None, |node| node.catalogue.run_moves(&node.stores);
     // Lets roles follow the groups of SCIM sources.
     "scim", secs(20), minutes(10), None, |node| node.people.follow_scim_groups();
     // Drops what this process derived from an older view: opened keys and connection pools of tenants.

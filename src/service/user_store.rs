@@ -6,12 +6,14 @@
 use std::sync::Arc;
 
 use hellojohn_cluster::{ControlPlane, Sealing};
-use hellojohn_control::documents::{Tenant, TenantPatch};
-use hellojohn_control::{Slug, TenantEntry, Timestamp, View};
-use hellojohn_crypto::secret::SecretString;
+use hellojohn_control::databases::TenantMove;
+use hellojohn_control::documents::Tenant;
+use hellojohn_control::{Sealed, Slug, TenantEntry, Timestamp, View};
 use hellojohn_store::migrate::{self, MigrationError, TestedConnection};
 use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
-use hellojohn_store::{self as store, Database, Dsn, Pools, TenantGeneration, UnitOfWork};
+use hellojohn_store::{
+    self as store, Database, Dsn, Outage, Pools, RequestScope, TenantGeneration, UnitOfWork,
+};
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
@@ -89,12 +91,16 @@ impl UserStores {
     ) -> Result<Database> {
         match self.own_dsn(tenant)? {
             Some(dsn) => Ok(own(&dsn)?),
-            None => self.pools.global().cloned().ok_or_else(|| {
-                Error::storage_unavailable("STORAGE_DSN is not set").detail(
-                    "this node has no user database: set STORAGE_DSN, or give the tenant a database of its own",
-                )
-            }),
+            None => self.global_database(),
         }
+    }
+
+    pub(crate) fn global_database(&self) -> Result<Database> {
+        self.pools.global().cloned().ok_or_else(|| {
+            Error::storage_unavailable("STORAGE_DSN is not set").detail(
+                "this node has no user database: set STORAGE_DSN, or give the tenant a database of its own",
+            )
+        })
     }
 
     /// Whether no database is configured for the tenant's people.
@@ -109,7 +115,7 @@ impl UserStores {
     /// generation of the tenant.
     pub async fn begin(&self, tenant: &Tenant) -> Result<UnitOfWork> {
         let mut work =
-            self.database_for_request(tenant)?.begin_in(&tenant.slug, &self.generation(tenant)).await?;
+            self.checked_database(tenant).await?.begin_in(&tenant.slug, &self.generation(tenant)).await?;
         if tenant.settings.has_events() {
             Box::pin(work.switch_events_on(correlation::current().as_deref())).await?;
         }
@@ -119,7 +125,7 @@ impl UserStores {
     /// As [`Self::begin`], for reading only. There is no transaction and nothing to commit; each statement sees what
     /// was committed when it begins.
     pub async fn read(&self, tenant: &Tenant) -> Result<UnitOfWork> {
-        Ok(self.database_for_request(tenant)?.read_in(&tenant.slug, &self.generation(tenant)).await?)
+        Ok(self.checked_database(tenant).await?.read_in(&tenant.slug, &self.generation(tenant)).await?)
     }
 
     /// The status of an access token of the tenant.
@@ -134,8 +140,30 @@ impl UserStores {
     /// The database with the tenant's people, for a single statement.
     pub(super) async fn checked_database(&self, tenant: &Tenant) -> Result<Database> {
         let database = self.database_for_request(tenant)?;
-        self.check_generation(&database, tenant).await?;
-        Ok(database)
+        match database.check_generation(&tenant.slug, &self.generation(tenant)).await {
+            Err(error) if error.reason() == Some(Outage::TenantClosed) => {
+                Box::pin(self.follow_move(tenant, error)).await
+            }
+            checked => Ok(checked.map(|()| database)?),
+        }
+    }
+
+    /// The caller may have read the tenant before its move. A request that cannot run again waits here for the move.
+    async fn follow_move(&self, tenant: &Tenant, mut error: store::StoreError) -> Result<Database> {
+        let mut revision = tenant.revision;
+        loop {
+            let is_newer = self.tenant(&tenant.slug)?.tenant.revision > revision;
+            if !is_newer && !RequestScope::wait_half_way().await {
+                return Err(error.into());
+            }
+            let newest = Arc::clone(&self.tenant(&tenant.slug)?.tenant);
+            let database = self.database_for_request(&newest)?;
+            match database.check_generation(&tenant.slug, &self.generation(&newest)).await {
+                Ok(()) if newest.created_at == tenant.created_at => return Ok(database),
+                Ok(()) => return Err(error.into()),
+                Err(next) => (error, revision) = (next, newest.revision),
+            }
+        }
     }
 
     /// The database for a request on the tenant's people.
@@ -146,6 +174,12 @@ impl UserStores {
     /// Checks that `database` has no people of a deleted tenant with the same slug.
     pub async fn check_generation(&self, database: &Database, tenant: &Tenant) -> Result<()> {
         Ok(database.check_generation(&tenant.slug, &self.generation(tenant)).await?)
+    }
+
+    /// Whether the tenant's rows in this database are those that a move has yet to use or to delete.
+    pub(super) fn is_copy_of_move(&self, database: &Database, tenant: &Tenant) -> bool {
+        self.view().moves().get(&tenant.slug).is_some_and(TenantMove::is_running)
+            && !self.is_home(database, tenant)
     }
 
     /// The generation of the tenant.
@@ -168,26 +202,6 @@ impl UserStores {
         let entry = self.tenant(slug)?;
         let dsn = self.own_dsn(&entry.tenant)?.ok_or_else(missing)?;
         migrate::test_connection(&dsn).await.map_err(|error| failed(&error))
-    }
-
-    /// The database that `wanted` gives the tenant, unless it has it already. An unusable address is refused with the
-    /// other fields.
-    pub fn new_dsn(&self, slug: &Slug, wanted: &TenantPatch<SecretString>) -> Option<Dsn> {
-        let store = wanted.settings.as_set()?.user_store.as_set()?;
-        let dsn = Dsn::parse(store.dsn.as_set()?.expose()).ok()?;
-        let now = self.view().tenant(slug).and_then(|entry| self.own_dsn(&entry.tenant).ok().flatten());
-        (now.as_ref() != Some(&dsn)).then_some(dsn)
-    }
-
-    /// Connects to a database that a tenant shall get, because with an unusable one nobody could log in.
-    ///
-    /// # Errors
-    /// `tenant_db_error` with the cause.
-    pub async fn check_new_dsn(&self, dsn: &Dsn) -> Result<()> {
-        migrate::test_connection(dsn).await.map(drop).map_err(|error| {
-            let told = "correct settings.userStore.dsn, or set it all the same with `?force=1`";
-            failed(&error).detail(format!("{error}; {told}"))
-        })
     }
 
     /// Runs the missing migrations of the tenant's own database and returns their number.
@@ -238,14 +252,17 @@ impl UserStores {
         self.plane.view().tenant(slug).cloned().ok_or_else(|| Code::TenantNotFound.into())
     }
 
-    fn own_dsn(&self, tenant: &Tenant) -> Result<Option<Dsn>> {
+    pub(crate) fn own_dsn(&self, tenant: &Tenant) -> Result<Option<Dsn>> {
         let own = tenant.settings.user_store.as_ref().and_then(|store| store.dsn.as_ref());
-        let Some(own) = own else { return Ok(None) };
+        own.map(|own| self.open_dsn(&tenant.slug, own)).transpose()
+    }
+
+    pub(crate) fn open_dsn(&self, slug: &Slug, own: &Sealed) -> Result<Dsn> {
         let unusable =
             || Error::new(Code::TenantDbError).detail("the DSN of the tenant's user database is unusable");
-        let text = self.sealing.open_dsn(&tenant.slug, own).map_err(|error| unusable().context(error))?;
+        let text = self.sealing.open_dsn(slug, own).map_err(|error| unusable().context(error))?;
         let text = std::str::from_utf8(text.expose()).map_err(|_| unusable().context("not UTF-8"))?;
-        Ok(Some(Dsn::parse(text).map_err(|error| unusable().context(error))?))
+        Dsn::parse(text).map_err(|error| unusable().context(error))
     }
 }
 
@@ -275,14 +292,14 @@ impl From<Arc<store::StoreError>> for Error {
     }
 }
 
-fn missing() -> Error {
+pub(crate) fn missing() -> Error {
     Error::new(Code::TenantDbMissing)
         .detail("the tenant uses the global database; set settings.userStore.dsn to give it one of its own")
 }
 
 /// Converts an error of a tenant's own database for an administrator. The text of a store error is public; its
 /// context is for the log.
-fn failed(error: &store::StoreError) -> Error {
+pub(crate) fn failed(error: &store::StoreError) -> Error {
     let told = Error::new(Code::TenantDbError).detail(error.to_string());
     match error.context() {
         Some(context) => told.context(format_args!("{context:?}")),

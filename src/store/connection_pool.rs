@@ -19,6 +19,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use uuid::Uuid;
 
 use super::connect::{Connected, connect};
 use super::dsn::Dsn;
@@ -120,6 +121,8 @@ pub(super) struct ConnectionRefusal {
 struct PooledConnection {
     connection: PgConnection,
     behind_pooler: bool,
+    /// The identity that its database has shown.
+    identity: Option<Uuid>,
     replaced: CancellationToken,
     made: Instant,
     came_back: Instant,
@@ -317,6 +320,7 @@ impl ConnectionPool {
                     let pooled = PooledConnection {
                         connection,
                         behind_pooler,
+                        identity: None,
                         replaced,
                         made,
                         came_back: made,
@@ -500,6 +504,10 @@ impl fmt::Debug for ConnectionPool {
 }
 
 impl Loan {
+    pub(super) fn identity(&mut self) -> Option<&mut Option<Uuid>> {
+        self.pooled.as_mut().map(|pooled| &mut pooled.identity)
+    }
+
     pub(super) fn is_behind_pooler(&self) -> bool {
         self.pooled.as_ref().is_some_and(|pooled| pooled.behind_pooler)
     }

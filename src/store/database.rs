@@ -14,6 +14,7 @@ use sqlx::{Connection as _, Executor as _};
 use tokio::time::timeout;
 use tokio_util::sync::DropGuard;
 use tokio_util::task::TaskTracker;
+use uuid::Uuid;
 
 use super::circuit_breaker::{BreakerDecision, CircuitBreaker};
 use super::connect::{POOLED_BEGIN, POOLED_COMMIT, POOLED_ROLLBACK, connect};
@@ -21,6 +22,7 @@ use super::connection_pool::{ConnectionPool, ConnectionPoolLimits, ConnectionRef
 use super::dsn::Dsn;
 use super::error::{Outage, StoreError};
 use super::failover::{DatabaseWatch, FailoverSettings, RequestScope};
+use super::identity::{ExpectedIdentity, other_database, read_identity};
 use super::pg::batched_query::QueryBatches;
 use super::statement_guard::{StatementGuard, pool_replaced};
 use super::tenant_generation::KnownGenerations;
@@ -49,6 +51,7 @@ struct DatabaseParts {
     /// The guard ends the watcher with the last handle.
     watch: Option<(Arc<DatabaseWatch>, DropGuard)>,
     generations: KnownGenerations,
+    identity: ExpectedIdentity,
     in_use: AtomicU32,
     /// When the pool was made, and how many milliseconds later the last connection came back after successful work.
     made: Instant,
@@ -78,7 +81,12 @@ pub(super) struct Lease {
 
 impl Database {
     /// A pool for `dsn` that connects when it is first needed. Must be called within a Tokio runtime.
-    pub(super) fn lazy(dsn: &Dsn, limits: ConnectionPoolLimits, failover: Option<&FailoverSettings>) -> Self {
+    pub(super) fn lazy(
+        dsn: &Dsn,
+        limits: ConnectionPoolLimits,
+        failover: Option<&FailoverSettings>,
+        identity: ExpectedIdentity,
+    ) -> Self {
         let watch = failover.map(DatabaseWatch::new).map(|watch| {
             let guard = watch.stop.clone().drop_guard();
             (Arc::new(watch), guard)
@@ -91,6 +99,7 @@ impl Database {
             breaker: CircuitBreaker::default(),
             watch,
             generations: KnownGenerations::default(),
+            identity,
             in_use: AtomicU32::new(0),
             made: Instant::now(),
             worked: AtomicU64::new(0),
@@ -131,7 +140,12 @@ impl Database {
         WeakDatabase(Arc::downgrade(&self.0))
     }
 
-    pub(super) fn dsn(&self) -> &Dsn {
+    /// The identity that the control plane has recorded for it.
+    pub fn expected_identity(&self) -> Option<Uuid> {
+        self.0.identity.get()
+    }
+
+    pub fn dsn(&self) -> &Dsn {
         &self.0.dsn
     }
 
@@ -224,6 +238,15 @@ impl Database {
                 let mut lease = Lease { loan: Some(loan), in_use: InUse(self.clone()) };
                 if lease.is_behind_pooler() {
                     Box::pin(lease.begin_pooled(operation)).await?;
+                }
+                if let Some(expected) = self.expected_identity()
+                    && lease
+                        .loan
+                        .as_mut()
+                        .and_then(Loan::identity)
+                        .is_some_and(|seen| *seen != Some(expected))
+                {
+                    return Box::pin(lease.check_identity(expected, operation)).await;
                 }
                 return Ok(lease);
             }
@@ -410,6 +433,24 @@ impl Lease {
             loan.alive = true;
         }
         Ok(())
+    }
+
+    async fn check_identity(mut self, expected: Uuid, operation: &'static str) -> Result<Self, StoreError> {
+        let patience = self.first_statement_limit();
+        let (connection, guard) = self.connection(operation)?;
+        let found = guard.run(patience, read_identity(connection)).await.map_err(StoreError::harmless)?;
+        if found != Some(expected) {
+            // The operator may accept or restore this database, and then it has other rows.
+            self.database().generations().forget_all();
+            if !self.is_behind_pooler() {
+                self.give_back();
+            }
+            return Err(other_database(operation, expected, found));
+        }
+        if let Some(seen) = self.loan.as_mut().and_then(Loan::identity) {
+            *seen = found;
+        }
+        Ok(self)
     }
 
     /// Limit for the first statement: the normal one if the connection is known to be alive, else at most the acquire

@@ -11,6 +11,7 @@ use hellojohn_config::value::pem_reader::PemKind;
 use sha2::{Digest as _, Sha256};
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use tokio::task::spawn_blocking;
+use uuid::Uuid;
 use zeroize::Zeroizing;
 
 pub use super::dsn_parts::InvalidDsn;
@@ -102,6 +103,26 @@ impl Dsn {
 
     pub(super) fn pinned_host(&self) -> Option<usize> {
         Some(self.0.pinned_host.load(Ordering::Relaxed)).filter(|place| *place != ANY_HOST)
+    }
+
+    /// The same server and role with another database, whose name needs no escaping.
+    pub(super) fn with_database(&self, name: &str) -> Result<Self, InvalidDsn> {
+        let separator = if self.expose().contains('?') { '&' } else { '?' };
+        Self::parse(&Zeroizing::new(format!("{}{separator}dbname={name}", self.expose())))
+    }
+
+    /// A digest of where it leads. It stays when the credentials change.
+    pub fn address(&self) -> Uuid {
+        let parts = self.parts();
+        let mut hash = Sha256::new();
+        for (host, port) in &parts.hosts {
+            hash.update(format!("{host}:{port},"));
+        }
+        hash.update(&parts.database);
+        for (_, schemas) in parts.settings.iter().filter(|(name, _)| name == "search_path") {
+            hash.update(format!("/{schemas}"));
+        }
+        Uuid::from_slice(&hash.finalize()[..16]).unwrap_or_default()
     }
 
     pub(super) fn parts(&self) -> &DsnParts {

@@ -93,6 +93,17 @@ pub enum Outage {
     /// Its rows belong to another tenant with the same slug than this node knows.
     #[error("it holds the people of another tenant of this name")]
     OtherGeneration,
+    /// It lacks the identity that the control plane has recorded.
+    #[error(
+        "it is empty or another one than before; check the DSN, restore it, or take it with `hellojohn databases accept`"
+    )]
+    OtherDatabase,
+    /// `hellojohn restore` runs, or was interrupted.
+    #[error("its restore is not finished; run `hellojohn restore` again, or create an empty database")]
+    UnfinishedRestore,
+    /// The tenant's rows are being moved or restored, or this node has not heard of their move yet.
+    #[error("the tenant is being moved or restored")]
+    TenantClosed,
 }
 
 impl Outage {
@@ -252,6 +263,8 @@ impl StoreError {
             "23505" | "40001" | "40P01" => return Self::Conflict(context),
             // query_canceled by statement_timeout, transaction and idle time-outs
             "57014" | "25P03" | "25P04" => Outage::TimedOut,
+            // raised by the function track_move
+            "HJ001" => Outage::TenantClosed,
             "55P03" => Outage::Locked,
             // object_not_in_prerequisite_state: none of our queries causes it, a closed database does
             "55000" => Outage::Closed,

@@ -4,16 +4,18 @@
 //! Nothing here waits for a database.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use hellojohn_control::Slug;
+use hellojohn_control::databases::DatabaseIdentities;
 
 use super::connection_pool::ConnectionPoolLimits;
 use super::database::Database;
 use super::dsn::{Dsn, Fingerprint};
 use super::error::{Outage, StoreError};
 use super::failover::{DatabaseWatch, FailoverSettings};
+use super::identity::IdentitySource;
 
 /// Sizes and time limits of the pools (`POSTGRES_*`).
 #[derive(Debug, Clone)]
@@ -59,6 +61,7 @@ impl Default for PoolSettings {
 #[derive(Debug)]
 pub struct Pools {
     settings: PoolSettings,
+    identities: IdentitySource,
     global: Option<Database>,
     tenants: Mutex<HashMap<Slug, TenantPool>>,
 }
@@ -83,9 +86,16 @@ impl Pools {
             idle_timeout: settings.idle_timeout,
             acquire: settings.acquire_timeout,
         };
-        let global = global.map(|dsn| Database::lazy(dsn, limits, settings.failover.as_ref()));
+        let identities = IdentitySource::default();
+        let global = global
+            .map(|dsn| Database::lazy(dsn, limits, settings.failover.as_ref(), identities.of(None, dsn)));
         let global = global.inspect(|database| database.keep_watching(None));
-        Self { settings, global, tenants: Mutex::new(HashMap::new()) }
+        Self { settings, identities, global, tenants: Mutex::new(HashMap::new()) }
+    }
+
+    /// From now on a database is refused unless it has the identity that `known` gives for it. Only the first call counts.
+    pub fn expect_identities(&self, known: impl Fn() -> Arc<DatabaseIdentities> + Send + Sync + 'static) {
+        self.identities.set(known);
     }
 
     /// The global database, if one is configured.
@@ -126,7 +136,9 @@ impl Pools {
         let mut retired: Vec<TenantPool> = tenants.remove(slug).into_iter().collect();
         self.make_room(&mut tenants, &mut retired, now);
         let made = if tenants.len() < self.settings.max_tenant_databases {
-            let database = Database::lazy(dsn, self.tenant_limits(), self.settings.failover.as_ref());
+            let identity = self.identities.of(Some(slug), dsn);
+            let database =
+                Database::lazy(dsn, self.tenant_limits(), self.settings.failover.as_ref(), identity);
             let entry =
                 TenantPool { fingerprint, database: database.clone(), last_used: now, last_asked: asked };
             tenants.insert(slug.clone(), entry);
@@ -138,6 +150,11 @@ impl Pools {
         // Sockets are closed after the lock is released.
         drop(retired);
         made
+    }
+
+    /// A pool for a database that no tenant uses yet. It has no watcher, and ends with its last handle.
+    pub fn unused(&self, dsn: &Dsn) -> Database {
+        Database::lazy(dsn, self.tenant_limits(), None, IdentitySource::default().of(None, dsn))
     }
 
     /// Drops a tenant's pool: the tenant was deleted or has no database of its own any more.

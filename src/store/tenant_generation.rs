@@ -11,6 +11,7 @@
 
 use std::fmt;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
@@ -114,6 +115,10 @@ impl KnownGenerations {
         self.known.rcu(|known| known.without(tenant));
     }
 
+    pub(super) fn forget_all(&self) {
+        self.known.store(Arc::default());
+    }
+
     fn lane(&self, tenant: &Slug) -> Option<&Semaphore> {
         let mut hasher = DefaultHasher::new();
         tenant.hash(&mut hasher);
@@ -160,7 +165,10 @@ impl Database {
         }
         // Its commits are no effect of the request, which may still run again.
         let look_up = RequestScope::enter(None, self.look_up_generation(tenant, generation));
-        Box::pin(look_up).await.inspect_err(|error| self.interrupt_request(error))
+        Box::pin(look_up).await.inspect_err(|error| {
+            self.interrupt_request(error);
+            RequestScope::note_tenant(tenant);
+        })
     }
 
     /// Deletes some rows of a deleted tenant and returns their number. It is 0 when none are left, or when a new tenant
@@ -193,6 +201,7 @@ impl Database {
         if known.knows(tenant, generation) {
             return Ok(());
         }
+        self.check_open(tenant, generation.revision).await?;
         self.update_generation(tenant, generation).await?;
         known.remember(tenant, generation);
         Ok(())
@@ -244,7 +253,7 @@ impl Database {
                         Outage::OtherGeneration,
                         NAME,
                         "it has people of a tenant of this name of whose deletion it was not told; nothing is removed and nobody let in \
-                         until the row in tenant_lives is dealt with: docs/operations.md, \"Tenants that are deleted\"",
+                         until you run `hellojohn databases earlier-users`: docs/operations.md, \"Tenants that are deleted\"",
                     ));
                 }
             }

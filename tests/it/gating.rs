@@ -44,7 +44,7 @@ async fn every_mutator_of_the_control_plane_is_gated_and_nothing_else_is() {
     for spec in surface().routes() {
         let path = concrete(spec);
         assert!(!path.contains('{'), "{spec}: a parameter that this test cannot fill in");
-        let documents = ["tenants", "keys", "cluster", "changes"];
+        let documents = ["tenants", "keys", "cluster", "changes", "databases"];
         let is_document = documents.iter().any(|area| {
             let prefix = format!("/v1/admin/{area}");
             spec.path == prefix || spec.path.starts_with(&format!("{prefix}/"))

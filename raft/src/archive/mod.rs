@@ -15,9 +15,8 @@ pub use summary::{ArchiveSummary, MemberSummary};
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
-use hellojohn_control::{Image, ImageError, Issuer, Sealed, Slug, Timestamp};
+use hellojohn_control::{Image, ImageError, Issuer, Timestamp};
 use sha2::{Digest as _, Sha256};
 
 use crate::durable;
@@ -153,13 +152,9 @@ impl Archive {
         &self.image
     }
 
-    /// Replaces the DSN of a tenant that has its own database, for a restore at another place.
-    pub fn move_user_store(&mut self, slug: &Slug, dsn: Sealed) {
-        if let Some(entry) = self.image.tenants.iter_mut().find(|entry| entry.tenant.slug == *slug)
-            && let Some(store) = &mut Arc::make_mut(&mut entry.tenant).settings.user_store
-        {
-            store.dsn = Some(dsn);
-        }
+    /// The state, for the changes that a restore makes.
+    pub fn image_mut(&mut self) -> &mut Image {
+        &mut self.image
     }
 
     /// The index of the last entry that is inside; 0 for the state before any.

@@ -101,7 +101,7 @@ lose_and_restore() {
   step "the scheduled backup" take_scheduled_backup
   step "all volumes destroyed" destroy_everything
   step "an empty database" start_database
-  step "restore" install_chart --set restore.enabled=true
+  step "restore" install_chart --set restore.enabled=true --set 'restore.extraArgs={--keep-sessions}'
   check_restored
 }
 

@@ -12,7 +12,7 @@ mod roles;
 mod scopes;
 mod source;
 mod stats;
-mod tenants;
+pub mod tenants;
 mod webhooks;
 
 pub use apis::ApisCommand;

@@ -16,9 +16,11 @@ use crate::cli::terminal::{cell, pairs, table};
 
 mod logo;
 mod migrate;
+mod move_tenant;
 
 use logo::SetLogo;
 use migrate::MigrateTenants;
+use move_tenant::MoveTenant;
 
 #[derive(Debug, Subcommand)]
 pub enum TenantsCommand {
@@ -65,6 +67,7 @@ pub enum TenantsCommand {
   hellojohn admin tenants migrate
   hellojohn admin tenants migrate acme globex")]
     Migrate(MigrateTenants),
+    Move(MoveTenant),
     /// Delete a tenant with its clients, scopes and keys
     ///
     /// Its users stay in the database until you run `hellojohn users erase`.
@@ -114,7 +117,7 @@ pub struct PutTenant {
     /// File with a JSON object to merge into the tenant, or - for standard input
     #[arg(long, value_name = "JSON")]
     file: Option<PathBuf>,
-    /// Save a new settings.userStore.dsn even if its database is unreachable
+    /// Save a new settings.userStore.dsn even if its database is unreachable or lacks the tenant's users
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -164,7 +167,7 @@ pub struct DeleteTenant {
 }
 
 impl TenantsCommand {
-    pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         match self {
             TenantsCommand::List(ListTenants { connection }) => {
                 let items = connection.authorised(context).await?.list("/v1/admin/tenants").await?;
@@ -197,6 +200,7 @@ impl TenantsCommand {
                 return keys::rotate(&api, Some(slug), &wanted, context).await;
             }
             TenantsCommand::Migrate(migrate) => return migrate.run(context).await,
+            TenantsCommand::Move(tenant) => tenant.run(context).await?,
             TenantsCommand::Delete(DeleteTenant { slug, connection }) => {
                 let answer = connection.authorised(context).await?.delete(&path(slug)).await?;
                 super::report_removal(&format!("tenant {slug}"), &answer, context)?;

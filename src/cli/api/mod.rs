@@ -290,8 +290,13 @@ fn call(method: Method, path: &str) -> ApiCall<'_> {
 /// Whether the call writes to the control plane: repeated with the same `Idempotency-Key`, it is applied once.
 fn takes_key(call: &ApiCall<'_>) -> bool {
     let path = call.path.split('?').next().unwrap_or_default();
-    let control =
-        ["/v1/admin/tenants/", "/v1/admin/keys/", "/v1/admin/cluster/members", "/v1/admin/changes/"];
+    let control = [
+        "/v1/admin/tenants/",
+        "/v1/admin/keys/",
+        "/v1/admin/cluster/members",
+        "/v1/admin/changes/",
+        "/v1/admin/databases/",
+    ];
     call.method != Method::GET
         && control.iter().any(|area| path.starts_with(area))
         && !path.ends_with("/revoke")

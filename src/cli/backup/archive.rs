@@ -1,58 +1,30 @@
-//! The parts of an archive: the manifest, the snapshot of the control plane, and one dump for each database.
+//! The parts of an archive: the manifest, the snapshot of the control plane, one dump for each database, and pictures.
 //!
 //! A part is any number of encrypted frames, and then an empty one. The manifest says how many parts follow, so a
-//! reader notices an archive that was cut anywhere.
+//! reader notices an archive that was cut anywhere. A dump ends with a frame of [`RowCounts`]. Older releases pass that
+//! frame to `pg_restore`, which ignores it.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
 use hellojohn_cluster::offline::Archive;
 use hellojohn_config::Config;
-use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::backup_stream::{BackupDecryptor, BackupEncryptor, BackupStreamError, MAX_FRAME};
 use hellojohn_crypto::secret::SecretBytes;
 use hellojohn_domain::rng::Rng;
-use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncWrite, AsyncWriteExt as _};
 
 use super::failed;
 use super::folder::{BackupFolder, BackupInput, BackupOutput};
+use super::manifest::{BackupManifest, DumpedDatabase};
+use super::programs::oldest_reader;
 use crate::boot::assemble::sealers;
 use crate::cli::cluster::key_check::{check_master_keys, other_master_key};
 use crate::cli::error::CommandError;
 
-/// What an archive contains. Later releases must read it, so a new field needs a default.
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct BackupManifest {
-    pub(super) made_at: Timestamp,
-    pub(super) release: String,
-    pub(super) key_ids: Vec<String>,
-    /// In the order of their parts.
-    pub(super) databases: Vec<DumpedDatabase>,
-    /// Tenants whose own database could not be reached.
-    pub(super) missing: Vec<Slug>,
-}
-
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct DumpedDatabase {
-    pub(super) is_global: bool,
-    /// The tenants whose `settings.userStore.dsn` leads to it.
-    pub(super) tenants: Vec<Slug>,
-    pub(super) schema: String,
-}
-
-impl DumpedDatabase {
-    pub(super) fn label(&self) -> String {
-        if self.is_global {
-            "the global database".to_owned()
-        } else {
-            format!("the database of {}", joined(&self.tenants))
-        }
-    }
-}
-
-pub(super) fn joined(tenants: &[Slug]) -> String {
-    tenants.iter().map(Slug::as_str).collect::<Vec<_>>().join(", ")
-}
+/// The number of rows in each table of a dump.
+pub(super) type RowCounts = BTreeMap<String, u64>;
 
 pub(super) struct BackupWriter<'a, 'b> {
     output: &'a mut BackupOutput<'b>,
@@ -141,6 +113,24 @@ impl<'a> BackupReader<'a> {
         Ok(part)
     }
 
+    /// Writes the current part to `out`, and returns its counts if it has any. The part is read to its end even if `out` fails.
+    pub(super) async fn copy_dump(
+        &mut self,
+        database: &DumpedDatabase,
+        mut out: impl AsyncWrite + Unpin,
+    ) -> Result<(Option<RowCounts>, std::io::Result<()>), CommandError> {
+        let (mut next, mut written, mut counts) = (self.read().await?, Ok(()), None);
+        while let Some(content) = next {
+            next = self.read().await?;
+            if next.is_none() && database.facts.is_some() {
+                counts = Some(serde_json::from_slice(content.expose()).map_err(failed)?);
+            } else if written.is_ok() {
+                written = out.write_all(content.expose()).await;
+            }
+        }
+        Ok((counts, written.and(out.flush().await)))
+    }
+
     /// Authenticates the rest of the current part.
     pub(super) async fn skip_part(&mut self) -> Result<(), CommandError> {
         while self.read().await?.is_some() {}
@@ -153,20 +143,27 @@ impl<'a> BackupReader<'a> {
     }
 }
 
-/// Authenticates every byte of an archive, and checks the master keys. Returns its manifest and its control plane.
+/// Authenticates every byte of an archive, and checks the master keys. Returns its manifest, its control plane, and
+/// the [`oldest_reader`] of each dump.
 pub(super) async fn verify_archive(
     folder: &BackupFolder,
     name: &str,
     config: &Config,
-) -> Result<(BackupManifest, Archive), CommandError> {
+) -> Result<(BackupManifest, Archive, Vec<u32>), CommandError> {
     let (mut reader, manifest) = BackupReader::open(folder, name, config).await?;
     let snapshot = Archive::decode(Path::new(name), reader.read_part().await?).map_err(failed)?;
     check_master_keys(&snapshot, config)?;
+    let mut readers = Vec::new();
     for _ in &manifest.databases {
+        let header = reader.read().await?.ok_or_else(|| reader.unusable("a dump is empty"))?;
+        readers.push(oldest_reader(header.expose()));
+        reader.skip_part().await?;
+    }
+    if manifest.has_pictures {
         reader.skip_part().await?;
     }
     if !reader.decryptor.is_drained() || !reader.input.read().await?.is_empty() {
         return Err(reader.unusable("bytes were added at its end"));
     }
-    Ok((manifest, snapshot))
+    Ok((manifest, snapshot, readers))
 }

@@ -9,12 +9,16 @@ use clap::Args;
 use hellojohn_cluster::Sealing;
 use hellojohn_cluster::offline::Archive;
 use hellojohn_config::Config;
+use hellojohn_control::documents::UserStore;
 use hellojohn_control::{Sealed, Slug};
+use hellojohn_store::Dsn;
+use hellojohn_store::maintenance::DumpSchema;
 use hellojohn_store::pg::backups::BackupRecord;
-use hellojohn_store::{Dsn, DumpSchema};
+use uuid::Uuid;
 
-use super::archive::BackupManifest;
 use super::failed;
+use super::manifest::BackupManifest;
+use super::retention::RetentionRun;
 use crate::boot::assemble::sealers;
 use crate::cli::context::CommandContext;
 use crate::cli::document;
@@ -22,7 +26,7 @@ use crate::cli::error::{CommandError, ExitKind};
 use crate::cli::migrate::global_pool;
 
 /// How long the end of the connections may take.
-const CLOSE: Duration = Duration::from_secs(5);
+pub(super) const CLOSE: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Args)]
 pub(super) struct TenantDsnFiles {
@@ -70,22 +74,27 @@ impl TenantDsns {
         self.saved.keys()
     }
 
+    /// The DSN in the tenant's settings.
+    pub(super) fn saved(&self, slug: &Slug) -> Result<Dsn, CommandError> {
+        let sealed = self.saved.get(slug).ok_or_else(|| failed(format!("{slug} has no database")))?;
+        let text = self.sealing.open_dsn(slug, sealed).map_err(failed)?;
+        Dsn::parse(&String::from_utf8_lossy(text.expose())).map_err(failed)
+    }
+
     pub(super) async fn connect(&self, slug: &Slug) -> Result<DumpSchema, CommandError> {
-        let dsn = match self.given.get(slug) {
-            Some(given) => given.clone(),
-            None => {
-                let sealed = self.saved.get(slug).ok_or_else(|| failed(format!("{slug} has no database")))?;
-                let text = self.sealing.open_dsn(slug, sealed).map_err(failed)?;
-                Dsn::parse(&String::from_utf8_lossy(text.expose())).map_err(failed)?
-            }
-        };
+        let dsn = self.given.get(slug).cloned().map_or_else(|| self.saved(slug), Ok)?;
         connect(dsn, &format!("the database of {slug}"), &format!("--tenant-dsn-file {slug}=FILE")).await
     }
 
     /// Makes the DSNs of the command line those of the tenants.
     pub(super) fn write_into(&self, snapshot: &mut Archive) -> Result<(), CommandError> {
         for (slug, dsn) in &self.given {
-            snapshot.move_user_store(slug, self.sealing.seal_dsn(slug, dsn.expose()).map_err(failed)?);
+            let dsn = Some(self.sealing.seal_dsn(slug, dsn.expose()).map_err(failed)?);
+            if let Some(entry) =
+                snapshot.image_mut().tenants.iter_mut().find(|entry| entry.tenant.slug == *slug)
+            {
+                Arc::make_mut(&mut entry.tenant).settings.user_store = Some(UserStore { dsn });
+            }
         }
         Ok(())
     }
@@ -99,8 +108,23 @@ pub(super) async fn connect_global(config: &Config) -> Result<Option<DumpSchema>
     connect(dsn, "the global database", "BACKUP_DSN").await.map(Some)
 }
 
+/// Refuses a database that lacks the identity which the control plane has recorded.
+pub(super) fn check_identity(
+    schema: &DumpSchema,
+    recorded: Option<Uuid>,
+    label: &str,
+) -> Result<(), CommandError> {
+    let Some(recorded) = recorded.filter(|id| Some(*id) != schema.identity) else { return Ok(()) };
+    let found = schema.identity.map_or_else(|| "none".to_owned(), |id| id.to_string());
+    Err(CommandError::new(ExitKind::Conflict, format!("{label} is empty or another one than before"))
+        .because(format!("the recorded identity is {recorded}, and this database has {found}"))
+        .remedy(
+            "check its DSN, restore it into an empty database, or take it with 'hellojohn databases accept'",
+        ))
+}
+
 /// `option` is what gives this database another DSN.
-async fn connect(dsn: Dsn, label: &str, option: &str) -> Result<DumpSchema, CommandError> {
+pub(super) async fn connect(dsn: Dsn, label: &str, option: &str) -> Result<DumpSchema, CommandError> {
     let schema = DumpSchema::find(dsn).await.map_err(|error| {
         CommandError::new(ExitKind::Unavailable, format!("{label} cannot be used: {}", error.with_detail()))
             .remedy(format!(
@@ -119,7 +143,7 @@ async fn connect(dsn: Dsn, label: &str, option: &str) -> Result<DumpSchema, Comm
 pub(super) async fn record_backup(
     manifest: &BackupManifest,
     place: &str,
-    deleted: &[String],
+    retention: &RetentionRun,
     config: &Config,
     context: &mut CommandContext<'_>,
 ) {
@@ -128,10 +152,10 @@ pub(super) async fn record_backup(
         made_at: manifest.made_at,
         place: place.to_owned(),
         key_ids: manifest.key_ids.clone(),
-        is_complete: manifest.missing.is_empty(),
+        is_complete: manifest.is_complete() && !retention.has_lost_users,
     };
     if let Some(global) = pools.global()
-        && let Err(error) = Box::pin(global.record_backup(&record, deleted)).await
+        && let Err(error) = Box::pin(global.record_backup(&record, &retention.deleted)).await
     {
         let why = error.with_detail();
         context.terminal.note(&format!("warning: the global database has no record of this backup: {why}"));

@@ -120,34 +120,29 @@ impl BackupFolder {
         })
     }
 
-    /// Applies `BACKUP_KEEP` after the good backup of `made_at`. Adds the places of what it deletes to `deleted`.
-    pub(super) async fn delete_old(
-        &self,
-        made_at: Timestamp,
-        config: &BackupConfig,
-        deleted: &mut Vec<String>,
-    ) -> Result<(), CommandError> {
-        let mut kept = 1;
-        for name in self.names(PREFIX).await?.iter().rev() {
-            let is_due = match split_name(name) {
-                // A name from the future must not push the new archive out.
-                Some((time, "")) if time < made_at => {
-                    kept += 1;
-                    config.keep > 0 && kept > config.keep
-                }
-                // A killed command has left it.
-                Some((time, rest)) => rest.ends_with(UNFINISHED) && time.plus(config.timeout) < made_at,
-                None => false,
-            };
-            if is_due {
-                self.delete(name).await?;
-                deleted.push(self.place_of(name));
-            }
-        }
-        Ok(())
+    /// The archives from before `made_at`, the newest first. A name from the future must not push a new archive out.
+    pub(super) async fn older_archives(&self, made_at: Timestamp) -> Result<Vec<String>, CommandError> {
+        let is_older = |name: &String| matches!(split_name(name), Some((time, "")) if time < made_at);
+        Ok(self.names(PREFIX).await?.into_iter().rev().filter(is_older).collect())
     }
 
-    async fn delete(&self, name: &str) -> Result<(), CommandError> {
+    /// The files that killed commands have left.
+    pub(super) async fn abandoned_files(
+        &self,
+        now: Timestamp,
+        config: &BackupConfig,
+    ) -> Result<Vec<String>, CommandError> {
+        let is_left =
+            |(time, rest): (Timestamp, &str)| rest.ends_with(UNFINISHED) && time.plus(config.timeout) < now;
+        Ok(self
+            .names(PREFIX)
+            .await?
+            .into_iter()
+            .filter(|name| split_name(name).is_some_and(is_left))
+            .collect())
+    }
+
+    pub(super) async fn delete(&self, name: &str) -> Result<(), CommandError> {
         match self {
             Self::Directory(directory) => {
                 let path = directory.join(name);

@@ -1,20 +1,33 @@
 //! `hellojohn backup`, `backup verify` and `restore`: the control plane and all databases in one encrypted archive.
 
 mod archive;
+mod content;
 mod create;
 mod databases;
+mod extract;
 mod folder;
+mod manifest;
+mod pictures;
 mod programs;
 mod restore;
+mod restore_databases;
+mod restore_tenant;
+mod retention;
+mod scratch;
 mod verify;
 
 use std::fmt::Display;
+use std::sync::Arc;
 
 pub use create::CreateBackup;
 use hellojohn_config::Config;
 use hellojohn_config::value::duration;
+use hellojohn_service::console::ConsoleTickets;
 pub use restore::RestoreBackup;
 
+use super::api::ApiClient;
+use super::connection::NodeAddress;
+use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use crate::boot::assemble::sealers;
 
@@ -35,6 +48,20 @@ fn held_key_ids(config: &Config) -> Result<Vec<String>, CommandError> {
     let (signing, secretbox) = sealers(config).map_err(failed)?;
     let all = [Some(&*signing), signing.secondary(), Some(&*secretbox), secretbox.secondary()];
     Ok(all.into_iter().flatten().map(|sealer| sealer.key_id().to_owned()).collect())
+}
+
+/// A client with a short-lived token of this host. The audit log names it `_system/{actor}`.
+fn host_client(
+    actor: &str,
+    address: &NodeAddress,
+    config: &Config,
+    context: &CommandContext<'_>,
+) -> Result<ApiClient, CommandError> {
+    let token = ConsoleTickets::new(&config.keys.secretbox_keys(), Arc::clone(&context.rng))
+        .map_err(failed)?
+        .host_token(actor, context.clock.now())
+        .map_err(|error| CommandError::failed(error.public_text()))?;
+    Ok(address.open(context)?.with_bearer(&token)?)
 }
 
 fn failed(error: impl Display) -> CommandError {

@@ -10,8 +10,10 @@ use hellojohn_config::backup::BackupLocation;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::archive::{BackupManifest, DumpedDatabase, joined, verify_archive};
+use super::archive::{BackupReader, verify_archive};
 use super::folder::{BackupFolder, cannot, is_stream};
+use super::manifest::{BackupManifest, joined};
+use super::scratch::ScratchServer;
 use super::{failed, held_key_ids, in_time};
 use crate::cli::cluster::disk::scratch;
 use crate::cli::context::CommandContext;
@@ -22,13 +24,21 @@ use crate::cli::terminal::pairs;
 ///
 /// The command decrypts every byte and changes nothing. It needs no node and no database. The exit code is 1 for a
 /// damaged or incomplete archive, and 2 for other master keys.
+///
+/// With --restore, it also restores each dump into a scratch database, compares the rows of each table with the
+/// counts in the archive, and drops that database. It contacts no server that the archive names.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn backup verify                 # the newest archive in BACKUP_LOCATION
-  hellojohn backup verify today.backup")]
+  hellojohn backup verify today.backup --restore")]
 pub(super) struct VerifyBackup {
     #[command(flatten)]
     source: BackupSource,
+    /// Prove that each dump can be restored
+    #[arg(long)]
+    restore: bool,
+    #[command(flatten)]
+    scratch: ScratchServer,
 }
 
 #[derive(Debug, Args)]
@@ -45,6 +55,8 @@ pub(super) struct VerifiedBackup {
     pub(super) name: String,
     pub(super) manifest: BackupManifest,
     pub(super) snapshot: Archive,
+    /// For each dump, the oldest major version of `pg_restore` that reads it.
+    pub(super) readers: Vec<u32>,
     /// Holds the copy of standard input, because a restore reads the archive twice.
     _copy: Option<TempDir>,
 }
@@ -56,10 +68,33 @@ impl VerifyBackup {
         context: &mut CommandContext<'_>,
     ) -> Result<ExitKind, CommandError> {
         let backup = in_time(config, Box::pin(self.source.verify(config, context))).await?;
-        let (json, lines) =
+        let (mut json, mut lines) =
             describe(&backup.folder.place_of(&backup.name), &backup.manifest, &backup.snapshot)?;
+        if self.restore {
+            let tried = in_time(config, Box::pin(self.scratch.try_all(&backup, config, context))).await?;
+            json["restored"] = json!(tried);
+            lines.extend(tried.into_iter().map(|result| ("restored", result)));
+        }
         context.terminal.show(&json, || pairs(&lines))?;
-        Ok(if backup.manifest.missing.is_empty() { ExitKind::Ok } else { ExitKind::Failed })
+        Ok(if backup.manifest.is_complete() { ExitKind::Ok } else { ExitKind::Failed })
+    }
+}
+
+impl VerifiedBackup {
+    /// A reader at the dump of this number. The pictures follow the last dump.
+    pub(super) async fn reader_at(
+        &self,
+        dump: usize,
+        config: &Config,
+    ) -> Result<BackupReader<'_>, CommandError> {
+        let (mut reader, manifest) = BackupReader::open(&self.folder, &self.name, config).await?;
+        if manifest != self.manifest {
+            return Err(reader.unusable("it was replaced after its verification"));
+        }
+        for _ in 0..=dump {
+            reader.skip_part().await?;
+        }
+        Ok(reader)
     }
 }
 
@@ -84,7 +119,7 @@ impl BackupSource {
             };
             (folder, name, None)
         };
-        let (manifest, snapshot) = verify_archive(&folder, &name, config).await?;
+        let (manifest, snapshot, readers) = verify_archive(&folder, &name, config).await?;
         let held = held_key_ids(config)?;
         for id in manifest.key_ids.iter().filter(|id| !held.contains(id)) {
             context.terminal.note(&format!(
@@ -92,11 +127,11 @@ impl BackupSource {
                  set that key as a secondary one"
             ));
         }
-        Ok(VerifiedBackup { folder, name, manifest, snapshot, _copy: copy })
+        Ok(VerifiedBackup { folder, name, manifest, snapshot, readers, _copy: copy })
     }
 }
 
-type NamedValues = Vec<(&'static str, String)>;
+pub(super) type NamedValues = Vec<(&'static str, String)>;
 
 /// An archive as JSON, and as names with values.
 pub(super) fn describe(
@@ -105,16 +140,18 @@ pub(super) fn describe(
     snapshot: &Archive,
 ) -> Result<(Value, NamedValues), CommandError> {
     let state = snapshot.summary().map_err(failed)?;
-    let databases: Vec<String> = manifest.databases.iter().map(DumpedDatabase::label).collect();
-    let lines = vec![
+    let mut lines = vec![
         ("archive", place.to_owned()),
         ("made", format!("{} by hellojohn {}", manifest.made_at, manifest.release)),
         (
             "control plane",
             format!("{} tenants, {} clients, {} keys", state.tenants, state.clients, state.keys),
         ),
-        ("databases", if databases.is_empty() { "none".to_owned() } else { databases.join("; ") }),
-        ("lacks the users of", joined(&manifest.missing)),
     ];
+    lines.extend(manifest.databases.iter().map(|database| ("database", database.description())));
+    lines.extend(manifest.databases.is_empty().then(|| ("databases", "none".to_owned())));
+    lines.extend(manifest.has_pictures.then(|| ("pictures", "those of the bucket".to_owned())));
+    lines.push(("lacks the users of", joined(&manifest.missing)));
+    lines.extend(manifest.lacks.iter().map(|part| ("lacks", part.to_string())));
     Ok((json!({"place": place, "backup": manifest, "state": state}), lines))
 }

@@ -17,7 +17,7 @@ const CLOSE: Duration = Duration::from_secs(5);
 const SHOWN: usize = 50;
 
 /// What the database says.
-pub(super) enum LostWrites {
+pub(in crate::cli) enum LostWrites {
     /// These are lost, the oldest first.
     Known(Vec<AuditRecord>),
     /// The lost writes are not known, for this reason.
@@ -25,9 +25,17 @@ pub(super) enum LostWrites {
 }
 
 impl LostWrites {
+    /// The place of the newest one in the chain.
+    pub(in crate::cli) fn end(&self) -> Option<ChainHead> {
+        match self {
+            Self::Known(records) => records.last().map(AuditRecord::head),
+            Self::Unknown(_) => None,
+        }
+    }
+
     /// The writes after `head`, the last one that the state has, from the database at `STORAGE_DSN`. Returns no error,
     /// because the recovery itself has already succeeded.
-    pub(super) async fn after(head: ChainHead, context: &CommandContext<'_>) -> Self {
+    pub(in crate::cli) async fn after(head: ChainHead, context: &CommandContext<'_>) -> Self {
         let variables = match context.variables() {
             Ok(variables) => variables,
             Err(failure) => return Self::Unknown(failure.what),

@@ -1,12 +1,14 @@
 //! `hellojohn migrate`: brings the schemas of the global database and of the tenants' own up to this version.
 
-mod tenant_databases;
+pub(super) mod tenant_databases;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
 use hellojohn_config::Config;
 use hellojohn_control::Slug;
+use hellojohn_control::databases::DatabaseIdentities;
 use hellojohn_store::migrate::Migrations;
 use hellojohn_store::{Database, Dsn, MigrationError, Outage, PoolSettings, Pools, StoreError};
 use serde_json::{Value, json};
@@ -15,6 +17,7 @@ use self::tenant_databases::{TenantDatabase, tenant_databases};
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::Terminal;
+use crate::jobs::IdentityFile;
 
 /// How long the end of the connections may take.
 const CLOSE: Duration = Duration::from_secs(5);
@@ -86,7 +89,7 @@ impl Migrate {
             let label = format!("tenant {slug}: ");
             let migrated = match dsn {
                 Ok(dsn) => {
-                    let pools = Pools::new(PoolSettings::default(), Some(&dsn));
+                    let pools = guarded_pool(&config, Some(&slug), &dsn);
                     self.migrate(pools, OF_TENANT, &label, &mut context.terminal).await
                 }
                 Err(error) => Err(error),
@@ -143,6 +146,12 @@ pub async fn run(pools: &Pools) -> Result<usize, CommandError> {
 /// The error with its remedy, for the database that `setting` names.
 fn explain(error: MigrationError, setting: &str) -> CommandError {
     match error {
+        MigrationError::Failed(error)
+            if matches!(error.reason(), Some(Outage::OtherDatabase | Outage::UnfinishedRestore)) =>
+        {
+            CommandError::new(ExitKind::Conflict, format!("the database of {setting} was not migrated"))
+                .because(error.with_detail())
+        }
         MigrationError::Failed(error) => {
             let remedy = match error {
                 // insufficient_privilege
@@ -176,10 +185,23 @@ fn explain(error: MigrationError, setting: &str) -> CommandError {
 
 /// A pool on the global database.
 pub fn global_pool(config: &Config) -> Result<Pools, CommandError> {
+    Ok(guarded_pool(config, None, &global_dsn(config)?))
+}
+
+pub(super) fn global_dsn(config: &Config) -> Result<Dsn, CommandError> {
     let Some(dsn) = &config.storage.dsn else { return Err(no_database()) };
-    let dsn = Dsn::parse(dsn.expose())
-        .map_err(|error| CommandError::usage("STORAGE_DSN cannot be used").because(error.to_string()))?;
-    Ok(Pools::new(PoolSettings::default(), Some(&dsn)))
+    Dsn::parse(dsn.expose())
+        .map_err(|error| CommandError::usage("STORAGE_DSN cannot be used").because(error.to_string()))
+}
+
+/// Pools whose global database is the one of `dsn`. It must have the identity that this host's node has recorded for the
+/// tenant's own database, or else for the global one.
+pub(super) fn guarded_pool(config: &Config, tenant: Option<&Slug>, dsn: &Dsn) -> Pools {
+    let global = IdentityFile::of(config).read().expected(tenant, dsn.address());
+    let known = Arc::new(DatabaseIdentities { global, ..DatabaseIdentities::default() });
+    let pools = Pools::new(PoolSettings::default(), Some(dsn));
+    pools.expect_identities(move || Arc::clone(&known));
+    pools
 }
 
 /// Pools whose global database is the one with the tenant's users, as the files of this host say.
@@ -189,7 +211,7 @@ pub(super) fn pool_of_tenant(
     context: &mut CommandContext<'_>,
 ) -> Result<Pools, CommandError> {
     match tenant_databases(config, context)?.into_iter().find(|own| own.slug == *tenant) {
-        Some(own) => Ok(Pools::new(PoolSettings::default(), Some(&own.dsn?))),
+        Some(own) => Ok(guarded_pool(config, Some(tenant), &own.dsn?)),
         None => global_pool(config),
     }
 }

@@ -15,14 +15,14 @@ use crate::cli::document;
 use crate::cli::error::CommandError;
 
 /// A tenant that has a database of its own.
-pub(super) struct TenantDatabase {
-    pub(super) slug: Slug,
+pub(in crate::cli) struct TenantDatabase {
+    pub(in crate::cli) slug: Slug,
     /// Or why it cannot be read.
-    pub(super) dsn: Result<Dsn, CommandError>,
+    pub(in crate::cli) dsn: Result<Dsn, CommandError>,
 }
 
 /// In the order of their slugs. A host without a node's files has none.
-pub(super) fn tenant_databases(
+pub(in crate::cli) fn tenant_databases(
     config: &Config,
     context: &mut CommandContext<'_>,
 ) -> Result<Vec<TenantDatabase>, CommandError> {

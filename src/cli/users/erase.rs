@@ -6,13 +6,13 @@ use clap::Args;
 use hellojohn_connectors::outbound::S3Bucket;
 use hellojohn_control::Slug;
 use hellojohn_service::pictures::delete_unused_objects;
-use hellojohn_store::{Database, StoreError};
+use hellojohn_store::{Database, PoolSettings, Pools, StoreError};
 use serde_json::json;
 
 use crate::cli::connection::ApiConnection;
 use crate::cli::context::CommandContext;
 use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::migrate::{global, global_pool};
+use crate::cli::migrate::{global, global_dsn};
 use crate::cli::terminal::Terminal;
 
 /// Rows between two lines of progress.
@@ -21,7 +21,7 @@ const PROGRESS_ROWS: u64 = 20_000;
 /// Erase the users of a deleted tenant
 ///
 /// Deletes the tenant's users and all their data from the database at STORAGE_DSN. This cannot be undone. The command
-/// first asks the cluster, and refuses a tenant that exists. If it is interrupted, run it again. Audit events stay.
+/// first asks the cluster, and refuses a tenant that exists. If it is interrupted, run it again.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn --env-file .local/node1.env users erase --deleted-tenant acme")]
@@ -32,6 +32,9 @@ pub struct EraseUsers {
     /// Erase although the database has no record of the deletion, for example because it was down
     #[arg(long)]
     force: bool,
+    /// Also erase the tenant's audit events and the records of its changes
+    #[arg(long)]
+    with_audit: bool,
     #[command(flatten)]
     connection: ApiConnection,
 }
@@ -39,7 +42,9 @@ pub struct EraseUsers {
 impl EraseUsers {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let config = Box::new(context.config()?.config);
-        let (slug, pools) = (&self.deleted_tenant, global_pool(&config)?);
+        // STORAGE_DSN may name the database that the tenant had for itself, so it needs no identity.
+        let (slug, pools) =
+            (&self.deleted_tenant, Pools::new(PoolSettings::default(), Some(&global_dsn(&config)?)));
         let bucket = S3Bucket::for_pictures(&config.pictures)
             .map_err(|error| CommandError::failed(error.to_string()))?;
         // A restore of the control plane brings a tenant back, and the database still has it as deleted.
@@ -89,6 +94,13 @@ impl EraseUsers {
             }
             rows += portion;
             if rows % PROGRESS_ROWS < portion {
+                terminal.note(&format!("{rows} rows so far"));
+            }
+        }
+        if self.with_audit {
+            let mut connection = database.maintenance().await.map_err(failed)?;
+            while let portion @ 1.. = connection.erase_audit_events(slug).await.map_err(failed)? {
+                rows += portion;
                 terminal.note(&format!("{rows} rows so far"));
             }
         }

@@ -168,7 +168,7 @@ impl RouteSpec {
                 Plane::User
             }
             Some("cluster") if rest == ["snapshot"] => Plane::User,
-            Some("tenants" | "keys" | "cluster" | "changes") => Plane::Control,
+            Some("tenants" | "keys" | "cluster" | "changes" | "databases") => Plane::Control,
             _ => Plane::User,
         };
         match (self.plane == expected, expected) {

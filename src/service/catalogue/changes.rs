@@ -1,6 +1,8 @@
 //! Finds writes to the control plane: those that wait in the replicated state, and those that were copied to the database.
 
-use hellojohn_control::audit::AuditRecord;
+use std::ops::Range;
+
+use hellojohn_control::audit::{AuditRecord, RESTORE_ACTION, undone_by};
 use hellojohn_domain::change_id::ChangeId;
 use hellojohn_store::pg::control_audit::ChangeQuery;
 
@@ -11,7 +13,23 @@ use crate::{AdminRights, Code, Result};
 /// Most writes with one number that are looked at. Each recovery can add one.
 const SAME_NUMBER: usize = 16;
 
+/// Most restores whose undone changes are marked.
+const RESTORES: usize = 1000;
+
 impl CatalogueService {
+    /// The numbers of the changes from `first` on that a restore of the control plane has undone.
+    ///
+    /// # Errors
+    /// `storage_unavailable`.
+    pub async fn undone_changes(&self, first: u64, stores: &UserStores) -> Result<Vec<Range<u64>>> {
+        // A restore leaves no undone change among those that wait.
+        if self.plane.view().audit().first().is_some_and(|waiting| waiting <= first) {
+            return Ok(Vec::new());
+        }
+        let query = ChangeQuery { action: Some(RESTORE_ACTION.to_owned()), first, ..ChangeQuery::default() };
+        Ok(undone_by(&self.changes(&AdminRights::Installation, query, RESTORES, stores).await?))
+    }
+
     /// At most `limit` changes that the caller may see, the newest first.
     ///
     /// # Errors

@@ -116,6 +116,10 @@ impl CatalogueService {
                  SECONDARY_SECRETBOX_MASTER_KEY, as in docs/master-keys.md",
             ));
         }
+        if let Some((slug, _)) = self.plane.view().moves().iter().find(|(_, known)| known.is_running()) {
+            let detail = format!("{slug} is moving to another database; wait for the move, or cancel it");
+            return Err(Error::new(Code::MasterKeysNotReady).detail(detail));
+        }
         let key_ids = self.sealing.primary_ids();
         let mut position = match &request.cursor {
             None => ResealPosition::GlobalKeys,

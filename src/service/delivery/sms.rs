@@ -134,7 +134,9 @@ impl MessageSender for SmsSender {
         for slug in database.tenants_with_due_sms(stores.now()).await? {
             let Some(entry) = Slug::parse(&slug).ok().and_then(|slug| view.tenant(&slug)) else { continue };
             // A new tenant with the slug of a deleted one must not pay for its messages.
-            if stores.check_generation(database, &entry.tenant).await.is_ok() {
+            if !stores.is_copy_of_move(database, &entry.tenant)
+                && stores.check_generation(database, &entry.tenant).await.is_ok()
+            {
                 lanes.push(Lane {
                     name: slug.clone(),
                     recipients: slug,

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_control::databases::TenantMove;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, View};
 use hellojohn_domain::event::{EventType, TenantEvent};
@@ -134,6 +135,13 @@ impl EventFeed {
             let (positions, mut events): (Vec<_>, Vec<_>) =
                 source.pending_events(&tenant.slug, PORTION).await?.into_iter().unzip();
             if !self.0.stores.is_home(source, tenant) {
+                // Those of a move that has just brought the tenant here are for a later run.
+                let view = self.0.stores.view();
+                let is_outdated =
+                    view.tenant(&tenant.slug).is_none_or(|now| now.tenant.revision != tenant.revision);
+                if is_outdated || view.moves().get(&tenant.slug).is_some_and(TenantMove::is_running) {
+                    break;
+                }
                 // The tenant has moved. What happens to the rows that it has left behind says nothing about its users.
                 events.retain(|event| event.user_id.is_none());
             }

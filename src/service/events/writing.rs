@@ -1,6 +1,7 @@
 //! The events that follow from logins and from writes to the control plane. The store writes the others.
 
-use hellojohn_control::audit::AuditRecord;
+use hellojohn_control::audit::{AuditRecord, RESTORE_ACTION};
+use hellojohn_control::documents::Tenant;
 use hellojohn_domain::audit::{MAX_NAME, truncate_visible};
 use hellojohn_domain::change_id::ChangeId;
 use hellojohn_domain::event::{EventType, NewEvent};
@@ -52,13 +53,16 @@ impl UserStores {
         let tenant = record.tenant.as_ref().and_then(|slug| view.tenant(slug)).map(|entry| &*entry.tenant);
         let tenant = tenant.filter(|tenant| tenant.created_at <= record.at);
         let mut events = self.audit_copies(&view, tenant, || record.into());
-        events.extend(self.event_of_change(record));
+        events.extend(tenant.and_then(|tenant| Self::event_of_change(record, tenant)));
+        if record.action == RESTORE_ACTION && record.tenant.is_none() {
+            events.extend(
+                view.tenants().values().filter_map(|entry| Self::event_of_change(record, &entry.tenant)),
+            );
+        }
         events
     }
 
-    fn event_of_change(&self, record: &AuditRecord) -> Option<NewEvent> {
-        let view = self.view();
-        let tenant = &view.tenant(record.tenant.as_ref()?)?.tenant;
+    fn event_of_change(record: &AuditRecord, tenant: &Tenant) -> Option<NewEvent> {
         // An earlier record is that of a deleted tenant with the same slug.
         if !tenant.settings.has_events() || record.reason.is_some() || record.at < tenant.created_at {
             return None;

@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use crate::{Error, Result};
 
-pub(super) fn object_key(tenant: &str, id: Uuid) -> String {
+pub fn object_key(tenant: &str, id: Uuid) -> String {
     format!("{tenant}/{id}")
 }
 

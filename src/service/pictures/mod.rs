@@ -21,8 +21,8 @@ use hellojohn_store::pg::pictures::StoredPicture;
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
-pub use self::bucket::delete_unused_objects;
-use self::bucket::{bucket_failed, object_key};
+use self::bucket::bucket_failed;
+pub use self::bucket::{delete_unused_objects, object_key};
 pub(crate) use self::reencode::PictureShape;
 use crate::user_store::UserStores;
 use crate::{Code, Error, RateLimit, Result};

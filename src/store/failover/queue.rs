@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures::FutureExt as _;
 use futures::future::maybe_done;
+use hellojohn_control::Slug;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout_at;
 use tokio_util::sync::CancellationToken;
@@ -93,6 +94,7 @@ impl DatabaseWatch {
         arrived: Instant,
         failed: Instant,
         places: u32,
+        tenant: Option<&Slug>,
     ) -> Option<RepetitionTurn> {
         let FailoverSettings { wait, places: of_node, .. } = &self.queue.settings;
         if arrived.elapsed() >= *wait || self.outage().is_some_and(|(age, _)| age >= *wait) {
@@ -108,11 +110,15 @@ impl DatabaseWatch {
         };
         let (_waiting, deadline) = (WaitingRequest::count(), (arrived + *wait).into());
         let mut line = pin!(maybe_done(self.queue.line.acquire()));
-        // The first poll takes a place.
-        line.as_mut().now_or_never();
+        // The first poll takes a place. A closed tenant takes it later, so that it holds up no other.
+        if tenant.is_none() {
+            line.as_mut().now_or_never();
+        }
         let recovered =
-            self.stop.run_until_cancelled(timeout_at(deadline, self.recovers_after(failed))).await;
-        if recovered != Some(Ok(true)) {
+            self.stop.run_until_cancelled(timeout_at(deadline, self.recovers_after(failed, tenant))).await;
+        // The pool of a tenant's own database ends when the tenant has left it.
+        let has_moved = recovered.is_none() && tenant.is_some() && !self.queue.settings.stop.is_cancelled();
+        if recovered != Some(Ok(true)) && !has_moved {
             count("gave_up");
             return None;
         }
@@ -121,11 +127,12 @@ impl DatabaseWatch {
         Some(timeout_at(deadline, self.queue.next_turn(line)).await.unwrap_or_default())
     }
 
-    async fn recovers_after(&self, failed: Instant) -> bool {
+    async fn recovers_after(&self, failed: Instant, tenant: Option<&Slug>) -> bool {
         self.wake.notify_one();
         let mut changes = self.status.subscribe();
         let decided = changes.wait_for(|status| match status.outage {
             Some(_) => status.works_elsewhere,
+            None if tenant.is_some_and(|tenant| status.closed.contains(tenant)) => false,
             None => status.checked.is_some_and(|checked| checked >= failed),
         });
         decided.await.is_ok_and(|status| status.outage.is_none())
@@ -151,20 +158,21 @@ mod tests {
     async fn the_places_of_a_database_and_of_the_node_are_bounded() {
         let (settings, now) = (FailoverSettings::new(WAIT, CancellationToken::new()), Instant::now());
         let [first, second, third] = [(); 3].map(|()| in_outage(&settings));
-        let mut waiting = [Box::pin(first.wait(now, now, 1024)), Box::pin(second.wait(now, now, 1024))];
+        let mut waiting =
+            [Box::pin(first.wait(now, now, 1024, None)), Box::pin(second.wait(now, now, 1024, None))];
         assert!(poll!(&mut waiting[0]).is_pending());
-        assert!(poll!(Box::pin(first.wait(now, now, 1))).is_ready());
+        assert!(poll!(Box::pin(first.wait(now, now, 1, None))).is_ready());
         assert!(poll!(&mut waiting[1]).is_pending());
-        assert!(poll!(Box::pin(third.wait(now, now, 1))).is_ready());
+        assert!(poll!(Box::pin(third.wait(now, now, 1, None))).is_ready());
         drop(waiting);
-        assert!(poll!(Box::pin(third.wait(now, now, 1))).is_pending());
+        assert!(poll!(Box::pin(third.wait(now, now, 1, None))).is_pending());
     }
 
     #[tokio::test(start_paused = true)]
     async fn the_oldest_requests_run_first_and_few_at_a_time() {
         let (watch, now) =
             (in_outage(&FailoverSettings::new(WAIT, CancellationToken::new())), Instant::now());
-        let mut waiting = [(); FIRST_TURNS + 1].map(|()| Box::pin(watch.wait(now, now, 1)));
+        let mut waiting = [(); FIRST_TURNS + 1].map(|()| Box::pin(watch.wait(now, now, 1, None)));
         for request in &mut waiting {
             assert!(poll!(request).is_pending());
         }
@@ -186,7 +194,7 @@ mod tests {
         for (end, goes_on) in ends.into_iter().zip([true, false, false]) {
             let (watch, now) =
                 (in_outage(&FailoverSettings::new(WAIT, CancellationToken::new())), Instant::now());
-            let mut waiting = Box::pin(watch.wait(now, now, 1));
+            let mut waiting = Box::pin(watch.wait(now, now, 1, None));
             assert!(poll!(&mut waiting).is_pending());
             end(&watch);
             assert_eq!(poll!(waiting).map(|turn| turn.is_some()), goes_on.into());

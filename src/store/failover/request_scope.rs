@@ -7,6 +7,8 @@ use std::borrow::Borrow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use hellojohn_control::Slug;
+
 use super::queue::RepetitionTurn;
 use super::status::DatabaseWatch;
 use crate::error::StoreError;
@@ -32,6 +34,8 @@ struct RequestProgress {
     run_began: Instant,
     waits: u8,
     interruption: Option<(Arc<DatabaseWatch>, Instant)>,
+    /// The request also waits while the database is closed for this tenant.
+    tenant: Option<Slug>,
     has_effect: bool,
     open_commits: u32,
     /// Each with the number of waits before it.
@@ -46,6 +50,7 @@ impl RequestScope {
             run_began: arrived,
             waits: 0,
             interruption: None,
+            tenant: None,
             has_effect: false,
             open_commits: 0,
             steps: Vec::new(),
@@ -111,18 +116,18 @@ impl RequestScope {
     }
 
     /// For a request with an effect that got no connection. Returns whether it should ask again.
-    pub(crate) async fn wait_half_way() -> bool {
+    pub async fn wait_half_way() -> bool {
         let Some(scope) = Self::current().filter(Self::has_effect) else { return false };
         scope.wait(PLACES_HALF_WAY).await.is_some()
     }
 
     async fn wait(&self, places: u32) -> Option<RepetitionTurn> {
-        let (arrived, (watch, failed)) = {
+        let (arrived, tenant, (watch, failed)) = {
             let progress = self.lock();
             let may_wait = progress.waits < MOST_WAITS && progress.open_commits == 0;
-            (progress.arrived, progress.interruption.clone().filter(|_| may_wait)?)
+            (progress.arrived, progress.tenant.clone(), progress.interruption.clone().filter(|_| may_wait)?)
         };
-        let turn = watch.wait(arrived, failed, places).await?;
+        let turn = watch.wait(arrived, failed, places, tenant.as_ref()).await?;
         let mut progress = self.lock();
         (progress.interruption, progress.run_began) = (None, Instant::now());
         progress.waits = progress.waits.saturating_add(1);
@@ -135,6 +140,10 @@ impl RequestScope {
                 progress.interruption = Some((Arc::clone(watch), Instant::now()));
             }
         });
+    }
+
+    pub(crate) fn note_tenant(tenant: &Slug) {
+        Self::change(|progress| progress.tenant = Some(tenant.clone()));
     }
 
     /// Runs a commit, and notes it as an effect. The outcome stays unknown if the caller is cancelled.

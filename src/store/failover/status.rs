@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use hellojohn_control::Slug;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -38,6 +39,8 @@ pub(super) struct DatabaseStatus {
     pub(super) works_elsewhere: bool,
     /// The last use of the database. `None` while no watcher runs.
     pub(super) used: Option<Instant>,
+    /// The tenants whose requests wait for a move or a restore.
+    pub(super) closed: Vec<Slug>,
     pub(super) servers: Option<DatabaseServers>,
 }
 
@@ -104,7 +107,8 @@ impl DatabaseWatch {
     pub(super) fn explains(&self, reason: Outage, began: Instant) -> bool {
         let status = self.status.borrow();
         let is_suspect = status.suspected.is_some_and(|at| at + OPEN_FOR >= began);
-        status.used.is_some() && (reason.is_lost_primary() || reason.is_delay() && is_suspect)
+        status.used.is_some()
+            && (reason.is_lost_primary() || reason == Outage::TenantClosed || reason.is_delay() && is_suspect)
     }
 
     pub(super) fn suspect(&self) {

@@ -16,7 +16,9 @@ use super::status::DatabaseWatch;
 use crate::database::{Database, WeakDatabase};
 use crate::dsn::Dsn;
 use crate::error::{Outage, StoreError};
+use crate::identity::other_database;
 use crate::pg::commit_probes::{PROBE_EVERY, commit_probe, prune_probes};
+use crate::pg::database_marks::DatabaseMarks;
 use crate::pg::replication::DatabaseServers;
 use crate::readiness::WORKED;
 
@@ -78,6 +80,9 @@ impl DatabaseWatcher {
         let mut primary = None;
         for round in (0..PRUNE_EVERY).cycle() {
             primary = self.check(primary).await;
+            if let Some(found) = &mut primary {
+                self.read_marks(found).await;
+            }
             self.publish(primary.as_ref());
             match &mut primary {
                 Some(found) if self.tenant.is_none() => self.read_servers(found).await,
@@ -164,7 +169,7 @@ impl DatabaseWatcher {
         }
         if primary.is_none() {
             self.dsn.pin_host(None);
-            self.watch.change_quietly(|status| status.servers = None);
+            self.watch.change_quietly(|status| (status.servers, status.closed) = (None, Vec::new()));
         } else if let Some(database) = self.database.upgrade() {
             database.forget_lost_primary();
             if let Some((age, _)) = self.watch.outage() {
@@ -172,6 +177,26 @@ impl DatabaseWatcher {
             }
         }
         self.watch.open(fault);
+    }
+
+    /// The database tells this, so that it also reaches a node which is cut off from the leader.
+    async fn read_marks(&self, primary: &mut ProbedPrimary) {
+        let marks = match within(LATE, DatabaseMarks::read(&mut primary.connection)).await {
+            Ok(marks) => marks,
+            Err(error) if error.reason() == Some(Outage::NotMigrated) => DatabaseMarks::default(),
+            Err(_) => return,
+        };
+        let Some(database) = self.database.upgrade() else { return };
+        if let Some(expected) = database.expected_identity().filter(|id| Some(*id) != marks.identity) {
+            primary.fault = Some(other_database("commit_probe", expected, marks.identity));
+            // Behind a pooler, connections outlive their database.
+            database.pool().renew();
+            database.generations().forget_all();
+        }
+        for tenant in marks.closed.iter().chain(&marks.moved) {
+            database.generations().forget(tenant);
+        }
+        self.watch.change_quietly(|status| status.closed = marks.closed);
     }
 
     async fn read_servers(&self, primary: &mut ProbedPrimary) {
@@ -184,6 +209,8 @@ impl DatabaseWatcher {
     /// Without probes, time in which the pool commits would count as an outage for refresh tokens.
     async fn probe_through_pool(&self) {
         if let Some(database) = self.database.upgrade().filter(|database| database.open() > 0) {
+            // Without the marks, requests must ask for themselves whether their tenant has moved.
+            database.generations().forget_all();
             let probe = database.run("commit_probe", async |connection| commit_probe(connection).await);
             let _reported = timeout(ANSWER, probe).await;
         }

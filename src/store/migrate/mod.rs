@@ -151,6 +151,19 @@ impl Migrations {
     /// As [`Self::pending`], and refuses a new database that is unsuitable.
     async fn plan(&self, connection: &mut PgConnection) -> Result<Vec<MissingMigration<'_>>, MigrationError> {
         within(ANSWER, async {
+            // The restore would take the new tables for those of its dump.
+            if connection
+                .fetch_one("SELECT to_regclass('unfinished_restore') IS NOT NULL")
+                .await?
+                .try_get(0)?
+            {
+                let error = StoreError::unavailable(
+                    Outage::UnfinishedRestore,
+                    "migrate",
+                    "it has the table unfinished_restore",
+                );
+                return Err(MigrationError::Failed(error));
+            }
             if let Some(unsuitable) = unsuitable(connection).await? {
                 // One that the first release accepted goes on.
                 if self.is_new(connection).await? {
@@ -161,6 +174,12 @@ impl Migrations {
             self.pending(connection).await
         })
         .await
+    }
+
+    /// Whether a newer release has migrated the database, so that it may have tables which this one does not know.
+    pub(crate) async fn is_behind(&self, connection: &mut PgConnection) -> sqlx::Result<bool> {
+        let applied = applied(&self.additive, connection).await?;
+        Ok(applied.iter().any(|(version, _)| !self.additive.version_exists(*version)))
     }
 
     /// Whether no migration has run.
@@ -214,7 +233,7 @@ impl Database {
 
     /// The names of the migrations that [`Self::migrate`] would run.
     pub async fn pending_migrations(&self) -> Result<Vec<String>, MigrationError> {
-        let mut connection = self.dial("migrate").await.map_err(MigrationError::Failed)?;
+        let mut connection = self.dial_checked("migrate").await.map_err(MigrationError::Failed)?;
         let migrations = Migrations::embedded();
         let pending = migrations.plan(&mut connection).await;
         runner::close(connection).await;

@@ -44,7 +44,7 @@ pub(super) async fn run(
     report: impl FnMut(MigrationProgress),
 ) -> Result<usize, MigrationError> {
     // Not from the pool, so that an interrupted run leaves no lock or setting there.
-    let connection = database.dial("migrate").await.map_err(MigrationError::Failed)?;
+    let connection = database.dial_checked("migrate").await.map_err(MigrationError::Failed)?;
     let reporter = ProgressReporter { report, last: Instant::now() };
     let mut runner = MigrationRunner { database, connection, reporter };
     let ran = within(RUN, runner.run_under_lock(migrations)).await;

@@ -1,6 +1,6 @@
-//! The record of backups, in the global database.
+//! The record of backups and restores, in the global database.
 
-use hellojohn_control::Timestamp;
+use hellojohn_control::{Slug, Timestamp};
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 
@@ -56,6 +56,44 @@ impl Database {
     pub async fn backups(&self) -> Result<Vec<BackupRecord>, StoreError> {
         self.run("backups.list", async |connection| {
             sqlx::query(ALL).try_map(read_row::<BackupRecord>).fetch_all(connection).await
+        })
+        .await
+    }
+
+    /// Leaves word for the leader that a database was restored: a tenant's own, or else the global one.
+    pub async fn note_restore(&self, tenant: Option<&Slug>, made_at: Timestamp) -> Result<(), StoreError> {
+        self.write_restore(
+            "INSERT INTO pending_restores VALUES ($1, $2) ON CONFLICT DO NOTHING",
+            tenant,
+            made_at,
+        )
+        .await
+    }
+
+    /// Removes what [`Self::note_restore`] has left.
+    pub async fn forget_restore(&self, tenant: Option<&Slug>, made_at: Timestamp) -> Result<(), StoreError> {
+        self.write_restore("DELETE FROM pending_restores WHERE owner = $1 AND made_at = $2", tenant, made_at)
+            .await
+    }
+
+    async fn write_restore(
+        &self,
+        statement: &'static str,
+        tenant: Option<&Slug>,
+        made_at: Timestamp,
+    ) -> Result<(), StoreError> {
+        let query = sqlx::query(statement).bind(tenant.map_or("", Slug::as_str)).bind(to_db(made_at));
+        self.run("restores.write", async |connection| query.execute(connection).await.map(drop)).await
+    }
+
+    /// The restores that the list of changes lacks.
+    pub async fn pending_restores(&self) -> Result<Vec<(Option<Slug>, Timestamp)>, StoreError> {
+        self.run("restores.pending", async |connection| {
+            let rows =
+                sqlx::query("SELECT owner, made_at FROM pending_restores").fetch_all(connection).await?;
+            rows.iter()
+                .map(|row| Ok((Slug::parse(row.try_get("owner")?).ok(), moment(row, "made_at")?)))
+                .collect()
         })
         .await
     }

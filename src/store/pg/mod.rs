@@ -13,6 +13,7 @@ pub mod client_revocations;
 pub(crate) mod commit_probes;
 pub mod consents;
 pub mod control_audit;
+pub(crate) mod database_marks;
 pub(crate) mod deferred_writes;
 pub mod denied_jtis;
 pub mod device_requests;

@@ -22,7 +22,7 @@ use super::refresh_tokens::{PresentedToken, family_columns, token_columns};
 use super::rows::{DomainRow, to_db};
 use super::users::user_columns;
 use crate::database::Database;
-use crate::error::StoreError;
+use crate::error::{Outage, StoreError};
 use crate::failover::RequestScope;
 use crate::unit_of_work::UnitOfWork;
 
@@ -189,7 +189,7 @@ impl Database {
         let rotation = Arc::new(rotation);
         match RequestScope::track_commit(self.ask_batched(Arc::clone(&rotation))).await {
             Ok(true) => Ok(true),
-            Err(error) if matches!(*error, StoreError::Unavailable { .. }) => Err(error),
+            Err(error) if error.reason().is_some_and(|reason| reason != Outage::TenantClosed) => Err(error),
             // The family was locked, or another rotation in the same statement failed.
             Ok(false) | Err(_) => Box::pin(self.rotate_alone(&rotation)).await.map_err(Arc::new),
         }

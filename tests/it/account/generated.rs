@@ -10,7 +10,7 @@ use crate::openapi::instances::{Members, Place, instance, places, with, without}
 use crate::openapi::requests::{RequestParameters, TENANT};
 
 /// Operations whose examples are refused, because they need something that no example can have.
-const REFUSED: [(&str, &str); 28] = [
+const REFUSED: [(&str, &str); 30] = [
     ("startSocialLogin", "provider_not_allowed"),
     ("finishSocialLogin", "invalid_login_state"),
     ("exchangeSocialLogin", "invalid_login_code"),
@@ -28,6 +28,8 @@ const REFUSED: [(&str, &str); 28] = [
     ("inviteUser", "validation_failed"),
     ("testUserStore", "tenant_db_missing"),
     ("migrateUserStore", "tenant_db_missing"),
+    ("moveTenant", "validation_failed"),
+    ("restoreTenant", "validation_failed"),
     ("rotateTenantKeys", "issuer_mode_global"),
     ("importTenantKey", "validation_failed"),
     ("importGlobalKey", "validation_failed"),
@@ -62,6 +64,7 @@ impl GeneratedClient {
 
     /// Restores everything that the examples name.
     async fn prepare(&self) {
+        self.world.state.catalogue.run_moves(&self.world.state.stores).await.unwrap();
         self.world.put_tenant(TENANT, json!({"settings": null})).await;
         let webhooks = json!({"siem": {"url": "https://siem.example", "kind": "audit"}});
         self.world

@@ -1,4 +1,4 @@
-//! The steps of the manual after a leak leave no old key and no old session.
+//! The steps of the manual after a leak leave no old key.
 
 use serde_json::json;
 
@@ -26,18 +26,5 @@ async fn an_urgent_rotation_withdraws_active_retiring_and_waiting_keys() {
     assert_eq!(world.ask("POST", ROTATE, &world.root(), urgent).await.status, 200);
     let left = published_kids(&world).await;
     assert!(!left.is_empty() && left.iter().all(|kid| !stolen.contains(kid)), "{stolen:?} {left:?}");
-    world.end().await;
-}
-
-#[tokio::test]
-async fn the_statement_of_the_manual_ends_all_sessions_and_keeps_the_users() {
-    let (_, rest) = include_str!("../../../docs/master-keys.md").split_once("```sql").unwrap();
-    let world = World::new().await;
-    let stolen = world.session("acme", "ann@example.com").await;
-    world.sql(rest.split_once("```").unwrap().0).await;
-    assert_eq!(world.get("/v1/me", &stolen.access).await.status, 401);
-    assert_eq!(world.refresh(&stolen.refresh).await.status, 401);
-    let new = world.login("acme", "ann@example.com").await;
-    assert_eq!(world.get("/v1/me", &new.access).await.status, 200);
     world.end().await;
 }

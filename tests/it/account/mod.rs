@@ -7,6 +7,7 @@ mod answer;
 mod audit;
 mod audit_read;
 mod audit_rows;
+mod backups;
 mod bearer;
 mod change_notices;
 mod changes;

@@ -35,13 +35,13 @@ async fn upload(router: &Router, path: &str, token: &str, file: &[u8]) -> TestAn
 }
 
 /// Returns the URL.
-async fn upload_photo(world: &World, token: &str) -> String {
+pub(super) async fn upload_photo(world: &World, token: &str) -> String {
     let answer = upload(&world.router, MINE, token, PHOTO).await;
     assert_eq!(answer.status, 200, "{}", answer.text());
     text_of(&answer.json()["user"], "picture")
 }
 
-async fn fetch(world: &World, url: &str) -> TestAnswer {
+pub(super) async fn fetch(world: &World, url: &str) -> TestAnswer {
     world.send(call("GET", url.strip_prefix(ISSUER).unwrap(), None, "")).await
 }
 

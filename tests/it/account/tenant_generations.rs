@@ -19,7 +19,7 @@ use crate::harness::node::until;
 use crate::harness::postgres::TestDb;
 
 /// Tables whose rows stay on purpose when their tenant is deleted.
-const KEPT: [&str; 3] = ["audit_events", "picture_objects", "tenant_lives"];
+const KEPT: [&str; 5] = ["audit_events", "move_changes", "picture_objects", "tenant_lives", "tenant_moves"];
 /// Tables that are emptied by name. The rows of all others depend on one of these.
 const ROOTS: [&str; 21] = [
     "event_streams",
@@ -388,36 +388,6 @@ async fn many_people_are_removed_in_portions() {
         .await
         .unwrap();
     assert_eq!(left, [("other".to_owned(), 1203)]);
-}
-
-/// The statement of docs/operations.md, as an operator pastes it.
-#[tokio::test]
-async fn the_manuals_statement_removes_the_users_of_an_earlier_tenant() {
-    let mut blocks = include_str!("../../../docs/operations.md").split("```sql");
-    let block = blocks.find(|block| block.trim().starts_with("UPDATE tenant_lives")).unwrap();
-    let give_up = block.split("```").next().unwrap();
-
-    let world = World::new().await;
-    world.session("acme", "ann@example.com").await;
-    let mut connection = world.db.connection().await;
-    world
-        .sql(
-            "UPDATE tenant_lives SET cluster_id = gen_random_uuid(), revision = 0, created_at = '2020-01-01'",
-        )
-        .await;
-    let cluster = world.plane.view().formation().unwrap().cluster_id.to_string();
-    sqlx::query(sqlx::AssertSqlSafe(give_up.replace("CLUSTER_ID", &cluster)))
-        .execute(&mut connection)
-        .await
-        .unwrap();
-    let (_, router) = world.twin(&Choice::default());
-    let ben =
-        json!({"tenant_id": "acme", "client_id": "web", "email": "ben@example.com", "password": PASSWORD});
-    let registered =
-        super::world::send(&router, super::world::call("POST", "/v1/auth/register", None, &ben.to_string()))
-            .await;
-    assert_eq!((registered.status.as_u16(), world.count(PEOPLE).await), (201, 1));
-    world.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

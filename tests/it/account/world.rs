@@ -146,7 +146,7 @@ impl World {
         }
     }
 
-    async fn create_tenants(&self) {
+    pub(super) async fn create_tenants(&self) {
         self.wait_for_leader().await;
         self.state.catalogue.tend_keys(self.clock.now()).await.unwrap();
         for tenant in ["acme", "local"] {
@@ -218,9 +218,13 @@ impl World {
         self.send(call("GET", path, Some(bearer), "")).await
     }
 
-    pub(super) async fn register(&self, tenant: &str, email: &str) -> TestAnswer {
+    pub(super) async fn try_register(&self, tenant: &str, email: &str) -> TestAnswer {
         let body = json!({"tenant_id": tenant, "client_id": "web", "email": email, "password": PASSWORD});
-        let answer = self.post("/v1/auth/register", &body).await;
+        self.post("/v1/auth/register", &body).await
+    }
+
+    pub(super) async fn register(&self, tenant: &str, email: &str) -> TestAnswer {
+        let answer = self.try_register(tenant, email).await;
         assert_eq!(answer.status, 201, "{}", answer.text());
         answer
     }

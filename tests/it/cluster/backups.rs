@@ -43,7 +43,7 @@ fn assert_refused(output: &Output, code: i32, reason: &str) {
     assert!(output.status.code() == Some(code) && error.contains(reason), "{}: {error}", output.status);
 }
 
-fn path_in(cluster: &ProcessCluster, name: &str) -> String {
+pub(super) fn path_in(cluster: &ProcessCluster, name: &str) -> String {
     cluster.dir.path().join(name).display().to_string()
 }
 
@@ -62,7 +62,7 @@ fn run_timer(cluster: &ProcessCluster) {
 }
 
 /// A running cluster with these tenants. Each has the client `web`, and some have their own database.
-async fn start_with(tenants: &[(&str, Option<&TestDb>)]) -> ProcessCluster {
+pub(super) async fn start_with(tenants: &[(&str, Option<&TestDb>)]) -> ProcessCluster {
     let mut cluster = ProcessCluster::prepare().await;
     let (location, direct) = (path_in(&cluster, "backups"), cluster.db.as_ref().unwrap().direct_dsn());
     cluster.set("BACKUP_LOCATION", &location);
@@ -149,7 +149,7 @@ async fn the_timers_backup_brings_back_a_cluster_that_lost_all_disks_and_databas
     let dsn_file = path_in(&cluster, "moved.dsn");
     fs::write(&dsn_file, elsewhere.direct_dsn()).unwrap();
     let moved = format!("moved={dsn_file}");
-    let restore = ["restore", "--at-start", "--tenant-dsn-file", moved.as_str()];
+    let restore = ["restore", "--at-start", "--keep-sessions", "--tenant-dsn-file", moved.as_str()];
     let (args, log) = ([&["--env"], restore.as_slice()].concat(), cluster.dir.path().join("waiting.log"));
     let mut waiting = start_process(BINARY, &args, &cluster.env("node2"), &log);
     let report = json_output(&command(&cluster, &restore, &[]));
@@ -248,11 +248,6 @@ async fn only_a_good_backup_counts_and_replaces_older_ones() {
     assert_eq!(first["deleted"], json!([left]));
     assert_eq!((&second["deleted"], &third["deleted"]), (&json!([]), &json!([first["place"]])));
 
-    assert_refused(
-        &command(&cluster, &["backup"], &[("PATH", "/nonexistent")]),
-        2,
-        "pg_dump cannot be started",
-    );
     assert_refused(&command(&cluster, &["backup"], &[("SECRETBOX_MASTER_KEY", OTHER_KEY)]), 3, "SECRETBOX");
     let pooled = own.direct_dsn() + "&pgbouncer=true";
     assert_refused(&command(&cluster, &["backup"], &[("BACKUP_DSN", pooled.as_str())]), 2, "behind a pooler");
@@ -310,4 +305,42 @@ async fn a_bucket_keeps_the_newest_backups_and_takes_large_ones_in_parts() {
     let rest = bucket.read("large", read.len() as u64).await.unwrap();
     read.extend(rest);
     assert!(read == large);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn after_a_restore_of_the_disks_new_changes_come_first_and_undone_ones_are_marked() {
+    let mut cluster = start_with(&[("acme", None)]).await;
+    let file = cluster.root("node1").join("raft/databases.json");
+    until("the identity on the disk", || async { file.exists() }).await;
+    json_output(&command(&cluster, &["backup"], &[]));
+    let (token, global) = (cluster.mint_token(), cluster.db.as_ref().unwrap().database());
+    for slug in ["lost-1", "lost-2"] {
+        cluster.put_tenant(&token, slug).await;
+    }
+    until("the copy of the changes", || async {
+        json!(global.changes(&Default::default(), 9).await.unwrap()).to_string().contains("lost-2")
+    })
+    .await;
+    let empty = TestDb::empty().await;
+    assert_refused(&command(&cluster, &["migrate"], &[("STORAGE_DSN", &empty.dsn())]), 4, "databases accept");
+    for name in NAMES {
+        cluster.kill9(name);
+        fs::remove_dir_all(cluster.root(name)).unwrap();
+    }
+    json_output(&command(&cluster, &["restore", "--missing-only"], &[]));
+    cluster.start_node("node1");
+    cluster.ready("node1").await;
+    cluster.put_tenant(&token, "new").await;
+    let changes = cluster.api("node1").bearer(&token).get("/v1/admin/changes").await.expect(200).json();
+    let shown = changes["items"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|item| item["action"] == "tenant.put" || item["action"] == "backup.restore");
+    let shown: Vec<_> =
+        shown.map(|item| (item["tenant_id"].as_str().unwrap(), item["undone"] == true)).collect();
+    assert_eq!(
+        shown[..5],
+        [("new", false), ("_system", false), ("lost-2", true), ("lost-1", true), ("acme", false)]
+    );
 }

@@ -46,6 +46,7 @@ mod snapshots;
 mod stalled_disks;
 mod startup;
 mod syncs;
+mod tenant_moves;
 mod user_databases;
 
 use std::collections::BTreeSet;

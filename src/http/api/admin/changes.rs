@@ -1,6 +1,7 @@
 //! Writes to the control plane with their differences, and their revert.
 
 use std::net::IpAddr;
+use std::ops::Range;
 
 use axum::extract::State;
 use hellojohn_control::audit::{AuditRecord, ChangedMember, DocumentFate};
@@ -33,6 +34,8 @@ pub(crate) struct ShownChange {
     pub(crate) document: Option<DocumentFate>,
     pub(crate) members: Vec<ShownMember>,
     no_revert: Option<RevertObstacle>,
+    /// Whether a restore of the control plane has undone it.
+    undone: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -44,6 +47,10 @@ pub(crate) struct ShownMember {
 }
 
 impl ShownChange {
+    fn marked(record: AuditRecord, undone: &[Range<u64>]) -> Self {
+        Self { undone: undone.iter().any(|numbers| numbers.contains(&record.seq)), ..record.into() }
+    }
+
     /// Whether it puts back exactly what `earlier` has changed. A revert is an ordinary write, so its record has no mark.
     pub(crate) fn undoes(&self, earlier: &Self) -> bool {
         let is_inverse = |(new, old): (&ShownMember, &ShownMember)| {
@@ -68,6 +75,7 @@ impl From<AuditRecord> for ShownChange {
         Self {
             id: ChangeId::of(&record).to_string(),
             no_revert: RevertObstacle::check(&record).err(),
+            undone: false,
             at: record.at,
             tenant_id: record.tenant.as_ref().map_or(SYSTEM, Slug::as_str).to_owned(),
             action: record.action,
@@ -120,7 +128,9 @@ pub(super) async fn list(
         ..ChangeQuery::default()
     };
     let changes = catalogue.changes(&caller.rights, query, page.limit + 1, &stores).await?;
-    let items = changes.into_iter().map(ShownChange::from).collect();
+    let undone =
+        catalogue.undone_changes(changes.last().map_or(u64::MAX, |oldest| oldest.seq), &stores).await?;
+    let items = changes.into_iter().map(|change| ShownChange::marked(change, &undone)).collect();
     Ok(AdminAnswer::list(view.applied_index(), page.answer(items, |item: &ShownChange| &item.id)))
 }
 
@@ -131,10 +141,9 @@ pub(super) async fn get(
     Caller(caller): Caller,
     Segment(id): Segment<ChangeId>,
 ) -> ApiResult<AdminAnswer<ShownChange>> {
-    Ok(AdminAnswer::list(
-        view.applied_index(),
-        catalogue.find_change(&caller.rights, id, &stores).await?.into(),
-    ))
+    let change = catalogue.find_change(&caller.rights, id, &stores).await?;
+    let undone = catalogue.undone_changes(change.seq, &stores).await?;
+    Ok(AdminAnswer::list(view.applied_index(), ShownChange::marked(change, &undone)))
 }
 
 pub(super) async fn revert(

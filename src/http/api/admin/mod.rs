@@ -10,6 +10,7 @@ pub(crate) mod changes;
 mod clients;
 mod cluster;
 pub mod consents;
+pub(crate) mod databases;
 mod events;
 mod explain;
 mod files;
@@ -101,6 +102,7 @@ pub fn surface() -> Surface<AppState> {
         .route(Post, "/v1/admin/cluster/step-down", Control, Admin, cluster::step_down)
         .route(Post, "/v1/admin/cluster/snapshot", User, Admin, snapshot::save)
         .merge(audit::surface())
+        .merge(databases::surface())
         .merge(events::surface())
         .merge(webhooks::surface())
         .merge(import_users::surface())

@@ -65,11 +65,9 @@ pub(super) async fn put(
     JsonBody(body): JsonBody<Object>,
 ) -> ApiResult<AdminAnswer<ShownTenant>> {
     let input = body::tenant(body, &slug)?;
-    if query.force.as_deref() != Some("1")
-        && let Some(dsn) = stores.new_dsn(&slug, &input)
-    {
+    if query.force.as_deref() != Some("1") && stores.new_database(&slug, &input).is_some() {
         catalogue.check_tenant(&context.principal.rights, &slug, input.clone())?;
-        stores.check_new_dsn(&dsn).await?;
+        Box::pin(stores.check_database_change(&slug, &input)).await?;
     }
     let (tenant, created, index) = catalogue.put_tenant(&context, &slug, input, &stores).await?;
     Ok(AdminAnswer::at(index, tenant.revision, ShownTenant(tenant)).created(created))

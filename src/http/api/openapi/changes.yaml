@@ -125,6 +125,7 @@ components:
         no_revert:
           type: [string, 'null']
           description: 'Why the change has no revert: `not_recorded`, `created`, `deleted`, `secret` or `empty`. `null` if it has one.'
+        undone: {type: boolean, description: Whether a restore of the control plane has undone the change.}
     ChangedMember:
       type: object
       required: [member, before, after, secret]

@@ -24,6 +24,7 @@ const AREAS: &[(&str, &str)] = &[
     ("mail.yaml", include_str!("mail.yaml")),
     ("me.yaml", include_str!("me.yaml")),
     ("tenants.yaml", include_str!("tenants.yaml")),
+    ("databases.yaml", include_str!("databases.yaml")),
     ("pictures.yaml", include_str!("pictures.yaml")),
     ("clients.yaml", include_str!("clients.yaml")),
     ("scopes.yaml", include_str!("scopes.yaml")),

@@ -72,7 +72,7 @@ paths:
       parameters:
         - name: force
           in: query
-          description: '`1`: accept a new `userStore.dsn` although its database does not answer.'
+          description: '`1`: accept a new `userStore.dsn` although its database does not answer, or lacks the users of the tenant.'
           schema: {type: string}
           example: '1'
         - {$ref: '#/components/parameters/IfMatch'}

@@ -92,9 +92,7 @@ impl TenantDraft<'_> {
         let (catalogue, stores, slug) = (self.catalogue, self.stores, self.slug);
         let (mut changes_methods, mut changes_access) = (false, false);
         if let Some(input) = &self.input {
-            if let Some(dsn) = stores.new_dsn(slug, input) {
-                Box::pin(stores.check_new_dsn(&dsn)).await?;
-            }
+            Box::pin(stores.check_database_change(slug, input)).await?;
             changes_methods =
                 self.before.is_some() && catalogue.prepare_tenant_write(context, slug, input, stores).await?;
         }

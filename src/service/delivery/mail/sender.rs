@@ -70,6 +70,9 @@ impl MessageSender for MailSender {
         for slug in database.tenants_with_due_mails(stores.now()).await? {
             let entry = Slug::parse(&slug).ok().and_then(|slug| view.tenant(&slug));
             if let Some(entry) = entry {
+                if stores.is_copy_of_move(database, &entry.tenant) {
+                    continue;
+                }
                 // Mails of a deleted tenant must not be sent in the name of a new one with the same slug.
                 if let Err(error) = stores.check_generation(database, &entry.tenant).await {
                     tracing::debug!(?error, tenant = slug, "its mails wait");

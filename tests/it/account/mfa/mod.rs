@@ -108,7 +108,7 @@ impl World {
     }
 
     /// Both steps of a login.
-    async fn full_login(&self, holder: &Enrolled) -> TokenPair {
+    pub(super) async fn full_login(&self, holder: &Enrolled) -> TokenPair {
         let token = self.first_step(holder).await;
         let code = self.next_code(&holder.secret);
         TokenPair::of(&self.second_step(&token, &code).await)

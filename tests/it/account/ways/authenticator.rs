@@ -15,7 +15,7 @@ pub(super) const BACKUP_ELIGIBLE: u8 = 0x08;
 const HAS_CREDENTIAL: u8 = 0x40;
 
 #[derive(Clone)]
-pub(super) struct SoftPasskey {
+pub(in crate::account) struct SoftPasskey {
     pub(super) key: SigningKey,
     pub(super) id: [u8; 16],
     pub(super) origin: &'static str,
@@ -26,7 +26,7 @@ pub(super) struct SoftPasskey {
 
 impl SoftPasskey {
     /// The id has both characters in which the alphabets of Base64 differ.
-    pub(super) fn new(number: u8) -> Self {
+    pub(in crate::account) fn new(number: u8) -> Self {
         let (key, mut id) = (SigningKey::from_bytes(&[number; 32]), [0xfb; 16]);
         id[15] = number;
         Self { key, id, origin: ISSUER, flags: PRESENT | VERIFIED, count: 0, encoding: BASE64URL_NOPAD }

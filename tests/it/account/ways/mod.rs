@@ -2,7 +2,7 @@
 
 mod access;
 mod address;
-mod authenticator;
+pub(super) mod authenticator;
 mod code_after_password;
 mod directory;
 mod events;
@@ -59,7 +59,7 @@ impl World {
     }
 
     /// The claims of the ID token that the client `app` gets for this browser.
-    async fn id_token_of(&self, browser: &mut PageBrowser<'_>) -> Value {
+    pub(super) async fn id_token_of(&self, browser: &mut PageBrowser<'_>) -> Value {
         let sent = browser.open(&format!("/oauth2/authorize?{}", super::oauth::encoded(&ASK))).await;
         let tokens = self.redeem(&sent.sent("code").unwrap(), &[]).await;
         TokenPair::of(&tokens);

@@ -14,7 +14,7 @@ use crate::account::world::{PASSWORD, World};
 const PASSKEYS: &str = "/account/passkeys?tenant_id=acme";
 
 impl PageBrowser<'_> {
-    pub(super) async fn add_passkey(&mut self, key: &SoftPasskey) -> VisitedPage {
+    pub(in crate::account) async fn add_passkey(&mut self, key: &SoftPasskey) -> VisitedPage {
         let page = self.open(PASSKEYS).await;
         self.submit(&page, &[("passkey", &key.create(&page)), ("name", "My <key>")]).await
     }
@@ -23,7 +23,7 @@ impl PageBrowser<'_> {
         self.use_page(PASSKEYS, &[("do", "remove"), ("id", &BASE64URL_NOPAD.encode(&key.id))]).await
     }
 
-    pub(super) async fn show_passkey(&mut self, key: &SoftPasskey) -> VisitedPage {
+    pub(in crate::account) async fn show_passkey(&mut self, key: &SoftPasskey) -> VisitedPage {
         let page = self.open(LOGIN).await;
         self.submit(&page, &[("passkey", &key.get(&page))]).await
     }

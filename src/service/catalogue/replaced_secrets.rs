@@ -1,0 +1,157 @@
+//! Keeps a tenant's restore from reviving keys and secrets that were replaced after the backup, perhaps after a leak.
+//!
+//! The present value stays where there is one. Otherwise the list of changes tells whether the saved one was replaced.
+
+use std::sync::Arc;
+
+use hellojohn_cluster::Sealing;
+use hellojohn_control::audit::{AuditRecord, ChangedMember};
+use hellojohn_control::documents::{Client, MemberValue as _, SecretField, Tenant};
+use hellojohn_control::image::TenantImage;
+use hellojohn_control::{Sealed, TenantEntry};
+use serde_json::{Value, json};
+
+use super::errors::from_seal_failure;
+use crate::{Error, Result};
+
+pub(super) struct LaterChanges<'a> {
+    /// The tenant, unless it was deleted.
+    pub(super) present: Option<&'a TenantEntry>,
+    pub(super) records: &'a [AuditRecord],
+    pub(super) sealing: &'a Sealing,
+}
+
+impl LaterChanges<'_> {
+    /// Returns what the operator must set anew.
+    pub(super) fn keep_replaced(&self, image: &mut TenantImage) -> Result<Vec<String>> {
+        let mut notes = self.keep_settings(Arc::make_mut(&mut image.tenant))?;
+        for client in &mut image.clients {
+            notes.extend(self.keep_credentials(Arc::make_mut(client)));
+        }
+        let has_rotated =
+            self.records.iter().any(|record| matches!(&*record.action, "keys.rotate" | "keys.activate"));
+        if self.present.is_none() && has_rotated {
+            // The job `keys` makes the missing ones.
+            image.keys.clear();
+            notes.push(
+                "the signing keys were rotated after the backup, so the tenant gets new ones".to_owned(),
+            );
+        }
+        Ok(notes)
+    }
+
+    fn keep_credentials(&self, client: &mut Client) -> Option<String> {
+        let name = client.client_id.as_str();
+        if let Some(present) = self.present.and_then(|entry| entry.clients.get(&client.client_id)) {
+            if present.token_endpoint_auth_method == client.token_endpoint_auth_method
+                && present.workload == client.workload
+            {
+                (client.secrets, client.jwks) = (present.secrets.clone(), present.jwks.clone());
+                client.version = client.version.max(present.version);
+                return None;
+            }
+            let note =
+                format!("the client {name} authenticates in another way now, and keeps its present settings");
+            *client = Client { id: client.id, ..Client::clone(present) };
+            return Some(note);
+        }
+        let is_credential = |member: &ChangedMember| {
+            member.secret || member.path.first().is_some_and(|name| name == "jwks" || name == "workload")
+        };
+        let mut own = self.records.iter().filter(|record| record.target.as_deref() == Some(name));
+        let was_deleted = own.clone().any(|record| record.action == "client.delete");
+        if !own.any(|record| {
+            record.action == "client.secret.rotate" || touches(record, "client.put", is_credential)
+        }) {
+            // Its deletion may have been a mistake, or the answer to a leak.
+            client.enabled &= !was_deleted;
+            return was_deleted
+                .then(|| format!("the client {name} was deleted after the backup, and is disabled"));
+        }
+        for secret in &mut client.secrets {
+            secret.hash = self.sealing.new_client_secret().1.hash;
+        }
+        if client.secrets.is_empty() {
+            client.enabled = false;
+            return Some(format!(
+                "the client {name} got other credentials after the backup; set them, and enable it"
+            ));
+        }
+        Some(format!("the secret of the client {name} was replaced after the backup; rotate it"))
+    }
+
+    fn keep_settings(&self, tenant: &mut Tenant) -> Result<Vec<String>> {
+        let (mut document, mut notes, mut unknown) = (json!(tenant), Vec::new(), Vec::new());
+        let present = self.present.map_or(Value::Null, |entry| json!(entry.tenant));
+        let present_secrets: Vec<&Sealed> =
+            self.present.iter().flat_map(|entry| entry.tenant.settings.secrets()).collect();
+        for (field, secret) in tenant.settings.secrets_with_fields() {
+            let Some(path) = holder_of(field).filter(|_| !present_secrets.contains(&secret)) else {
+                continue;
+            };
+            let now = path.iter().fold(&present, |value, name| &value[name]);
+            let is_within = |member: &ChangedMember| {
+                member.secret && member.path.iter().zip(&path).all(|(one, other)| one == other)
+            };
+            if !now.is_null() {
+                // With its address, so that the new secret does not go to the former one.
+                *path.iter().fold(&mut document, |value, name| &mut value[name]) = now.clone();
+            } else if self.present.is_some()
+                || self.records.iter().any(|record| touches(record, "tenant.put", is_within))
+            {
+                let value = self.sealing.unknown_setting(&tenant.slug, field).map_err(from_seal_failure)?;
+                unknown.push((secret.clone(), value));
+                notes.push(format!(
+                    "the secret in {} was replaced or removed after the backup; set a new one",
+                    path.join(".")
+                ));
+            }
+        }
+        *tenant = serde_json::from_value(document).map_err(Error::internal)?;
+        tenant.settings.change_secrets(&mut |secret: &mut Sealed| {
+            if let Some((_, value)) = unknown.iter().find(|(saved, _)| saved == secret) {
+                secret.clone_from(value);
+            }
+        });
+        notes.dedup();
+        if let Some(entry) = self.present {
+            tenant.settings.workload_issuers.extend(entry.tenant.settings.workload_issuers.clone());
+        }
+        for setting in ["workloadIssuers", "socialProviders", "directories"] {
+            let is_within = |member: &ChangedMember| {
+                !member.secret && member.path.get(1).is_some_and(|name| name == setting)
+            };
+            if self.records.iter().any(|record| touches(record, "tenant.put", is_within)) {
+                notes.push(format!(
+                    "settings.{setting} was changed after the backup; check whom the tenant trusts"
+                ));
+            }
+        }
+        Ok(notes)
+    }
+}
+
+/// A record that was too large for its difference may have touched anything.
+fn touches(record: &AuditRecord, action: &str, is_wanted: impl Fn(&ChangedMember) -> bool) -> bool {
+    record.action == action
+        && record.difference.as_ref().is_none_or(|difference| difference.members.iter().any(is_wanted))
+}
+
+/// The path of the setting that has this secret together with its address. The restore itself chooses the DSN.
+fn holder_of(field: SecretField<'_>) -> Option<Vec<&str>> {
+    Some(match field {
+        SecretField::UserStoreDsn => return None,
+        SecretField::SmtpPassword | SecretField::SmtpClientSecret | SecretField::SmtpRefreshToken => {
+            vec!["settings", "smtp"]
+        }
+        SecretField::SmsSecret => vec!["settings", "sms"],
+        SecretField::SamlKey(_) => vec!["settings", "saml"],
+        SecretField::SocialClientSecret(name) => vec!["settings", "socialProviders", name],
+        SecretField::DirectoryPassword(name) => vec!["settings", "directories", name],
+        SecretField::ScimToken(name) => vec!["settings", "scimSources", name],
+        SecretField::WebhookSecret(name) | SecretField::WebhookAuthorization(name) => {
+            vec!["settings", "webhooks", name]
+        }
+        SecretField::SetupToken(name) => vec!["settings", "setupLinks", name],
+    })
+}

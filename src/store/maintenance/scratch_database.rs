@@ -1,0 +1,62 @@
+//! A database that exists only while a command restores a dump into it.
+
+use std::time::Duration;
+
+use sqlx::Connection as _;
+use uuid::Uuid;
+
+use super::{DumpSchema, MaintenanceConnection, NAME, quoted, within};
+use crate::database::OPERATION;
+use crate::{Dsn, StoreError};
+
+const PREFIX: &str = "hellojohn_scratch_";
+/// Creating and dropping a database can wait for a checkpoint.
+const PATIENCE: Duration = Duration::from_mins(10);
+
+#[derive(Debug)]
+pub struct ScratchDatabase {
+    server: MaintenanceConnection,
+    name: String,
+    pub schema: DumpSchema,
+}
+
+impl ScratchDatabase {
+    /// Creates it beside the database of `dsn`, whose user needs `CREATEDB`. Also drops those of killed commands.
+    pub async fn create(dsn: &Dsn, schema: &str, id: Uuid) -> Result<Self, StoreError> {
+        let (mut server, name) =
+            (MaintenanceConnection::open(dsn).await?, format!("{PREFIX}{}", id.simple()));
+        server.limit = PATIENCE;
+        // The name of this connection shows other commands that the database is in use.
+        server.execute(&format!("SET statement_timeout = '10min'; SET application_name = '{name}'")).await?;
+        let abandoned = format!(
+            "SELECT ARRAY(SELECT datname::text FROM pg_database d WHERE datname ~ '^{PREFIX}[0-9a-f]{{32}}$' \
+             AND pg_get_userbyid(datdba) = current_user \
+             AND NOT EXISTS (SELECT FROM pg_stat_activity a WHERE d.datname::text IN (a.application_name, a.datname::text)))"
+        );
+        for old in server.value::<Vec<String>>(&abandoned).await? {
+            server.execute(&format!("DROP DATABASE IF EXISTS {}", quoted(&old))).await?;
+        }
+        server.execute(&format!("CREATE DATABASE {name} TEMPLATE template0 ENCODING 'UTF8'")).await?;
+        server.execute(&format!("REVOKE CONNECT ON DATABASE {name} FROM PUBLIC")).await?;
+        let dsn = dsn.with_database(&name).map_err(|error| StoreError::internal(NAME, error.to_string()))?;
+        let schema = quoted(schema);
+        let mut inside = MaintenanceConnection::open(&dsn).await?;
+        let prepare =
+            format!("CREATE SCHEMA IF NOT EXISTS {schema}; ALTER DATABASE {name} SET search_path = {schema}");
+        inside.execute(&prepare).await?;
+        within(OPERATION, inside.connection.close()).await?;
+        Ok(Self { server, name, schema: DumpSchema::find(dsn).await? })
+    }
+
+    pub async fn remove(mut self) -> Result<(), StoreError> {
+        let name = &self.name;
+        let others = format!(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{name}' AND usename = current_user"
+        );
+        self.server.execute(&others).await?;
+        let dropped = self.server.execute(&format!("DROP DATABASE {name}")).await;
+        dropped
+            .map(drop)
+            .map_err(|error| StoreError::internal(NAME, format!("{name} stays: {}", error.with_detail())))
+    }
+}

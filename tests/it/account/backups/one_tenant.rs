@@ -1,0 +1,110 @@
+//! `hellojohn restore --tenant`.
+
+use serde_json::{Value, json};
+
+use super::{ACME, ANN, OperatorHost, count};
+use crate::account::pictures::{fetch, upload_photo};
+use crate::account::ways::authenticator::SoftPasskey;
+use crate::account::world::{PASSWORD, World, slug};
+use crate::harness::minio::{S3_SECRET, start_minio};
+use crate::harness::programs::MINIO;
+
+/// The signing keys, the secret of the client `service`, and the SCIM token.
+fn secrets(world: &World) -> [Value; 3] {
+    let entry = world.plane.view().tenant(&slug("acme")).cloned().unwrap();
+    let service = entry.clients.values().find(|client| client.client_id.as_str() == "service").unwrap();
+    let kids: Vec<_> = entry.keys.keys().keys().collect();
+    [json!(kids), json!(service.secrets), json!(entry.tenant.settings.scim_sources)]
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deleted_tenant_comes_back_with_its_keys_passkeys_and_totp() {
+    let (world, host) = OperatorHost::start(&[]).await;
+    world.furnish_apps("acme").await;
+    world.put_tenant("acme", json!({"settings": {"passkeys": {}}})).await;
+    let (session, key) = (world.session("acme", ANN).await, SoftPasskey::new(1));
+    world.sql("UPDATE users SET email_verified = true").await;
+    let mut ann = world.visitor();
+    ann.sit(ANN).await;
+    ann.add_passkey(&key).await;
+    let ben = world.holder("acme", "ben@example.com").await;
+    host.succeeds("backup");
+    host.fails("restore --tenant acme", 4, "--replace");
+    host.succeeds("tenants delete acme");
+    host.succeeds("users erase --deleted-tenant acme");
+    let other = world.session("local", "cy@example.com").await;
+
+    let report = host.succeeds("restore --tenant acme");
+    assert_eq!((&report["users"], &report["notes"]), (&json!(2), &json!([])));
+    let mut ann = world.visitor();
+    assert_eq!(ann.show_passkey(&key).await.answer.status, 303);
+    assert_eq!(world.id_token_of(&mut ann).await["sub"], json!(session.claims().sub));
+    world.full_login(&ben).await;
+    assert_eq!(world.refresh(&session.refresh).await.status, 401);
+    assert_eq!(world.refresh(&other.refresh).await.status, 200);
+    assert_eq!(host.succeeds("changes list")["items"][0]["action"], "tenant.restore");
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keys_and_secrets_that_were_replaced_stay_replaced() {
+    let (world, host) = OperatorHost::start(&[]).await;
+    let scim = |token: &str| json!({"settings": {"issuerMode": "path", "scimSources": {"hr": {"token": token, "domains": ["example.com"]}}}});
+    world.put_tenant("acme", scim("Zq3vK8xT1mB7wR5nY2cH9dL4fJ6gS0aPeU")).await;
+    world.put_client("acme", "service", json!({"client_type": "confidential"})).await;
+    let (session, saved) = (world.session("acme", ANN).await, secrets(&world));
+    host.succeeds("backup");
+    host.succeeds("tenants delete acme");
+    host.succeeds("restore --tenant acme --keep-sessions");
+    assert_eq!(secrets(&world), saved);
+    assert_eq!(world.refresh(&session.refresh).await.status, 200);
+
+    world.put_tenant("acme", scim("Xw7bN2kQ9rT4yM1vC6hD3jL8gF5sA0pZoI")).await;
+    for (path, body) in [
+        ("keys/rotate", json!({"activate": "now", "graceSeconds": 0})),
+        ("clients/service/secret", json!({})),
+    ] {
+        assert_eq!(world.ask("POST", &format!("{ACME}/{path}"), &world.root(), body).await.status, 200);
+    }
+    world.session("acme", "later@example.com").await;
+    let (replaced, events) = (secrets(&world), count(&world.db, "audit_events WHERE tenant = 'acme'").await);
+    host.succeeds("restore --tenant acme --replace");
+    assert_eq!(
+        (secrets(&world), count(&world.db, "audit_events WHERE tenant = 'acme'").await),
+        (replaced, events)
+    );
+    assert_eq!(world.try_login("acme", "later@example.com", PASSWORD).await.status, 401);
+
+    host.succeeds("tenants delete acme");
+    assert_eq!(host.succeeds("restore --tenant acme")["notes"].as_array().unwrap().len(), 3);
+    for (now, stolen) in secrets(&world).iter().zip(&saved) {
+        assert_ne!(now, stolen);
+    }
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_pictures_of_a_bucket_come_back_too() {
+    let Some(programs) = MINIO.find().await else { return };
+    let data = tempfile::tempdir().unwrap();
+    let (_server, endpoint) = start_minio(&programs, data.path(), "pictures").await;
+    let (world, mut host) = OperatorHost::start(&[
+        ("PICTURES_STORE", "s3"),
+        ("PICTURES_S3_ENDPOINT", endpoint.as_str()),
+        ("PICTURES_S3_BUCKET", "pictures"),
+        ("PICTURES_S3_ACCESS_KEY_ID", "root"),
+        ("PICTURES_S3_SECRET_ACCESS_KEY", S3_SECRET),
+    ])
+    .await;
+    let url = upload_photo(&world, &world.session("acme", ANN).await.access).await;
+    host.succeeds("backup");
+    host.succeeds("tenants delete acme");
+    host.succeeds("users erase --deleted-tenant acme");
+    host.succeeds("restore --tenant acme");
+    host.succeeds(&format!("backup extract --part _pictures --to {}", host.path("out")));
+    let file = std::fs::read_dir(host.path("out/acme")).unwrap().next().unwrap().unwrap().path();
+    assert!(fetch(&world, &url).await.body == std::fs::read(file).unwrap());
+    host.set("PICTURES_S3_SECRET_ACCESS_KEY", "another secret");
+    host.fails("backup", 1, "the archive lacks the pictures");
+    world.end().await;
+}
