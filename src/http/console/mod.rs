@@ -56,6 +56,7 @@ mod side_bar;
 mod steps;
 mod suggestions;
 mod tenant_apis;
+mod tenant_database;
 mod tenant_list;
 mod trial;
 mod visit;
@@ -132,6 +133,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/explain", Never, explain::explain)
         .form("/tenants/{slug}", ToEdit(settings::changes_access), settings::edit)
         .form("/tenants/{slug}/domain", EVERY_WRITE, domain::edit)
+        .form("/tenants/{slug}/database", EVERY_WRITE, tenant_database::show)
         .form("/search", Never, search::search)
         .form("/tenants", Never, tenant_list::list)
         .page(Get, "/tenants/{slug}/overview", Administrator, overview::show)

@@ -99,6 +99,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "side_bar",
     "step",
     "suggestions",
+    "tenant_database",
     "tenant_new",
     "tenant_tabs",
     "tenants",

@@ -22,7 +22,7 @@ const SECTIONS: &[(&str, AdminTask, &[&str])] = &[
     ("webhooks", AdminTask::Read, &["/webhooks"]),
     ("scopes", AdminTask::Read, &["/scopes"]),
     ("keys", AdminTask::Read, &["/keys"]),
-    ("settings", AdminTask::Read, &["", "/domain"]),
+    ("settings", AdminTask::Read, &["", "/domain", "/database"]),
 ];
 
 /// The sections that edit nothing of a tenant's configuration files.

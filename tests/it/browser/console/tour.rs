@@ -19,6 +19,7 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
     judge_page(walk, "/scopes/email", "email").await;
     judge_page(walk, "/keys", "Keys").await;
     judge_page(walk, "/domain", "Own domain").await;
+    judge_page(walk, "/database", "Move users").await;
     judge_page(walk, "/nothing", "This page can't be shown").await;
 
     walk.open("/tenants/acme/people").await;

@@ -17,6 +17,7 @@ mod overview;
 mod own_pages;
 mod pictures;
 mod search;
+mod tenant_database;
 mod tenant_list;
 mod trials;
 mod users;

@@ -61,6 +61,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
     let of_tenant = [
         "",
         "/domain",
+        "/database",
         "/logins",
         "/providers/{id}",
         "/directories/{id}",
