@@ -32,7 +32,7 @@ const TRUSTED: Duration = Duration::from_millis(500);
 const SILENT: Duration = Duration::from_millis(500);
 
 /// Connections that are made at one time. After a failover all nodes connect at once, and each handshake slows the others.
-const HANDSHAKES: usize = 4;
+const HANDSHAKES: u8 = 4;
 
 /// Limit for the orderly end of a connection.
 const CLOSE: Duration = Duration::from_secs(2);
@@ -166,7 +166,7 @@ impl ConnectionPool {
             limits,
             callers: Arc::new(Semaphore::new(most)),
             places: Arc::new(Semaphore::new(most)),
-            handshakes: Semaphore::new(HANDSHAKES),
+            handshakes: Semaphore::new(HANDSHAKES.into()),
             idle: Mutex::default(),
             open: Arc::new(()),
             refusals: Mutex::default(),
@@ -303,8 +303,9 @@ impl ConnectionPool {
         loop {
             let replaced = lock(&self.0.replaced).child_token();
             let handshake = async {
-                // The semaphore is never closed.
-                let _turn = self.0.handshakes.acquire().await;
+                // An empty pool makes one at a time, so that the first is there soon. The semaphore is never closed.
+                let share = if self.open() == 0 { HANDSHAKES } else { 1 };
+                let _turn = self.0.handshakes.acquire_many(share.into()).await;
                 connect(&self.0.dsn).await
             };
             // A handshake with a silent former primary must not keep its turn.
