@@ -98,7 +98,7 @@ impl MoveTenant {
             match api.get(&path).await.map_err(CommandError::from) {
                 Ok(next) => (answer, failures) = (next, 0),
                 Err(error) if error.exit == ExitKind::Unavailable && failures < MOST_FAILURES => {
-                    failures += 1
+                    failures += 1;
                 }
                 Err(error) => return Err(goes_on(error)),
             }
