@@ -154,7 +154,8 @@ impl MoveRun<'_> {
             self.fence(&self.home).await?.close().await?;
             copy.catch_up().await?;
             if leaves_own {
-                copy.copy_pending_audit().await?;
+                let admins = &self.catalogue.defaults.admin_tenants;
+                copy.copy_pending_audit(&[admins, std::slice::from_ref(self.slug)].concat()).await?;
             }
             copy.commit().await
         };

@@ -118,7 +118,6 @@ pub(super) fn owned_by(table: &str, tenant: &Slug) -> String {
     match table {
         "audit_events" => format!("tenant = '{tenant}' AND chain_seq IS NULL"),
         "pending_events" => format!("tenant = '{tenant}' AND NOT data ? 'change_id'"),
-        "pending_audit" => format!("item ->> 'tenant_id' = '{tenant}'"),
         _ => format!("tenant = '{tenant}'"),
     }
 }

@@ -142,8 +142,13 @@ impl<'a> TenantCopy<'a> {
     }
 
     /// Takes along what waits for log collectors, from a database that no node will read any more.
-    pub async fn copy_pending_audit(&mut self) -> Result<(), StoreError> {
-        self.copy_in_order("pending_audit").await
+    /// Only rows for the collectors of these tenants arrive, because the source's owner could have added others.
+    pub async fn copy_pending_audit(&mut self, owners: &[Slug]) -> Result<(), StoreError> {
+        let owners = owners.iter().map(Slug::as_str).collect::<Vec<_>>().join(",");
+        let own = format!("item ->> 'tenant_id' = '{}' AND owner = ANY ('{{{owners}}}')", self.tenant);
+        let columns = listed("", &self.common_layout("pending_audit").await?.columns);
+        let query = format!("SELECT {columns} FROM pending_audit WHERE {own} ORDER BY position");
+        self.pipe(&query, &format!("COPY pending_audit ({columns}) FROM STDIN WHERE {own}")).await.map(drop)
     }
 
     /// For a restore: the rows belong to this generation, and the commit opens the tenant.

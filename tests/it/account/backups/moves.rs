@@ -131,7 +131,11 @@ async fn a_tenant_moves_out_and_back_through_a_pooler_and_a_failed_move_leaves_i
     let refused = world.db.database().check_generation(&slug("acme"), &lagging).await.unwrap_err();
     assert_eq!(refused.reason(), Some(Outage::TenantClosed));
 
+    let copies = r#"INSERT INTO pending_audit (owner, webhook, item, expires_at)
+        SELECT unnest('{acme,local,stranger}'::text[]), 'siem', '{"tenant_id": "acme"}', now()"#;
+    execute(&own, copies).await;
     assert_eq!(move_to(&world, None).await["reason"], Value::Null);
+    assert_eq!(Vec::from_iter(texts(&world.db, "SELECT owner FROM pending_audit").await), ["acme", "local"]);
     assert_eq!((rows_of_acme(&world.db).await, rows_of_acme(&own).await.len()), (before, 0));
     assert_eq!(world.refresh(&session.refresh).await.status, 200);
     let admins =
