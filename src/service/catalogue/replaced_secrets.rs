@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use hellojohn_cluster::Sealing;
 use hellojohn_control::audit::{AuditRecord, ChangedMember};
-use hellojohn_control::documents::{Client, MemberValue as _, SecretField, Tenant};
+use hellojohn_control::documents::{Client, MemberValue as _, SecretField, Tenant, TenantStatus};
 use hellojohn_control::image::TenantImage;
 use hellojohn_control::{Sealed, TenantEntry};
 use serde_json::{Value, json};
@@ -27,6 +27,11 @@ impl LaterChanges<'_> {
         let mut notes = self.keep_settings(Arc::make_mut(&mut image.tenant))?;
         for client in &mut image.clients {
             notes.extend(self.keep_credentials(Arc::make_mut(client)));
+            notes.extend(self.keep_disabled(Arc::make_mut(client)));
+        }
+        if self.present.is_some_and(|entry| entry.tenant.status == TenantStatus::Suspended) {
+            Arc::make_mut(&mut image.tenant).status = TenantStatus::Suspended;
+            notes.push("the tenant stays suspended".to_owned());
         }
         let has_rotated =
             self.records.iter().any(|record| matches!(&*record.action, "keys.rotate" | "keys.activate"));
@@ -38,6 +43,21 @@ impl LaterChanges<'_> {
             );
         }
         Ok(notes)
+    }
+
+    /// Disabling or deleting a client may have been the response to a leak.
+    fn keep_disabled(&self, client: &mut Client) -> Option<String> {
+        let name = client.client_id.as_str();
+        let disables = |member: &ChangedMember| member.path == ["enabled"] && member.after == false;
+        let is_off = match self.present.and_then(|entry| entry.clients.get(&client.client_id)) {
+            Some(present) => !present.enabled,
+            None => {
+                let mut own = self.records.iter().filter(|record| record.target.as_deref() == Some(name));
+                own.any(|record| record.action == "client.delete" || touches(record, "client.put", disables))
+            }
+        };
+        (is_off && std::mem::take(&mut client.enabled))
+            .then(|| format!("the client {name} was disabled or deleted after the backup, and is disabled"))
     }
 
     fn keep_credentials(&self, client: &mut Client) -> Option<String> {
@@ -59,14 +79,10 @@ impl LaterChanges<'_> {
             member.secret || member.path.first().is_some_and(|name| name == "jwks" || name == "workload")
         };
         let mut own = self.records.iter().filter(|record| record.target.as_deref() == Some(name));
-        let was_deleted = own.clone().any(|record| record.action == "client.delete");
         if !own.any(|record| {
             record.action == "client.secret.rotate" || touches(record, "client.put", is_credential)
         }) {
-            // Its deletion may have been a mistake, or the answer to a leak.
-            client.enabled &= !was_deleted;
-            return was_deleted
-                .then(|| format!("the client {name} was deleted after the backup, and is disabled"));
+            return None;
         }
         for secret in &mut client.secrets {
             secret.hash = self.sealing.new_client_secret().1.hash;

@@ -108,3 +108,24 @@ async fn the_pictures_of_a_bucket_come_back_too() {
     host.fails("backup", 1, "the archive lacks the pictures");
     world.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_was_switched_off_after_the_backup_stays_off() {
+    let (world, host) = OperatorHost::start(&[]).await;
+    for client in ["deleted", "disabled"] {
+        world.put_client("acme", client, json!({})).await;
+    }
+    host.succeeds("backup");
+    world.delete_client("acme", "deleted").await;
+    world.put_client("acme", "disabled", json!({"enabled": false})).await;
+    world.put_tenant("acme", json!({"status": "suspended"})).await;
+    let entry = || world.plane.view().tenant(&slug("acme")).cloned().unwrap();
+    let enabled = || entry().clients.values().map(|client| client.enabled).collect::<Vec<_>>();
+
+    host.succeeds("restore --tenant acme --replace");
+    assert_eq!((json!(entry().tenant.status), enabled()), (json!("suspended"), vec![false, false, true]));
+    host.succeeds("tenants delete acme");
+    host.succeeds("restore --tenant acme");
+    assert_eq!(enabled(), [false, false, true]);
+    world.end().await;
+}
