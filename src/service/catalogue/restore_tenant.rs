@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use hellojohn_control::audit::AuditRecord;
-use hellojohn_control::documents::{IssuerMode, TenantStatus};
 use hellojohn_control::image::TenantImage;
 use hellojohn_control::{Command, Outcome, Slug, Timestamp};
 use hellojohn_domain::change_id::ChangeId;
@@ -105,14 +104,7 @@ impl CatalogueService {
                 "must be the slug of the path",
             ));
         }
-        let suits_admins = tenant.status == TenantStatus::Active
-            && settings.issuer_mode == IssuerMode::Global
-            && settings.user_store.is_none()
-            && settings.setup_links.is_empty();
-        if self.defaults.admin_tenants.contains(slug) && !suits_admins {
-            let why = "has settings that a tenant of ADMIN_TENANTS may not have";
-            return Err(Error::invalid_field("image.tenant", "admin_tenant", why));
-        }
+        self.installation(self.plane.view().global_issuer()).check_restored(tenant)?;
         let held = [self.sealing.primary_ids().to_vec(), self.sealing.secondary_ids()].concat();
         let sealed = settings.secrets().chain(keys.iter().map(|key| &key.private_key));
         let mut needed = sealed.map(|value| value.key_id().to_owned()).chain(request.key_ids.iter().cloned());

@@ -26,6 +26,14 @@ pub(super) struct TenantRules<'a> {
     pub(super) global_issuer: &'a str,
 }
 
+/// What a patch or a restore gives a tenant, and a tenant of administrators must not have.
+struct TenantTraits {
+    is_suspended: bool,
+    has_own_issuer: bool,
+    has_setup_links: bool,
+    has_own_database: bool,
+}
+
 impl TenantRules<'_> {
     /// # Errors
     /// `validation_failed`, with the field.
@@ -42,28 +50,51 @@ impl TenantRules<'_> {
             check_tokens(settings)?;
             check_webhooks(settings, self.admin_tenants.contains(slug))?;
             check_directories(settings, current)?;
-            self.check_issuer(settings)?;
+            self.check_issuer(settings.issuer_override.as_set())?;
         }
+        let traits = TenantTraits {
+            is_suspended: input.status.as_set() == Some(&TenantStatus::Suspended),
+            has_own_issuer: settings.and_then(|s| s.issuer_mode.as_set()) == Some(&IssuerMode::Path),
+            has_setup_links: settings.is_some_and(|settings| changed(&settings.setup_links).next().is_some()),
+            has_own_database: settings
+                .and_then(|s| s.user_store.as_set())
+                .is_some_and(|store| store.dsn.as_set().is_some()),
+        };
+        self.check_admin_tenant(slug, &traits)
+    }
+
+    /// The rules that depend on the nodes' settings, which may have changed since the backup.
+    pub(super) fn check_restored(&self, tenant: &Tenant) -> Result<()> {
+        self.check_issuer(tenant.settings.issuer_override.as_ref())?;
+        let traits = TenantTraits {
+            is_suspended: tenant.status == TenantStatus::Suspended,
+            has_own_issuer: tenant.settings.issuer_mode == IssuerMode::Path,
+            has_setup_links: !tenant.settings.setup_links.is_empty(),
+            has_own_database: tenant.settings.user_store.is_some(),
+        };
+        self.check_admin_tenant(&tenant.slug, &traits)
+    }
+
+    fn check_admin_tenant(&self, slug: &Slug, traits: &TenantTraits) -> Result<()> {
         if !self.admin_tenants.contains(slug) {
             return Ok(());
         }
-        // Administrators log in through this tenant. A change that locks them out could not be undone.
-        if input.status.as_set() == Some(&TenantStatus::Suspended) {
+        if traits.is_suspended {
             return Err(refused("status", "a tenant of ADMIN_TENANTS cannot be suspended"));
         }
-        if settings.and_then(|s| s.issuer_mode.as_set()) == Some(&IssuerMode::Path) {
+        if traits.has_own_issuer {
             let why =
                 "a tenant of ADMIN_TENANTS uses the global issuer: administrators' tokens must carry it";
             return Err(refused("settings.issuerMode", why));
         }
-        if settings.is_some_and(|settings| changed(&settings.setup_links).next().is_some()) {
+        if traits.has_setup_links {
             return Err(refused(
                 "settings.setupLinks",
                 "nobody from outside sets up a tenant of ADMIN_TENANTS",
             ));
         }
         // The operator of a tenant's own database could make anybody an administrator.
-        if settings.and_then(|s| s.user_store.as_set()).is_some_and(|store| store.dsn.as_set().is_some()) {
+        if traits.has_own_database {
             let why = "a tenant of ADMIN_TENANTS uses the global database and may not have one of its own";
             return Err(refused("settings.userStore.dsn", why));
         }
@@ -84,8 +115,8 @@ impl TenantRules<'_> {
 
     /// A tenant whose issuer is the global one, or below it, could issue tokens for the whole installation or for
     /// another tenant. The state machine does not know `JWT_ISSUER`, so it cannot check this.
-    fn check_issuer(&self, settings: &SettingsPatch<SecretString>) -> Result<()> {
-        let Some(wanted) = settings.issuer_override.as_set() else { return Ok(()) };
+    fn check_issuer(&self, wanted: Option<&String>) -> Result<()> {
+        let Some(wanted) = wanted else { return Ok(()) };
         let (ours, wanted) = (comparable(self.global_issuer), comparable(wanted));
         if wanted.strip_prefix(&ours).is_some_and(|rest| rest.is_empty() || rest.starts_with('/')) {
             let why =
@@ -229,6 +260,17 @@ mod tests {
     }
 
     /// The same for a change of an existing tenant.
+    #[test]
+    fn a_restored_tenant_obeys_the_present_settings() {
+        let admins = [Slug::parse("local").unwrap()];
+        let rules = TenantRules { admin_tenants: &admins, global_issuer: "https://id.example" };
+        let mut tenant = Tenant::new(admins[0].clone(), Default::default());
+        assert!(rules.check_restored(&tenant).is_ok());
+        assert!(rules.check_restored(&Tenant { status: TenantStatus::Suspended, ..tenant.clone() }).is_err());
+        tenant.settings.issuer_override = Some("https://id.example/t/other".to_owned());
+        assert!(rules.check_restored(&tenant).is_err());
+    }
+
     fn refusal_after(current: Option<&Tenant>, slug: &str, patch: Value) -> Option<(String, String)> {
         let admins = [Slug::parse("local").unwrap()];
         let ours = TenantRules { admin_tenants: &admins, global_issuer: "https://id.example/auth" };

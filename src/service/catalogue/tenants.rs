@@ -306,7 +306,7 @@ impl CatalogueService {
         }
     }
 
-    fn installation<'a>(&'a self, global_issuer: &'a str) -> TenantRules<'a> {
+    pub(super) fn installation<'a>(&'a self, global_issuer: &'a str) -> TenantRules<'a> {
         TenantRules { admin_tenants: &self.defaults.admin_tenants, global_issuer }
     }
 
