@@ -87,7 +87,7 @@ impl DatabaseWatcher {
             match &mut primary {
                 Some(found) if self.tenant.is_none() => self.read_servers(found).await,
                 Some(_) => {}
-                None => self.probe_through_pool().await,
+                None => self.probe_through_pool(round == 0).await,
             }
             if let Some(found) = primary.as_mut().filter(|found| round == 0 && found.fault.is_none()) {
                 let _next_time = within(LATE, prune_probes(&mut found.connection)).await;
@@ -207,12 +207,16 @@ impl DatabaseWatcher {
     }
 
     /// Without probes, time in which the pool commits would count as an outage for refresh tokens.
-    async fn probe_through_pool(&self) {
+    async fn probe_through_pool(&self, prunes: bool) {
         if let Some(database) = self.database.upgrade().filter(|database| database.open() > 0) {
             // Without the marks, requests must ask for themselves whether their tenant has moved.
             database.generations().forget_all();
             let probe = database.run("commit_probe", async |connection| commit_probe(connection).await);
             let _reported = timeout(ANSWER, probe).await;
+            if prunes {
+                let prune = database.run("prune_probes", async |connection| prune_probes(connection).await);
+                let _next_time = timeout(LATE, prune).await;
+            }
         }
     }
 
