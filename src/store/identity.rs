@@ -10,7 +10,7 @@ use sqlx::{Executor as _, Row as _};
 use uuid::Uuid;
 
 use crate::database::OPERATION;
-use crate::maintenance::within;
+use crate::statement_guard::within;
 use crate::{Database, Dsn, Outage, StoreError};
 
 /// A database has none until its restore has ended the old sessions.

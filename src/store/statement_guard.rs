@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::database::Database;
@@ -42,6 +42,18 @@ impl StatementGuard<'_> {
             }
         };
         Err(database.report(error))
+    }
+}
+
+/// Limits work on a connection that belongs to no pool.
+pub(crate) async fn within<T>(
+    limit: Duration,
+    work: impl Future<Output = sqlx::Result<T>>,
+) -> Result<T, StoreError> {
+    const NAME: &str = "own_connection";
+    match timeout(limit, work).await {
+        Ok(done) => done.map_err(|error| StoreError::from_sqlx(NAME, &error)),
+        Err(_) => Err(StoreError::unavailable(Outage::TimedOut, NAME, "no answer within the limit")),
     }
 }
 

@@ -5,13 +5,14 @@ use std::time::{Duration, Instant};
 
 use futures::future::select_all;
 use sqlx::postgres::PgConnection;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use crate::connect::{HEAD_START, connect_to_host, is_read_only};
 use crate::connection_pool::jittered;
 use crate::dsn::Dsn;
 use crate::error::{Outage, StoreError};
 use crate::pg::commit_probes::{commit_probe, has_stalled_probe};
+use crate::statement_guard::within;
 
 const OPERATION: &str = "commit_probe";
 
@@ -176,16 +177,6 @@ fn judge(hosts: &[HostState], elapsed: Duration, is_probing: bool, pool_works: b
 /// Whether a failover or a restart ends this failure.
 fn passes(reason: Outage) -> bool {
     reason.is_lost_primary() || reason == Outage::TimedOut
-}
-
-pub(super) async fn within<T>(
-    limit: Duration,
-    work: impl Future<Output = sqlx::Result<T>>,
-) -> Result<T, StoreError> {
-    match timeout(limit, work).await {
-        Ok(done) => done.map_err(|error| StoreError::from_sqlx(OPERATION, &error)),
-        Err(_) => Err(StoreError::unavailable(Outage::TimedOut, OPERATION, "no answer within the limit")),
-    }
 }
 
 #[cfg(test)]

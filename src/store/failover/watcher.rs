@@ -11,7 +11,7 @@ use futures::future::{Fuse, FusedFuture, FutureExt as _};
 use hellojohn_control::Slug;
 use tokio::time::{sleep, timeout};
 
-use super::primary_search::{ANSWER, PrimarySearch, ProbedPrimary, SearchFinding, within};
+use super::primary_search::{ANSWER, PrimarySearch, ProbedPrimary, SearchFinding};
 use super::status::DatabaseWatch;
 use crate::database::{Database, WeakDatabase};
 use crate::dsn::Dsn;
@@ -21,6 +21,7 @@ use crate::pg::commit_probes::{PROBE_EVERY, commit_probe, prune_probes};
 use crate::pg::database_marks::DatabaseMarks;
 use crate::pg::replication::DatabaseServers;
 use crate::readiness::WORKED;
+use crate::statement_guard::within;
 
 /// A probe that takes longer starts a search.
 const LATE: Duration = Duration::from_secs(1);

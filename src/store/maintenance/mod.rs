@@ -22,12 +22,12 @@ use sqlx::{AssertSqlSafe, Decode, Executor as _, Postgres, Row as _, Type};
 pub use tables::{all_tables, tenant_tables};
 pub use tenant_copy::TenantCopy;
 pub use tenant_fence::TenantFence;
-use tokio::time::timeout;
 use uuid::Uuid;
 
 use crate::database::{OPERATION, dial};
 use crate::identity::read_identity;
-use crate::{Database, Dsn, Outage, StoreError};
+use crate::statement_guard::within;
+use crate::{Database, Dsn, StoreError};
 
 const NAME: &str = "maintenance";
 const CONNECT: Duration = Duration::from_secs(20);
@@ -117,16 +117,6 @@ impl MaintenanceConnection {
     ) -> Result<T, StoreError> {
         let row = within(self.limit, self.connection.fetch_one(AssertSqlSafe(statement))).await?;
         row.try_get(0).map_err(|error| StoreError::from_sqlx(NAME, &error))
-    }
-}
-
-pub(crate) async fn within<T>(
-    limit: Duration,
-    work: impl Future<Output = sqlx::Result<T>>,
-) -> Result<T, StoreError> {
-    match timeout(limit, work).await {
-        Ok(done) => done.map_err(|error| StoreError::from_sqlx(NAME, &error)),
-        Err(_) => Err(StoreError::unavailable(Outage::TimedOut, NAME, "no answer within the limit")),
     }
 }
 
