@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use hellojohn_config::Config;
 use serde_json::json;
-use tokio::fs::{self, OpenOptions};
+use tempfile::NamedTempFile;
+use tokio::fs;
 
-use super::folder::{cannot, create_private_directory};
+use super::folder::{cannot, create_private_directory, persist};
 use super::manifest::BackupPart;
 use super::pictures::read_picture;
 use super::verify::{BackupSource, VerifiedBackup};
@@ -46,9 +47,11 @@ impl ExtractPart {
         } else {
             let (number, database) = backup.manifest.dump_of(&self.part)?;
             let mut reader = backup.reader_at(number, config).await?;
-            let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).await;
-            let (_, written) = reader.copy_dump(database, file.map_err(cannot("create", &path))?).await?;
-            written.map_err(cannot("write", &path))?;
+            let file =
+                NamedTempFile::new_in(path.parent().unwrap_or(&path)).map_err(cannot("create", &path))?;
+            let output = fs::File::from(file.reopen().map_err(cannot("create", &path))?);
+            let (_, written) = reader.copy_dump(database, output).await?;
+            written.and_then(|()| persist(file, &path)).map_err(cannot("write", &path))?;
         }
         context
             .terminal

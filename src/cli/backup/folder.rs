@@ -228,7 +228,7 @@ impl BackupOutput<'_> {
     }
 }
 
-fn persist(file: NamedTempFile, path: &Path) -> io::Result<()> {
+pub(super) fn persist(file: NamedTempFile, path: &Path) -> io::Result<()> {
     file.as_file().sync_all()?;
     file.persist_noclobber(path)?;
     File::open(path.parent().unwrap_or(path))?.sync_all()
