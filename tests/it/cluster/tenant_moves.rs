@@ -35,6 +35,7 @@ async fn no_request_fails_although_the_leader_is_killed_while_the_tenant_is_clos
                 .expect(200);
             api.post("/v1/auth/register", user(users)).await.expect(201);
             users += 1;
+            // Limits the load, so that the nodes keep their heartbeats on two cores.
             tokio::time::sleep(Duration::from_millis(150)).await;
         }
         users
