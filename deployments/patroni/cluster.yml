@@ -47,7 +47,8 @@ postgresql:
     ssl_key_file: /etc/patroni/key.pem
   pg_hba:
     - local all postgres peer
-    - hostssl all hellojohn all scram-sha-256
+    # `scratch` is the optional role that tries backups out.
+    - hostssl all hellojohn,scratch all scram-sha-256
     - hostssl all postgres all scram-sha-256 clientcert=verify-ca
     - hostssl replication replicator all scram-sha-256 clientcert=verify-ca
   authentication:
