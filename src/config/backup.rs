@@ -64,10 +64,35 @@ impl BackupLocation {
         if scheme != "s3" || bucket.is_empty() || !is_plain {
             return Err("write a path, or s3://bucket/prefix with letters, digits and - . _ /");
         }
-        Ok(Self::S3 { bucket: bucket.to_owned(), key: key.trim_matches('/').to_owned() })
+        // Dots are resolved as in a URL (RFC 3986 §5.2.4). Most stores refuse empty segments.
+        let mut segments = Vec::new();
+        for segment in key.split('/') {
+            match segment {
+                "" | "." => {}
+                ".." => {
+                    segments.pop().ok_or("remove the .. that leads out of the bucket")?;
+                }
+                name => segments.push(name),
+            }
+        }
+        Ok(Self::S3 { bucket: bucket.to_owned(), key: segments.join("/") })
     }
 }
 
 fn backup_location(raw: &RawValue) -> Result<BackupLocation, Invalid> {
     BackupLocation::parse(raw.text()?).map_err(|remedy| Invalid::new("is no place for backups", remedy))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_prefix_is_read_like_a_path() {
+        for key in ["a/b", "/a//b/", "./a/./b", "a/c/../b"] {
+            let clean = BackupLocation::S3 { bucket: "own".to_owned(), key: "a/b".to_owned() };
+            assert_eq!(BackupLocation::parse(&format!("s3://own/{key}")), Ok(clean));
+        }
+        assert!(BackupLocation::parse("s3://own/../other").is_err());
+    }
 }
