@@ -29,9 +29,11 @@ impl LaterChanges<'_> {
             notes.extend(self.keep_credentials(Arc::make_mut(client)));
             notes.extend(self.keep_disabled(Arc::make_mut(client)));
         }
-        if self.present.is_some_and(|entry| entry.tenant.status == TenantStatus::Suspended) {
+        if self.is_suspended() {
             Arc::make_mut(&mut image.tenant).status = TenantStatus::Suspended;
-            notes.push("the tenant stays suspended".to_owned());
+            notes.push(
+                "the tenant is suspended, as it was after the backup; set its status to active".to_owned(),
+            );
         }
         let has_rotated =
             self.records.iter().any(|record| matches!(&*record.action, "keys.rotate" | "keys.activate"));
@@ -43,6 +45,14 @@ impl LaterChanges<'_> {
             );
         }
         Ok(notes)
+    }
+
+    fn is_suspended(&self) -> bool {
+        if let Some(entry) = self.present {
+            return entry.tenant.status == TenantStatus::Suspended;
+        }
+        let suspends = |member: &ChangedMember| member.path == ["status"] && member.after == "suspended";
+        self.records.iter().any(|record| touches(record, "tenant.put", suspends))
     }
 
     /// Disabling or deleting a client may have been the response to a leak.

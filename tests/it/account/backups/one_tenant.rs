@@ -126,6 +126,6 @@ async fn what_was_switched_off_after_the_backup_stays_off() {
     assert_eq!((json!(entry().tenant.status), enabled()), (json!("suspended"), vec![false, false, true]));
     host.succeeds("tenants delete acme");
     host.succeeds("restore --tenant acme");
-    assert_eq!(enabled(), [false, false, true]);
+    assert_eq!((json!(entry().tenant.status), enabled()), (json!("suspended"), vec![false, false, true]));
     world.end().await;
 }
