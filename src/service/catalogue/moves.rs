@@ -4,7 +4,7 @@ use hellojohn_control::databases::{MovePhase, MoveStep, TenantMove};
 use hellojohn_control::documents::{Patch, SettingsPatch, UserStorePatch};
 use hellojohn_control::{Command, Sealed, Slug};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_store::Database;
+use hellojohn_store::{Database, Outage};
 use serde::{Deserialize, Serialize};
 
 use super::{CatalogueService, TenantInput, errors};
@@ -69,6 +69,14 @@ impl CatalogueService {
                 Error::new(Code::MasterKeysNotReady).detail("finish the change of the master keys first")
             );
         }
+        // The move would open a tenant that a restore has closed.
+        let is_open = stores.database(&entry.tenant)?.check_open(slug, entry.tenant.revision).await;
+        is_open.map_err(|error| match error.reason() {
+            Some(Outage::TenantClosed) => Error::precondition_failed(None).detail(
+                "the tenant is closed in its database; let `hellojohn restore --tenant` finish first",
+            ),
+            _ => failed(&error),
+        })?;
         let mut connection = database.maintenance().await.map_err(|error| failed(&error))?;
         if connection.has_users(slug).await.map_err(|error| failed(&error))? {
             let why = "this database has users of the tenant, and a move overwrites none; choose another database, \
@@ -79,6 +87,7 @@ impl CatalogueService {
     }
 
     /// Gives the move up, and opens the tenant. With `force` it skips a clean-up that a dead database holds up.
+    /// Without a move it needs `force`, because a restore may have closed the tenant.
     ///
     /// # Errors
     /// `tenant_not_found`, `precondition_failed` after the switch, and the cluster's refusals.
@@ -90,6 +99,9 @@ impl CatalogueService {
                 let detail =
                     "the tenant uses its new database already; move it back when this move has ended";
                 return Err(Error::precondition_failed(None).detail(detail));
+            }
+            None | Some((MovePhase::Failed, _)) if !force => {
+                return self.tenant(slug).map(|_| self.plane.view().applied_index());
             }
             _ => MoveStep::Cancel { reason: "it was cancelled".to_owned() },
         };

@@ -35,7 +35,7 @@ impl DatabaseMarks {
 
 impl Database {
     /// Refuses a tenant that is closed, or that has left this database after this revision of its document.
-    pub(crate) async fn check_open(&self, tenant: &Slug, revision: u64) -> Result<(), StoreError> {
+    pub async fn check_open(&self, tenant: &Slug, revision: u64) -> Result<(), StoreError> {
         const NAME: &str = "tenant_moves.state";
         let revision = i64::try_from(revision).unwrap_or(i64::MAX);
         let query = sqlx::query_as(STATE).bind(tenant.as_str());

@@ -42,10 +42,10 @@ pub struct MoveTenant {
     /// Move the tenant to the global database
     #[arg(long, group = "where")]
     to_global: bool,
-    /// Give the move up, and open the tenant if it is closed
+    /// Give the move up
     #[arg(long, group = "where")]
     cancel: bool,
-    /// With --cancel: skip a clean-up that a lost database holds up
+    /// With --cancel: skip a clean-up that a lost database holds up, or open a closed tenant that has no move
     #[arg(long, conflicts_with_all = ["to_dsn_file", "to_global"])]
     force: bool,
     #[command(flatten)]

@@ -61,7 +61,7 @@ paths:
         The leader goes on after the answer. Nothing happens if the tenant uses this database or is on its way there.
       security: [{administrator: []}]
       x-gated: true
-      x-codes: [tenant_not_found, tenant_db_error, master_keys_not_ready, upgrade_pending]
+      x-codes: [tenant_not_found, tenant_db_error, master_keys_not_ready, precondition_failed, upgrade_pending]
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
         - {$ref: '#/components/parameters/LeaderRedirect'}
@@ -80,14 +80,14 @@ paths:
       summary: Cancel the move of a tenant
       tags: [tenants]
       description: >-
-        The leader also opens a tenant that a move has left closed.
+        Nothing happens if no move runs, unless `force` is set.
       security: [{administrator: []}]
       x-gated: true
       x-codes: [tenant_not_found, precondition_failed, upgrade_pending]
       parameters:
         - name: force
           in: query
-          description: '`1`: skip a clean-up that a lost database holds up.'
+          description: '`1`: skip a clean-up that a lost database holds up, or open a closed tenant that has no move.'
           schema: {type: string}
           example: '1'
         - {$ref: '#/components/parameters/IdempotencyKey'}

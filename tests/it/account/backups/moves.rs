@@ -143,3 +143,17 @@ async fn a_tenant_moves_out_and_back_through_a_pooler_and_a_failed_move_leaves_i
     assert!(admins.text().contains("admin_tenant"), "{}", admins.text());
     world.end().await;
 }
+
+#[tokio::test]
+async fn only_force_opens_a_tenant_that_a_restore_has_closed() {
+    let (world, own, path) = (World::new().await, TestDb::empty().await, format!("{ACME}/move"));
+    world.wait_for_newest_format().await;
+    world.sql("INSERT INTO tenant_moves VALUES ('acme', 'fenced', 1)").await;
+    assert_eq!(world.ask("POST", &path, &world.root(), json!({"dsn": own.dsn()})).await.status, 412);
+    for (query, closed) in [("", 1), ("?force=1", 0)] {
+        world.ask("DELETE", &format!("{path}{query}"), &world.root(), Value::Null).await;
+        world.state.catalogue.run_moves(&world.state.stores).await.unwrap();
+        assert_eq!(count(&world.db, "tenant_moves").await, closed);
+    }
+    world.end().await;
+}
