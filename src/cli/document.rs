@@ -4,6 +4,7 @@ use std::path::Path;
 
 use hellojohn_config::syntax_hint;
 use hellojohn_config::text_file::{self, MIB};
+use hellojohn_store::Dsn;
 use serde_json::{Map, Value};
 
 use super::error::CommandError;
@@ -23,6 +24,21 @@ pub fn text_within(path: &Path, limit: usize) -> Result<String, CommandError> {
     read.map_err(|error| {
         CommandError::usage(format!("cannot read {}", path.display())).because(error.to_string())
     })
+}
+
+/// The DSN in a file, which may have quotes, empty lines and comments.
+pub fn dsn(path: &Path) -> Result<Dsn, CommandError> {
+    let (text, unusable) =
+        (text(path)?, CommandError::usage(format!("{} has no usable DSN", path.display())));
+    let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+    match (lines.next(), lines.next()) {
+        (Some(line), None) => {
+            let unquoted =
+                ['"', '\''].into_iter().find_map(|quote| line.strip_prefix(quote)?.strip_suffix(quote));
+            Dsn::parse(unquoted.unwrap_or(line)).map_err(|error| unusable.because(error.to_string()))
+        }
+        _ => Err(unusable.remedy("write one line such as postgres://user:password@host:5432/database")),
+    }
 }
 
 /// The JSON document in a file; `-` is standard input.
@@ -50,6 +66,18 @@ pub fn object(path: Option<&Path>) -> Result<Map<String, Value>, CommandError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_dsn_file_has_one_dsn() {
+        const DSN: &str = "postgres://app@db/app";
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for (text, is_read) in
+            [("@\r\n# note\r\n", true), ("# note\n\n '@' ", true), ("@\n@", false), ("", false)]
+        {
+            std::fs::write(&file, text.replace('@', DSN)).unwrap();
+            assert_eq!(dsn(file.path()).ok().as_ref().map(Dsn::expose), is_read.then_some(DSN), "{text}");
+        }
+    }
 
     #[test]
     fn objects_are_read_and_everything_else_is_refused_by_name() {

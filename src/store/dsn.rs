@@ -107,8 +107,10 @@ impl Dsn {
 
     /// The same server and role with another database, whose name needs no escaping.
     pub(super) fn with_database(&self, name: &str) -> Result<Self, InvalidDsn> {
-        let separator = if self.expose().contains('?') { '&' } else { '?' };
-        Self::parse(&Zeroizing::new(format!("{}{separator}dbname={name}", self.expose())))
+        // A fragment would swallow the parameter, and leave the DSN at its own database.
+        let url = self.expose().split('#').next().unwrap_or_default();
+        let separator = if url.contains('?') { '&' } else { '?' };
+        Self::parse(&Zeroizing::new(format!("{url}{separator}dbname={name}")))
     }
 
     /// A digest of where it leads. It stays when the credentials change.
@@ -249,6 +251,14 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn another_database_replaces_that_of_any_dsn() {
+        for end in ["", "?dbname=own", "#note", "?sslmode=disable\n# why?"] {
+            let dsn = Dsn::parse(&format!("postgres://app:x@db/app{end}")).unwrap();
+            assert_eq!(dsn.with_database("other").unwrap().parts().database, "other");
+        }
+    }
 
     fn parts(query: &str) -> DsnParts {
         DsnParts::parse(&format!("postgres://app:x@db/app?{query}")).unwrap()

@@ -63,8 +63,7 @@ impl TenantDsns {
             if !saved.contains_key(slug) {
                 return Err(refused("no tenant of this name has its own database"));
             }
-            let dsn = Dsn::parse(&document::text(&context.directory.join(file))?);
-            given.insert(slug.clone(), dsn.map_err(|error| refused(&error.to_string()))?);
+            given.insert(slug.clone(), document::dsn(&context.directory.join(file))?);
         }
         let (signing, secretbox) = sealers(config).map_err(failed)?;
         Ok(Self { sealing: Sealing::new(signing, secretbox, Arc::clone(&context.rng)), saved, given })

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use clap::Args;
 use hellojohn_config::Config;
 use hellojohn_domain::rng;
-use hellojohn_store::Dsn;
 use hellojohn_store::maintenance::{DumpSchema, ScratchDatabase};
 
 use super::archive::BackupReader;
@@ -85,8 +84,7 @@ impl ScratchServer {
         let remedy = format!("give the DSN of a role that has CREATEDB and no other rights with {OPTION}");
         match &self.scratch_dsn_file {
             Some(file) => {
-                let dsn = Dsn::parse(&document::text(&context.directory.join(file))?);
-                let dsn = dsn.map_err(|error| CommandError::usage(format!("{OPTION}: {error}")))?;
+                let dsn = document::dsn(&context.directory.join(file))?;
                 connect(dsn, "the server for the scratch database", OPTION).await
             }
             // A dump is a program, and whoever owns a tenant's database can add to it.

@@ -7,6 +7,7 @@ use clap::{ArgGroup, Args};
 use hellojohn_control::Slug;
 use hellojohn_control::databases::MovePhase;
 use hellojohn_service::catalogue::MoveStatus;
+use hellojohn_store::Dsn;
 use serde_json::json;
 
 use super::path;
@@ -54,10 +55,10 @@ pub struct MoveTenant {
 
 impl MoveTenant {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
-        let (slug, dsn) = (&self.slug, self.to_dsn_file.as_deref().map(document::text).transpose()?);
+        let (slug, dsn) = (&self.slug, self.to_dsn_file.as_deref().map(document::dsn).transpose()?);
         let (api, path) = (self.connection.authorised(context).await?, format!("{}/move", path(slug)));
         let mut answer = match (self.cancel, self.force) {
-            (false, _) => api.post(&path, &json!({"dsn": dsn.as_deref().map(str::trim)})).await?,
+            (false, _) => api.post(&path, &json!({"dsn": dsn.as_ref().map(Dsn::expose)})).await?,
             (true, false) => api.delete(&path).await?,
             (true, true) => api.delete(&format!("{path}?force=1")).await?,
         };
