@@ -28,6 +28,7 @@ impl LaterChanges<'_> {
         for client in &mut image.clients {
             notes.extend(self.keep_credentials(Arc::make_mut(client)));
             notes.extend(self.keep_disabled(Arc::make_mut(client)));
+            notes.extend(self.keep_admin_role(Arc::make_mut(client)));
         }
         if self.is_suspended() {
             Arc::make_mut(&mut image.tenant).status = TenantStatus::Suspended;
@@ -68,6 +69,20 @@ impl LaterChanges<'_> {
         };
         (is_off && std::mem::take(&mut client.enabled))
             .then(|| format!("the client {name} was disabled or deleted after the backup, and is disabled"))
+    }
+
+    /// The client's secret still works, so its former role would be usable at once.
+    fn keep_admin_role(&self, client: &mut Client) -> Option<String> {
+        let name = client.client_id.as_str();
+        let is_changed = match self.present.and_then(|entry| entry.clients.get(&client.client_id)) {
+            Some(present) => present.admin_role != client.admin_role,
+            None => {
+                let mut own = self.records.iter().filter(|record| record.target.as_deref() == Some(name));
+                own.any(|record| touches(record, "client.put", |member| member.path == ["admin_role"]))
+            }
+        };
+        client.admin_role.take_if(|_| is_changed)?;
+        Some(format!("the admin_role of the client {name} was changed after the backup, so it has none now"))
     }
 
     fn keep_credentials(&self, client: &mut Client) -> Option<String> {

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::{ACME, ANN, OperatorHost, count};
 use crate::account::pictures::{fetch, upload_photo};
+use crate::account::tenant_roles::AUDITOR;
 use crate::account::ways::authenticator::SoftPasskey;
 use crate::account::world::{PASSWORD, World, slug};
 use crate::harness::minio::{S3_SECRET, start_minio};
@@ -113,19 +114,22 @@ async fn the_pictures_of_a_bucket_come_back_too() {
 async fn what_was_switched_off_after_the_backup_stays_off() {
     let (world, host) = OperatorHost::start(&[]).await;
     for client in ["deleted", "disabled"] {
-        world.put_client("acme", client, json!({})).await;
+        let service = json!({"client_type": "confidential", "grant_types": ["client_credentials"], "admin_role": AUDITOR});
+        world.put_client("acme", client, service).await;
     }
     host.succeeds("backup");
     world.delete_client("acme", "deleted").await;
-    world.put_client("acme", "disabled", json!({"enabled": false})).await;
+    world.put_client("acme", "disabled", json!({"enabled": false, "admin_role": null})).await;
     world.put_tenant("acme", json!({"status": "suspended"})).await;
     let entry = || world.plane.view().tenant(&slug("acme")).cloned().unwrap();
     let enabled = || entry().clients.values().map(|client| client.enabled).collect::<Vec<_>>();
 
     host.succeeds("restore --tenant acme --replace");
     assert_eq!((json!(entry().tenant.status), enabled()), (json!("suspended"), vec![false, false, true]));
+    assert_eq!(entry().clients.get("disabled").unwrap().admin_role, None);
     host.succeeds("tenants delete acme");
     host.succeeds("restore --tenant acme");
     assert_eq!((json!(entry().tenant.status), enabled()), (json!("suspended"), vec![false, false, true]));
+    assert_eq!(entry().clients.get("disabled").unwrap().admin_role, None);
     world.end().await;
 }
