@@ -70,7 +70,7 @@ pub struct RestoreBackup {
     /// Restore only this tenant, into the running cluster
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse, conflicts_with_all = ["missing_only", "at_start"])]
     tenant: Option<Slug>,
-    /// Restore the tenant although it exists. Its newer users and settings are lost
+    /// Restore the tenant although it exists or has newer users. Its newer users and settings are lost
     #[arg(long, requires = "tenant")]
     pub(super) replace: bool,
     #[command(flatten)]

@@ -24,7 +24,7 @@ use super::restore::RestoreBackup;
 use super::verify::describe;
 use super::{failed, held_key_ids, host_client};
 use crate::cli::context::CommandContext;
-use crate::cli::error::CommandError;
+use crate::cli::error::{CommandError, ExitKind};
 use crate::cli::migrate;
 use crate::cli::terminal::pairs;
 
@@ -69,6 +69,9 @@ impl RestoreBackup {
         let home = if tenant_in(&running, slug).is_some() {
             &running
         } else {
+            if part != BackupPart::Global {
+                check_none_left_in_global(slug, config).await?;
+            }
             TenantDsns::read(&backup.snapshot, &self.dsn_files, config, context)?
                 .write_into(&mut backup.snapshot)?;
             &backup.snapshot
@@ -152,6 +155,17 @@ impl TenantRestoreRun<'_> {
         source.finish_restore(self.options.keep_sessions).await?;
         let users = scratch.snapshot().await?.count_users().await?.remove(self.slug.as_str()).unwrap_or(0);
 
+        if !self.options.replace
+            && self.target.connect().await?.newest_user(self.slug).await?
+                > source.newest_user(self.slug).await?
+        {
+            return Err(CommandError::new(
+                ExitKind::Conflict,
+                "the database still has users of the tenant who came after the backup",
+            )
+            .remedy("restore a newer backup, or add --replace to delete them"));
+        }
+
         // A move may have begun while the dump was restored.
         self.ask_leader(context).await?;
         let mut fence =
@@ -210,6 +224,19 @@ impl TenantRestoreRun<'_> {
             api.post(&format!("/v1/admin/tenants/{}/restore", self.slug), &json!(self.request)).await?;
         serde_json::from_value(answer.body).map_err(failed)
     }
+}
+
+/// The tenant may have moved there before its deletion. Nothing could erase those users once it exists again.
+async fn check_none_left_in_global(slug: &Slug, config: &Config) -> Result<(), CommandError> {
+    if let Some(global) = connect_global(config).await?
+        && global.connect().await?.has_users(slug).await?
+    {
+        let what = format!("{slug} goes back to its own database, but the global one has users of it");
+        return Err(CommandError::new(ExitKind::Conflict, what).remedy(format!(
+            "restore a backup from after its move, or run `hellojohn users erase --deleted-tenant {slug}`"
+        )));
+    }
+    Ok(())
 }
 
 fn tenant_in<'a>(state: &'a Archive, slug: &Slug) -> Option<&'a TenantImage> {

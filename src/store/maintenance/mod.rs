@@ -68,6 +68,14 @@ impl MaintenanceConnection {
         Ok(self.has_table("users").await? && self.exists(&format!("users WHERE tenant = '{tenant}'")).await?)
     }
 
+    /// When the tenant's newest user was created, in microseconds since 1970.
+    pub async fn newest_user(&mut self, tenant: &Slug) -> Result<Option<i64>, StoreError> {
+        self.value(&format!(
+            "SELECT (extract(epoch FROM max(created_at)) * 1e6)::bigint FROM users WHERE tenant = '{tenant}'"
+        ))
+        .await
+    }
+
     async fn has_table(&mut self, name: &str) -> Result<bool, StoreError> {
         self.value(&format!("SELECT to_regclass('{name}') IS NOT NULL")).await
     }

@@ -30,7 +30,7 @@ async fn rows_of_acme(db: &TestDb) -> BTreeSet<String> {
 }
 
 /// Asks for a move, runs the leader's job, and returns the state of the move.
-async fn move_to(world: &World, dsn: Option<String>) -> Value {
+pub(super) async fn move_to(world: &World, dsn: Option<String>) -> Value {
     let path = format!("{ACME}/move");
     let begun = world.ask("POST", &path, &world.root(), json!({"dsn": dsn})).await;
     assert_eq!(begun.json()["phase"], "copying", "{}", begun.text());

@@ -2,12 +2,14 @@
 
 use serde_json::{Value, json};
 
+use super::moves::move_to;
 use super::{ACME, ANN, OperatorHost, count};
 use crate::account::pictures::{fetch, upload_photo};
 use crate::account::tenant_roles::AUDITOR;
 use crate::account::ways::authenticator::SoftPasskey;
 use crate::account::world::{PASSWORD, World, slug};
 use crate::harness::minio::{S3_SECRET, start_minio};
+use crate::harness::postgres::TestDb;
 use crate::harness::programs::MINIO;
 
 /// The signing keys, the secret of the client `service`, and the SCIM token.
@@ -131,5 +133,23 @@ async fn what_was_switched_off_after_the_backup_stays_off() {
     host.succeeds("restore --tenant acme");
     assert_eq!((json!(entry().tenant.status), enabled()), (json!("suspended"), vec![false, false, true]));
     assert_eq!(entry().clients.get("disabled").unwrap().admin_role, None);
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deleted_tenants_newer_users_are_neither_lost_nor_left_behind_in_silence() {
+    let ((world, host), own) = (OperatorHost::start(&[]).await, TestDb::empty().await);
+    host.succeeds("backup");
+    world.session("acme", ANN).await;
+    host.succeeds("tenants delete acme");
+    host.fails("restore --tenant acme", 4, "came after the backup");
+    host.succeeds("restore --tenant acme --replace");
+
+    world.session("acme", ANN).await;
+    move_to(&world, Some(own.dsn())).await;
+    host.succeeds("backup");
+    move_to(&world, None).await;
+    host.succeeds("tenants delete acme");
+    host.fails("restore --tenant acme", 4, "users erase");
     world.end().await;
 }
