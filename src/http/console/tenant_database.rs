@@ -19,18 +19,22 @@ struct TenantDatabasePage {
 
 pub(super) async fn show(visit: Visit) -> Shown {
     let (path, slug) = (visit.tenant_api("/move"), visit.tenant()?);
+    let mut problem = None;
     if visit.is_post() {
         let (method, body) = match visit.value("do") {
             "cancel" => (Method::DELETE, Value::Null),
             "to_global" => (Method::POST, json!({"dsn": null})),
             _ => (Method::POST, json!({"dsn": visit.value("dsn")})),
         };
-        visit.send(method, &path, &body).await?;
-        return go_to(&visit.tenant_page("/database"));
+        match visit.send(method, &path, &body).await {
+            Ok(_) => return go_to(&visit.tenant_page("/database")),
+            Err(refusal) => problem = Some(refusal),
+        }
     }
     let KnownDatabases { items } = visit.read("/v1/admin/databases").await?;
     let own = items.iter().find(|database| database.tenant_id.as_ref() == Some(&slug));
     let used = own.or_else(|| items.iter().find(|database| database.tenant_id.is_none()));
     let (is_own, identity) = (own.is_some(), used.and_then(|database| database.identity));
-    visit.show("tenant_database", TenantDatabasePage { is_own, identity, status: visit.read(&path).await? })
+    let page = TenantDatabasePage { is_own, identity, status: visit.read(&path).await? };
+    visit.show_again("tenant_database", page, problem.as_ref())
 }
