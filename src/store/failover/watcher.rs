@@ -69,6 +69,22 @@ impl Database {
     }
 }
 
+impl DatabaseWatch {
+    /// Runs another statement of the watcher. Its silence counts like a late probe. Otherwise requests would time out
+    /// before the next probe, and fail instead of waiting.
+    async fn between_probes<T>(
+        &self,
+        statement: impl Future<Output = sqlx::Result<T>>,
+    ) -> Result<T, StoreError> {
+        within(LATE, statement).await.inspect_err(|error| {
+            if error.reason() == Some(Outage::TimedOut) {
+                self.suspect();
+                self.wake.notify_one();
+            }
+        })
+    }
+}
+
 impl DatabaseWatcher {
     async fn wait_until_unused(&self, idle: Duration) {
         let left = || idle.checked_sub(self.watch.status.borrow().used?.elapsed());
@@ -91,7 +107,7 @@ impl DatabaseWatcher {
                 None => self.probe_through_pool(round == 0).await,
             }
             if let Some(found) = primary.as_mut().filter(|found| round == 0 && found.fault.is_none()) {
-                let _next_time = within(LATE, prune_probes(&mut found.connection)).await;
+                let _next_time = self.watch.between_probes(prune_probes(&mut found.connection)).await;
             }
             sleep(TICK).await;
             let _elapsed = timeout(PROBE_EVERY - TICK, self.watch.wake.notified()).await;
@@ -182,7 +198,7 @@ impl DatabaseWatcher {
 
     /// The database tells this, so that it also reaches a node which is cut off from the leader.
     async fn read_marks(&self, primary: &mut ProbedPrimary) {
-        let marks = match within(LATE, DatabaseMarks::read(&mut primary.connection)).await {
+        let marks = match self.watch.between_probes(DatabaseMarks::read(&mut primary.connection)).await {
             Ok(marks) => marks,
             Err(error) if error.reason() == Some(Outage::NotMigrated) => DatabaseMarks::default(),
             Err(_) => return,
@@ -202,7 +218,9 @@ impl DatabaseWatcher {
 
     async fn read_servers(&self, primary: &mut ProbedPrimary) {
         // If the server has just failed, the next probe finds out.
-        if let Ok(servers) = within(LATE, DatabaseServers::read(&self.dsn, &mut primary.connection)).await {
+        if let Ok(servers) =
+            self.watch.between_probes(DatabaseServers::read(&self.dsn, &mut primary.connection)).await
+        {
             self.watch.change_quietly(|status| status.servers = Some(servers));
         }
     }
@@ -235,4 +253,24 @@ async fn answer_within(
     probe: Pin<&mut impl FusedFuture<Output = Result<ProbedPrimary, StoreError>>>,
 ) -> Option<ProbedPrimary> {
     if probe.is_terminated() { None } else { timeout(limit, probe).await.ok()?.ok() }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use crate::failover::queue::FailoverSettings;
+
+    #[tokio::test(start_paused = true)]
+    async fn requests_wait_for_a_primary_that_falls_silent_between_two_probes() {
+        let (watch, began) =
+            (DatabaseWatch::new(&FailoverSettings::new(LATE, CancellationToken::new())), Instant::now());
+        watch.change_quietly(|status| status.used = Some(began));
+        watch.between_probes(std::future::ready(Ok(()))).await.unwrap();
+        assert!(!watch.explains(Outage::TimedOut, began));
+        watch.between_probes::<()>(std::future::pending()).await.unwrap_err();
+        assert!(watch.explains(Outage::TimedOut, began));
+        assert!(watch.wake.notified().now_or_never().is_some());
+    }
 }
