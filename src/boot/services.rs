@@ -182,7 +182,7 @@ impl Services {
         };
         let social =
             Arc::new(SocialLogins::new(&config, sealing.clone(), outbound.clone(), Arc::clone(&clock))?);
-        let access = AccessPolicy::new(policy, Arc::clone(&social));
+        let access = AccessPolicy::new(policy, Arc::clone(&social), Arc::clone(&clock));
         let catalogue = CatalogueService::new(plane.clone(), sealing.clone(), defaults, access.clone());
         let authenticator = Authenticator::new(
             plane.clone(),

@@ -44,9 +44,10 @@ pub struct Consent {
     pub revoked_at: Option<Timestamp>,
 }
 
-/// Scopes that one's own applications do not get without asking either: with them an application can take over an
-/// account, or the installation.
-const ALWAYS_ASKED: [&str; 2] = [ACCOUNT_SCOPE, ADMIN_SCOPE];
+/// With such a scope an application can take over an account, or the installation.
+pub fn is_privileged_scope(name: &str) -> bool {
+    name == ACCOUNT_SCOPE || name == ADMIN_SCOPE
+}
 
 /// Which scopes are granted without asking (`CONSENT_AUTO`, `CONSENT_AUTO_SCOPES`, `first_party` of a client). Every
 /// grant uses it, except a login with a password that the person typed into the client itself.
@@ -62,7 +63,7 @@ impl ConsentPolicy {
         if client.is_agent() {
             return false;
         }
-        if client.first_party && !client.require_consent && !ALWAYS_ASKED.contains(&scope.as_str()) {
+        if client.first_party && !client.require_consent && !is_privileged_scope(scope.as_str()) {
             return true;
         }
         let revoked = known.is_some_and(|known| known.revoked_at.is_some());

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwapOption;
 use futures::future::{BoxFuture, FutureExt as _};
 use hellojohn_cluster::ControlPlane;
+use hellojohn_control::documents::Client;
 use hellojohn_control::{KeyRing, Slug, TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::{AccessClaims, ExpectedClaims, TokenError, UnverifiedToken, keys_of};
 use hellojohn_crypto::paseto::{UnverifiedPaseto, is_paseto};
@@ -24,12 +25,15 @@ use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
 use serde_json::{Map, Value};
 
 use super::principal::{ADMIN_SCOPE, Authorizer, Principal};
-use super::tokens::SYS_CLAIM;
 use super::tokens::paseto::verifies_paseto;
+use super::tokens::{SYS_CLAIM, join_scopes};
 use super::user_store::UserStores;
 use super::{AdminRights, Code, Error, Result};
 use crate::access::client_tokens::check_client_token;
-use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, check_tenant};
+use crate::access::{
+    AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, AllowedAccess, AllowedGrant, FactSource, Grant,
+    check_tenant,
+};
 use crate::break_glass;
 
 /// The person that a verified access token speaks for.
@@ -129,17 +133,17 @@ impl Authenticator {
     /// `invalid_token`; `storage_unavailable` if a look-up fails.
     pub(super) async fn verify_live(&self, bearer: &str) -> Result<(AccessClaims, Option<User>)> {
         let view = self.plane.view();
-        let verified = if is_paseto(bearer) {
+        let mut verified = if is_paseto(bearer) {
             self.verify_paseto(&view, bearer)?
         } else {
             let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
             verify_for_any_audience(&view, token, self.clock.now())?
         };
         if verified.claims.sid.is_some() {
-            let live = self.check_live(&verified, AccessPoint::Introspection).await?;
+            let live = self.check_live(&mut verified, AccessPoint::Introspection).await?;
             return Ok((verified.claims, Some(live.user)));
         }
-        check_client_token(&self.stores, &verified.entry, &verified.claims).await?;
+        check_client_token(&self.stores, &verified.entry, &mut verified.claims).await?;
         Ok((verified.claims, None))
     }
 
@@ -157,9 +161,10 @@ impl Authenticator {
         Ok(VerifiedToken { claims, entry: Arc::clone(entry), global })
     }
 
+    /// Leaves only the scopes in the claims that are still granted.
     async fn check_live(
         &self,
-        VerifiedToken { claims, entry, .. }: &VerifiedToken,
+        VerifiedToken { claims, entry, .. }: &mut VerifiedToken,
         point: AccessPoint,
     ) -> Result<LiveToken> {
         let refused = |refusal: AccessRefusal| match refusal {
@@ -171,25 +176,22 @@ impl Authenticator {
         check_tenant(&entry.tenant).map_err(refused)?;
         let status =
             self.stores.token_status(&entry.tenant, ClaimedSession { tenant, jti, session, user }).await?;
-        let TokenStatus { denied, session_live, client_uuid, grant, amr, user } =
+        let TokenStatus { denied, session, user } =
             status.ok_or_else(|| invalid_token("the account is gone"))?;
         if denied {
             return Err(invalid_token("the token is denied"));
         }
-        let grant = grant.filter(|_| session_live).ok_or_else(|| invalid_token("the session is over"))?;
+        let session = session.ok_or_else(|| invalid_token("the session is over"))?;
         let client =
-            entry.clients.get(claims.client_id.as_str()).filter(|client| Some(client.id) == client_uuid);
+            entry.clients.get(claims.client_id.as_str()).filter(|client| client.id == session.client_uuid);
         let client = client.ok_or_else(|| invalid_token("the client is gone"))?;
-        let request = AccessRequest {
-            point,
-            entry,
-            client: Some(client),
-            user: &user,
-            amr: &amr,
-            resources: &claims.aud,
-        };
-        let rights = self.access.check_alone(&self.stores, &request).await?.map_err(refused)?;
-        Ok(LiveToken { user, delegated: grant.is_delegated(&amr), rights })
+        let grant = Grant::of_access_token(claims, Some(session));
+        let request = AccessRequest { point, entry, client: Some(client), user: &user, grant };
+        let AllowedAccess { grant, rights } =
+            self.access.check(FactSource::Stores(&self.stores), request).await?.map_err(refused)?;
+        let delegated = grant.is_delegated();
+        narrow_claims(claims, entry, client, grant)?;
+        Ok(LiveToken { user, delegated, rights })
     }
 
     /// The owner of a live access token.
@@ -199,8 +201,8 @@ impl Authenticator {
     pub(super) async fn find_owner(&self, bearer: &str, point: AccessPoint) -> Result<TokenOwner> {
         let view = self.plane.view();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
-        let verified = verify_for_us(&view, token, self.clock.now())?;
-        let LiveToken { user, delegated, .. } = self.check_live(&verified, point).await?;
+        let mut verified = verify_for_us(&view, token, self.clock.now())?;
+        let LiveToken { user, delegated, .. } = self.check_live(&mut verified, point).await?;
         let VerifiedToken { mut claims, entry, .. } = verified;
         let (rights, amr) = (mem::take(&mut claims.rights), mem::take(&mut claims.amr));
         let principal = principal_of(claims, delegated);
@@ -235,11 +237,12 @@ impl Authenticator {
             self.log_break_glass(&principal);
             return Ok(principal);
         }
-        let verified = verify_for_us(&view, token, self.clock.now())?;
+        let mut verified = verify_for_us(&view, token, self.clock.now())?;
         if verified.claims.sid.is_none() {
             return self.find_service_account(verified).await;
         }
-        let LiveToken { user, delegated, rights } = self.check_live(&verified, AccessPoint::AdminApi).await?;
+        let LiveToken { user, delegated, rights } =
+            self.check_live(&mut verified, AccessPoint::AdminApi).await?;
         if delegated && !verified.claims.scope.split(' ').any(|scope| scope == ADMIN_SCOPE) {
             return forbidden("the token is for an application, which was not given the scope sys:admin");
         }
@@ -260,17 +263,34 @@ impl Authenticator {
     }
 
     /// The client behind its own token, with the role that it has now.
-    async fn find_service_account(&self, verified: VerifiedToken) -> Result<Principal> {
+    async fn find_service_account(&self, mut verified: VerifiedToken) -> Result<Principal> {
         let (claims, slug) = (&verified.claims, &verified.entry.tenant.slug);
         let role = verified.entry.clients.get(claims.client_id.as_str()).and_then(|client| client.admin_role);
         let role = role.filter(|_| claims.sub == claims.client_id && !self.access.is_admin_tenant(slug));
         let role = role.ok_or_else(|| {
             invalid_token("the token speaks for no person, and its client has no admin_role")
         })?;
-        check_client_token(&self.stores, &verified.entry, &verified.claims).await?;
+        check_client_token(&self.stores, &verified.entry, &mut verified.claims).await?;
         let rights = AdminRights::Tenant(slug.clone(), vec![role]);
         Ok(Principal { rights, ..principal_of(verified.claims, false) })
     }
+}
+
+/// Cuts the scope of a presented token to what is still granted.
+///
+/// # Errors
+/// `invalid_token` if a part of its audience is gone, because an API may read `aud` in the token itself.
+pub(crate) fn narrow_claims(
+    claims: &mut AccessClaims,
+    entry: &TenantEntry,
+    client: &Client,
+    grant: AllowedGrant,
+) -> Result<()> {
+    if claims.aud.iter().filter(|name| **name != claims.client_id).count() > grant.audience().len() {
+        return Err(invalid_token(AccessRefusal::AudienceRemoved.explanation()));
+    }
+    claims.scope = join_scopes(grant.for_token(entry, client, &[])?.scope());
+    Ok(())
 }
 
 fn forbidden<T>(why: &'static str) -> Result<T> {

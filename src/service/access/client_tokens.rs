@@ -1,16 +1,17 @@
 //! Whether a token that a client got for itself is still valid. Such a token has no row, so its time of issue decides.
 
 use hellojohn_control::documents::{Client, ClientType};
-use hellojohn_control::{TenantEntry, Timestamp};
+use hellojohn_control::{ScopeName, TenantEntry, Timestamp};
 use hellojohn_crypto::jwt::AccessClaims;
+use hellojohn_domain::refresh_token::Authentication;
 use hellojohn_domain::rng::{
     Rng, {self},
 };
 use uuid::{Builder, Uuid, Version};
 
-use super::check_client;
+use super::{AccessRefusal, AllowedGrant, Grant, check_client};
 use crate::Result;
-use crate::authenticator::invalid_token;
+use crate::authenticator::{invalid_token, narrow_claims};
 use crate::user_store::UserStores;
 
 const SECRET_BITS: u128 = 0xffff_ffff;
@@ -50,19 +51,44 @@ fn oldest_secret(client: &Client) -> Timestamp {
     client.secrets.first().map_or(client.created_at, |secret| secret.created_at)
 }
 
+/// The decision for a grant that has no user.
+fn decide(
+    entry: &TenantEntry,
+    client: &Client,
+    grant: Grant,
+) -> std::result::Result<AllowedGrant, AccessRefusal> {
+    check_client(entry, client)?;
+    grant.left_to(entry, client).map(AllowedGrant)
+}
+
+/// The grant of a client that has authenticated at `now`, for a token until `end`.
+pub(crate) fn grant_of_client(
+    entry: &TenantEntry,
+    client: &Client,
+    (scope, audience): (&[ScopeName], &[String]),
+    (now, end): (Timestamp, Timestamp),
+) -> Result<AllowedGrant> {
+    let login = Grant::of_login(Authentication { amr: Vec::new(), auth_time: now }, end);
+    decide(entry, client, login.granting(scope, audience).delegated())?.for_token(entry, client, &[])
+}
+
+/// Leaves only the scopes in `claims` that are still granted.
+///
 /// # Errors
 /// `invalid_token`; `storage_unavailable`.
 pub(crate) async fn check_client_token(
     stores: &UserStores,
     entry: &TenantEntry,
-    claims: &AccessClaims,
+    claims: &mut AccessClaims,
 ) -> Result<()> {
     let issued = issued_at(claims);
     let client = entry.clients.get(claims.client_id.as_str());
     let client =
         client.filter(|client| client.client_type == ClientType::Confidential && issued >= client.created_at);
     let client = client.ok_or_else(|| invalid_token("the client is gone"))?;
-    check_client(entry, client).map_err(|refusal| invalid_token(refusal.explanation()))?;
+    let grant = decide(entry, client, Grant::of_access_token(claims, None))
+        .map_err(|refusal| invalid_token(refusal.explanation()))?;
+    narrow_claims(claims, entry, client, grant)?;
     let oldest = oldest_secret(client);
     if issued < oldest || dated_id(claims).is_some_and(|id| id & SECRET_BITS < second_of(oldest)) {
         return Err(invalid_token("the client has got a new secret"));

@@ -7,7 +7,7 @@ use hellojohn_domain::first_factor::{FirstFactor, PASSWORD};
 use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
-use super::{AccessPolicy, AccessRefusal, AccountFacts, check_client, check_tenant, read_facts};
+use super::{AccessPolicy, AccessRefusal, AccountFacts, check_client, check_tenant};
 
 type MethodVerdict = Result<(), AccessRefusal>;
 
@@ -66,7 +66,7 @@ impl AccessPolicy {
         first: &FirstFactor,
     ) -> crate::Result<MethodVerdict> {
         let facts = if has_sso_only_provider(tenant) {
-            read_facts(work, tenant, user.id).await?
+            AccountFacts::read(work, tenant, user.id).await?
         } else {
             AccountFacts::default()
         };

@@ -1,9 +1,11 @@
 //! Who gets in, and what a session may do.
 //!
 //! [`AccessPolicy::decide`] is the only function that answers this. Every login calls it, and so does every later use of a session or
-//! token, because the answer can change in between. The caller checks only that the session itself is neither revoked nor expired.
+//! token, because the answer can change in between. The caller checks only that the session itself is not revoked.
 
 pub(crate) mod client_tokens;
+mod facts;
+mod grant;
 mod login_methods;
 mod lost_access;
 mod point;
@@ -12,22 +14,23 @@ mod refusal;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hellojohn_control::documents::{Client, Tenant, TenantStatus, source_name};
-use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_control::documents::{Client, Tenant, TenantStatus};
+use hellojohn_control::{Slug, TenantEntry, Timestamp};
+use hellojohn_domain::clock::Clock;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::mfa::AMR_MFA;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserId, UserStatus};
 use hellojohn_store::UnitOfWork;
 
+pub(crate) use self::facts::{AccountFacts, FactSource, linked_providers};
+pub(crate) use self::grant::{AllowedGrant, Grant, GrantWidening};
 pub(crate) use self::login_methods::{has_sso_only_provider, is_in_sso_only_domain};
 pub(crate) use self::lost_access::{end_lost_access, without_access};
 pub use self::point::AccessPoint;
 pub use self::refusal::AccessRefusal;
 use crate::login::SocialLogins;
 use crate::second_factors::both_factors::has_both_factors;
-use crate::user_store::UserStores;
 use crate::{AdminRights, Result};
 
 /// Who may administer the installation.
@@ -43,49 +46,75 @@ pub struct AdminPolicy {
 }
 
 /// A user who wants to pass an access point.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct AccessRequest<'a> {
     pub(crate) point: AccessPoint,
     pub(crate) entry: &'a TenantEntry,
     /// The client that the user wants to use. The console and logins to the tenant itself have none.
     pub(crate) client: Option<&'a Client>,
     pub(crate) user: &'a User,
-    /// The login method and the factors that were shown (RFC 8176).
-    pub(crate) amr: &'a [String],
-    /// The audience of the token (RFC 8707). The tenant's APIs among it must allow the user.
-    pub(crate) resources: &'a [String],
+    pub(crate) grant: Grant,
 }
 
-/// What the user database says of an account beyond its row. It is read only where the decision depends on it.
-#[derive(Debug, Default)]
-pub(crate) struct AccountFacts {
-    pub(crate) roles: HeldRoles,
-    /// The ids of the providers that the account is linked to.
-    pub(crate) providers: Vec<String>,
+/// What is still granted at an access point.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct AllowedAccess {
+    pub(crate) grant: AllowedGrant,
+    /// Only the administrators' API and the console have such rights to give.
+    pub(crate) rights: AdminRights,
 }
 
-/// The rights at an access point, or the refusal. Only the administrators' API and the console have rights to give.
-pub type AccessVerdict = std::result::Result<AdminRights, AccessRefusal>;
+pub(crate) type AccessVerdict = std::result::Result<AllowedAccess, AccessRefusal>;
 
 /// Decides about access. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct AccessPolicy {
     admins: Arc<AdminPolicy>,
     social: Arc<SocialLogins>,
+    clock: Arc<dyn Clock>,
 }
 
 impl AccessPolicy {
     /// `social` knows the provider of the installation.
-    pub fn new(admins: AdminPolicy, social: Arc<SocialLogins>) -> Self {
+    pub fn new(admins: AdminPolicy, social: Arc<SocialLogins>, clock: Arc<dyn Clock>) -> Self {
         if !admins.enforce {
             tracing::warn!("ADMIN_ENFORCE is off: every valid token of an admin tenant may administer");
         }
-        Self { admins: Arc::new(admins), social }
+        Self { admins: Arc::new(admins), social, clock }
     }
 
-    fn decide(&self, request: &AccessRequest<'_>, facts: &AccountFacts) -> AccessVerdict {
-        let AccessRequest { point, entry, client, user, amr, .. } = *request;
-        let first = FirstFactor::from_amr(amr).ok_or(AccessRefusal::MethodClosed)?;
+    /// Reads what the decision needs, and decides.
+    ///
+    /// # Errors
+    /// `storage_unavailable`.
+    pub(crate) async fn check(
+        &self,
+        source: FactSource<'_>,
+        request: AccessRequest<'_>,
+    ) -> Result<AccessVerdict> {
+        let facts = match source {
+            FactSource::Known(facts) => return Ok(self.decide(request, facts, self.clock.now())),
+            FactSource::Work(work) => AccountFacts::read_for(work, &request).await?,
+            FactSource::Stores(stores) => match AccountFacts::known(&request, None) {
+                Some(facts) => facts,
+                None => {
+                    let (tenant, user) = (&request.entry.tenant, request.user.id);
+                    Box::pin(async {
+                        AccountFacts::read(&mut stores.read(tenant).await?, tenant, user).await
+                    })
+                    .await?
+                }
+            },
+        };
+        Ok(self.decide(request, &facts, self.clock.now()))
+    }
+
+    fn decide(&self, mut request: AccessRequest<'_>, facts: &AccountFacts, now: Timestamp) -> AccessVerdict {
+        let AccessRequest { point, entry, client, user, .. } = request;
+        if now >= request.grant.expires_at() {
+            return Err(AccessRefusal::Expired);
+        }
+        let first = FirstFactor::from_amr(request.grant.amr()).ok_or(AccessRefusal::MethodClosed)?;
         self.check_method(entry, client, &first)?;
         check_status(user)?;
         self.decide_account_method(&entry.tenant, user, &first, facts)?;
@@ -94,8 +123,9 @@ impl AccessPolicy {
             return Err(AccessRefusal::RegistrationUnconfirmed);
         }
         if let Some(client) = client.filter(|_| point.uses_client()) {
-            check_allowed(&entry.tenant, client, &facts.roles, amr)?;
-            check_apis(request, client, &facts.roles)?;
+            check_allowed(&entry.tenant, client, &facts.roles, request.grant.amr())?;
+            request.grant = request.grant.left_to(entry, client)?;
+            check_apis(&request, &facts.roles)?;
         }
         if point.starts_grant()
             && client.is_some_and(|client| client.require_verified_email)
@@ -106,14 +136,22 @@ impl AccessPolicy {
         let is_admin = self.holds_admin_role(&entry.tenant, user, &facts.roles);
         let roles = facts.roles.of_account(&entry.tenant);
         let holds = |name: &String| is_admin && name == Role::ADMIN || roles.contains(name.as_str());
-        if entry.tenant.settings.requires_mfa() && lacks_mfa(request)
-            || roles_that_lack_mfa(request).any(holds)
+        if entry.tenant.settings.requires_mfa() && lacks_mfa(&request)
+            || roles_that_lack_mfa(&request).any(holds)
         {
             return Err(AccessRefusal::MfaRequired);
         }
-        if !point.administers() {
-            return Ok(AdminRights::None);
-        }
+        let rights =
+            if point.administers() { self.admin_rights(entry, facts, is_admin)? } else { AdminRights::None };
+        Ok(AllowedAccess { grant: AllowedGrant(request.grant), rights })
+    }
+
+    fn admin_rights(
+        &self,
+        entry: &TenantEntry,
+        facts: &AccountFacts,
+        is_admin: bool,
+    ) -> std::result::Result<AdminRights, AccessRefusal> {
         let tenant_roles: Vec<_> = facts.roles.stored().filter_map(Role::in_tenant).collect();
         match self.is_admin_tenant(&entry.tenant.slug) {
             // Whoever runs a tenant's own database could make anybody an administrator.
@@ -123,109 +161,6 @@ impl AccessPolicy {
             }
             true | false => Err(AccessRefusal::NoAdministrator),
         }
-    }
-
-    /// Reads what the decision needs, and decides.
-    ///
-    /// # Errors
-    /// `storage_unavailable`.
-    pub(crate) async fn check(
-        &self,
-        work: &mut UnitOfWork,
-        request: &AccessRequest<'_>,
-    ) -> Result<AccessVerdict> {
-        let facts = if needs_facts(request) {
-            Box::pin(read_facts(work, &request.entry.tenant, request.user.id)).await?
-        } else {
-            AccountFacts::default()
-        };
-        Ok(self.decide(request, &facts))
-    }
-
-    /// As [`Self::check`], for a caller that holds no database connection. Most requests need none.
-    pub(crate) async fn check_alone(
-        &self,
-        stores: &UserStores,
-        request: &AccessRequest<'_>,
-    ) -> Result<AccessVerdict> {
-        if !needs_facts(request) {
-            return Ok(self.decide(request, &AccountFacts::default()));
-        }
-        Box::pin(async { self.check(&mut stores.read(&request.entry.tenant).await?, request).await }).await
-    }
-
-    /// Whether the request passes, and the decision needs no more than the user's row and these roles.
-    pub(crate) fn allows_without_reading(
-        &self,
-        request: &AccessRequest<'_>,
-        roles: Option<&HeldRoles>,
-    ) -> bool {
-        let facts = match roles {
-            _ if !needs_facts(request) => AccountFacts::default(),
-            Some(roles) if !has_sso_only_provider(&request.entry.tenant) => {
-                AccountFacts { roles: roles.clone(), providers: Vec::new() }
-            }
-            Some(_) | None => return false,
-        };
-        self.decide(request, &facts).is_ok()
-    }
-
-    /// As [`Self::check_alone`], for a caller that has just read the user's roles.
-    pub(crate) async fn check_with_roles(
-        &self,
-        stores: &UserStores,
-        request: &AccessRequest<'_>,
-        roles: HeldRoles,
-    ) -> Result<AccessVerdict> {
-        if has_sso_only_provider(&request.entry.tenant) {
-            return self.check_alone(stores, request).await;
-        }
-        Ok(self.decide(request, &AccountFacts { roles, providers: Vec::new() }))
-    }
-
-    /// What a user who shows a second factor would meet at the client, for each login method of the tenant and each linked provider.
-    pub(crate) async fn check_each_method(
-        &self,
-        work: &mut UnitOfWork,
-        entry: &TenantEntry,
-        client: &Client,
-        user: &User,
-    ) -> Result<Vec<(FirstFactor, AccessVerdict)>> {
-        let facts = AccountFacts {
-            roles: work.roles().held(user.id).await?,
-            providers: linked_providers(work, user.id).await?,
-        };
-        let methods = [FirstFactor::Password, FirstFactor::Passkey, FirstFactor::MailCode]
-            .into_iter()
-            .chain(user.directory.iter().map(|id| FirstFactor::Directory(source_name(id).to_owned())))
-            .chain(facts.providers.iter().filter_map(|id| FirstFactor::provider(source_name(id))));
-        let decide = |first: FirstFactor| {
-            let (point, amr) = (AccessPoint::Authorize, &first.amr(&[AMR_MFA]));
-            (
-                first,
-                self.decide(
-                    &AccessRequest { point, entry, client: Some(client), user, amr, resources: &[] },
-                    &facts,
-                ),
-            )
-        };
-        Ok(methods.map(decide).collect())
-    }
-
-    /// Reads the account once, and returns the decision of this request for any client.
-    pub(crate) async fn check_for_clients<'a>(
-        &'a self,
-        work: &mut UnitOfWork,
-        request: AccessRequest<'a>,
-    ) -> Result<impl Fn(&Client) -> AccessVerdict + use<'a>> {
-        let facts = read_facts(work, &request.entry.tenant, request.user.id).await?;
-        let AccessRequest { point, entry, user, amr, .. } = request;
-        Ok(move |client: &Client| {
-            self.decide(
-                &AccessRequest { point, entry, client: Some(client), user, amr, resources: &[] },
-                &facts,
-            )
-        })
     }
 
     /// Whether the account administers the installation or its tenant.
@@ -268,7 +203,7 @@ impl AccessPolicy {
 }
 
 fn lacks_mfa(request: &AccessRequest<'_>) -> bool {
-    !request.point.is_open_without_mfa() && !has_both_factors(request.amr)
+    !request.point.is_open_without_mfa() && !has_both_factors(request.grant.amr())
 }
 
 /// The roles whose holders need a second factor that this session lacks.
@@ -277,26 +212,6 @@ fn roles_that_lack_mfa<'a>(request: &AccessRequest<'a>) -> impl Iterator<Item = 
     let of_tenant = request.entry.tenant.settings.logins.iter().flat_map(|logins| &logins.two_factor_roles);
     let of_client = request.client.into_iter().flat_map(|client| &client.two_factor_roles);
     of_tenant.chain(of_client).filter(move |_| is_lacking)
-}
-
-fn needs_facts(request: &AccessRequest<'_>) -> bool {
-    request.point.administers()
-        || request.point.uses_client() && request.client.is_some_and(|client| client.access.is_some())
-        || request.entry.tenant.settings.apis_among(request.resources).any(|(_, api)| !api.everybody)
-        || roles_that_lack_mfa(request).next().is_some()
-        || has_sso_only_provider(&request.entry.tenant)
-}
-
-async fn read_facts(work: &mut UnitOfWork, tenant: &Tenant, user: UserId) -> Result<AccountFacts> {
-    let roles = work.roles().held(user).await?;
-    let providers =
-        if has_sso_only_provider(tenant) { linked_providers(work, user).await? } else { Vec::new() };
-    Ok(AccountFacts { roles, providers })
-}
-
-async fn linked_providers(work: &mut UnitOfWork, user: UserId) -> Result<Vec<String>> {
-    let links = work.identities().links(user).await?;
-    Ok(links.into_iter().filter(|link| !link.is_ended).filter_map(|link| link.provider).collect())
 }
 
 /// The part of the decision that a client's `access` makes.
@@ -316,16 +231,12 @@ fn check_allowed(
 }
 
 /// The part of the decision that the tenant's APIs make.
-fn check_apis(
-    request: &AccessRequest<'_>,
-    client: &Client,
-    roles: &HeldRoles,
-) -> std::result::Result<(), AccessRefusal> {
+fn check_apis(request: &AccessRequest<'_>, roles: &HeldRoles) -> std::result::Result<(), AccessRefusal> {
     let tenant = &request.entry.tenant;
-    for (_, api) in tenant.settings.apis_among(request.resources) {
-        let roles = roles.of_session(tenant, request.amr);
+    for (_, api) in tenant.settings.apis_among(request.grant.audience()) {
+        let roles = roles.of_session(tenant, request.grant.amr());
         let allows_user = api.everybody || api.allow.iter().any(|name| roles.contains(name.as_str()));
-        if !allows_user || !api.is_open_to(client) {
+        if !allows_user {
             return Err(AccessRefusal::ApiNotAllowed);
         }
     }

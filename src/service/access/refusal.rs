@@ -7,6 +7,8 @@ use crate::{Code, Error};
 /// Why a user is refused, in the order of the checks. The test of the access matrix has a case for each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AccessRefusal {
+    /// The session has reached its end.
+    Expired,
     TenantSuspended,
     ClientDisabled,
     /// The tenant or the client does not have the login method.
@@ -21,7 +23,9 @@ pub enum AccessRefusal {
     RegistrationUnconfirmed,
     /// The user has no group or role that the client's `access` allows.
     NotAllowed,
-    /// The token is for an API of the tenant that does not allow the user or the client.
+    /// The client may request no resource of the token any more.
+    AudienceRemoved,
+    /// The token is for an API of the tenant that does not allow the user.
     ApiNotAllowed,
     /// The client needs a confirmed email address.
     EmailUnverified,
@@ -32,7 +36,8 @@ pub enum AccessRefusal {
 }
 
 impl AccessRefusal {
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 15] = [
+        Self::Expired,
         Self::TenantSuspended,
         Self::ClientDisabled,
         Self::MethodClosed,
@@ -42,6 +47,7 @@ impl AccessRefusal {
         Self::SsoOnly,
         Self::RegistrationUnconfirmed,
         Self::NotAllowed,
+        Self::AudienceRemoved,
         Self::ApiNotAllowed,
         Self::EmailUnverified,
         Self::MfaRequired,
@@ -54,7 +60,9 @@ impl AccessRefusal {
             Self::UserDisabled | Self::UserLocked => "account_not_active",
             Self::DirectoryOnly => "not_by_its_directory",
             Self::SsoOnly => "not_by_its_provider",
+            Self::Expired => "session_over",
             Self::NotAllowed => "not_allowed",
+            Self::AudienceRemoved => "resources_removed",
             Self::ApiNotAllowed => "api_not_allowed",
             Self::MfaRequired => "needs_two_factors",
             _ => self.code().as_str(),
@@ -64,6 +72,8 @@ impl AccessRefusal {
     /// The reason in the log, and in the explanation of a token.
     pub(crate) fn explanation(self) -> &'static str {
         match self {
+            Self::Expired => "the session is over",
+            Self::AudienceRemoved => "the client may not request this resource any more",
             Self::TenantSuspended => "the tenant is suspended",
             Self::ClientDisabled => "the client is gone",
             Self::MethodClosed => "its login method is closed",
@@ -102,7 +112,9 @@ impl AccessRefusal {
             Self::MethodClosed | Self::DirectoryOnly | Self::SsoOnly => Code::ProviderNotAllowed,
             Self::UserDisabled => Code::AccountDisabled,
             Self::UserLocked => Code::AccountLocked,
-            Self::NotAllowed | Self::ApiNotAllowed => Code::AccessDenied,
+            Self::Expired | Self::NotAllowed | Self::AudienceRemoved | Self::ApiNotAllowed => {
+                Code::AccessDenied
+            }
             Self::RegistrationUnconfirmed | Self::EmailUnverified => Code::EmailUnverified,
             Self::MfaRequired => Code::UnmetAuthenticationRequirements,
             Self::NoAdministrator => Code::Forbidden,

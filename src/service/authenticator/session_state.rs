@@ -36,9 +36,9 @@ impl Authenticator {
         let now = self.clock.now();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         let while_valid = Timestamp::from_secs(token.exp().saturating_sub(1).min(now.secs()));
-        let verified = verify_for_any_audience(&self.plane.view(), token, while_valid)?;
+        let mut verified = verify_for_any_audience(&self.plane.view(), token, while_valid)?;
         let person = person_in(&verified.claims)?;
-        let checked = self.check_live(&verified, AccessPoint::Introspection).await;
+        let checked = self.check_live(&mut verified, AccessPoint::Introspection).await;
         let refusal = match checked {
             Ok(_) if now >= person.expires_at => return Err(token_refused(TokenError::Expired)),
             Ok(live) => {
@@ -60,7 +60,9 @@ impl Authenticator {
         match status.user.status {
             UserStatus::Disabled => Ok(TokenSessionState::Ended("user_disabled")),
             UserStatus::Locked => Ok(TokenSessionState::Ended("user_locked")),
-            UserStatus::Active if !status.session_live => Ok(TokenSessionState::Ended("session_ended")),
+            UserStatus::Active if status.session.as_ref().is_none_or(|session| now >= session.expires_at) => {
+                Ok(TokenSessionState::Ended("session_ended"))
+            }
             UserStatus::Active if status.denied => Err(refusal),
             UserStatus::Active => Ok(TokenSessionState::Refused),
         }

@@ -27,7 +27,7 @@ use super::authenticator::invalid_token;
 use super::login::LoginService;
 use super::user_store::UserStores;
 use super::{AdminRights, Code, Principal, Result, break_glass};
-use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessVerdict};
+use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessVerdict, FactSource};
 use crate::sessions::BrowserUser;
 
 /// The console as a client in security events. No tenant can take this name.
@@ -288,7 +288,9 @@ impl ConsoleService {
     /// `tenant_not_found`, `storage_unavailable`.
     async fn check_access(&self, login: &BrowserUser) -> Result<AccessVerdict> {
         let entry = self.stores.view().tenant(&login.session.tenant).cloned().ok_or(Code::TenantNotFound)?;
-        self.access.check_alone(&self.stores, &login.access_request(AccessPoint::Console, &entry, None)).await
+        self.access
+            .check(FactSource::Stores(&self.stores), login.access_request(AccessPoint::Console, &entry, None))
+            .await
     }
 
     /// Why the console refuses a login that arrives, if it does. The user's history gets the reason.
@@ -312,7 +314,7 @@ impl ConsoleService {
     }
 
     async fn rights_of(&self, login: &BrowserUser) -> Result<AdminRights> {
-        self.check_access(login).await?.map_err(|refusal| match refusal {
+        self.check_access(login).await?.map(|allowed| allowed.rights).map_err(|refusal| match refusal {
             AccessRefusal::NoAdministrator => refusal.into(),
             // Another login may help.
             _ => invalid_token(refusal.explanation()),

@@ -9,10 +9,8 @@ use hellojohn_domain::browser_session::ClientRef;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mfa::PendingTarget;
 use hellojohn_domain::return_to::ReturnTo;
-use hellojohn_domain::user::User;
 
 use super::LoginService;
-use crate::access::{AccessPoint, AccessRequest};
 use crate::{Code, Error, Result};
 
 /// A client and its tenant, from one view.
@@ -64,15 +62,6 @@ impl LoginTarget {
     /// The client's id for audit events.
     pub(crate) fn client_id(&self) -> Option<&str> {
         self.client().map(|client| client.client_id.as_str())
-    }
-
-    /// The access request of a login that has shown these factors.
-    pub(crate) fn access_request<'a>(&'a self, user: &'a User, amr: &'a [String]) -> AccessRequest<'a> {
-        let point = match self {
-            Self::Tokens(_) => AccessPoint::TokenLogin,
-            Self::Browser(_) => AccessPoint::BrowserLogin,
-        };
-        AccessRequest { point, entry: self.entry(), client: self.client(), user, amr, resources: &[] }
     }
 
     /// The form that is stored with a pending login.

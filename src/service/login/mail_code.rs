@@ -16,7 +16,7 @@ use super::audited::{AuditedError, AuditedResult};
 use super::constant_time::with_constant_time;
 use super::login_target::LoginTarget;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::access::{AccessRefusal, check_status};
+use crate::access::{AccessRefusal, FactSource, check_status};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
 use crate::delivery::sent_codes::CodeUse;
@@ -48,8 +48,9 @@ impl LoginService {
             let mut why = "unknown_user";
             let open = match user.as_ref() {
                 Some(user) => {
-                    let amr = FirstFactor::MailCode.amr(&[]);
-                    let verdict = self.0.access.check(&mut work, &target.access_request(user, &amr)).await?;
+                    let request =
+                        self.0.sessions.login_request(&target, user, FirstFactor::MailCode.amr(&[]), None);
+                    let verdict = self.0.access.check(FactSource::Work(&mut work), request).await?;
                     let refusal = verdict.err().filter(|refusal| *refusal != AccessRefusal::MfaRequired);
                     why = refusal.map_or("not_now", AccessRefusal::audit_reason);
                     refusal.is_none().then_some(user)

@@ -10,7 +10,7 @@ use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::refresh_token::{Authentication, TokenHash};
+use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
@@ -18,7 +18,7 @@ use super::LoginService;
 use super::audited::{AuditedError, AuditedResult};
 use super::login_target::LoginTarget;
 use crate::Code;
-use crate::access::AccessRefusal;
+use crate::access::{AccessPoint, AccessRefusal, AccountFacts, AllowedGrant, FactSource};
 use crate::audit::{AccountAction, AccountEvent};
 use crate::events::report_login;
 use crate::login::pending_login::MfaRequired;
@@ -78,8 +78,8 @@ impl LoginService {
         user: &User,
     ) -> crate::Result<Option<LoginTarget>> {
         let Some(wanted @ LoginTarget::Tokens(_)) = &target else { return Ok(target) };
-        let verdict =
-            self.0.access.check(work, &wanted.access_request(user, &FirstFactor::Password.amr(&[]))).await?;
+        let request = self.0.sessions.login_request(wanted, user, FirstFactor::Password.amr(&[]), None);
+        let verdict = self.0.access.check(FactSource::Work(work), request).await?;
         let must_wait = matches!(
             verdict,
             Err(AccessRefusal::MfaRequired
@@ -89,28 +89,47 @@ impl LoginService {
         Ok(target.filter(|_| !must_wait))
     }
 
+    /// Decides again, with all factors that the login has shown.
+    async fn grant_of(
+        &self,
+        login: &VerifiedLogin<'_>,
+        second: &'static [&'static str],
+        facts: &AccountFacts,
+        now: Timestamp,
+    ) -> crate::Result<AllowedGrant> {
+        let shown_at = login.first_factor_at.map_or(now, |earlier| earlier.min(now));
+        let mut request =
+            self.0.sessions.login_request(login.target, login.user, login.first.amr(second), Some(shown_at));
+        // A browser session that lacks a required factor opens only the pages that set it up.
+        if request.point == AccessPoint::BrowserLogin {
+            request.point = AccessPoint::AccountPages;
+        }
+        Ok(self.0.access.check(FactSource::Known(facts), request).await??.grant)
+    }
+
     /// Checks account state and second factor, then starts the session or stores a pending login. Commits `work`.
     pub(super) async fn complete_login(
         &self,
         mut work: UnitOfWork,
         login: VerifiedLogin<'_>,
     ) -> AuditedResult<LoginOutcome> {
-        let VerifiedLogin { target, user, first, first_factor_at, second, preceding, event } = login;
+        let VerifiedLogin { target, user, first, second, preceding, event, .. } = login;
         let tenant = &target.entry().tenant;
         let event_of = |action| AccountEvent { action, ..event };
 
         // Account state.
-        let is_demanded =
-            match self.0.access.check(&mut work, &target.access_request(user, &first.amr(&[]))).await? {
-                Ok(_) => false,
-                Err(AccessRefusal::MfaRequired) => true,
-                Err(refusal @ AccessRefusal::NotAllowed) => {
-                    // What a directory has said stays: a lost group ends older tokens, and a new account can be given a group.
-                    self.0.stores.commit_with_audit(work, preceding.as_slice()).await?;
-                    return Err(refusal.into());
-                }
-                Err(refusal) => return Err(refusal.into()),
-            };
+        let request = self.0.sessions.login_request(target, user, first.amr(&[]), None);
+        let facts = AccountFacts::read_for(&mut work, &request).await?;
+        let is_demanded = match self.0.access.check(FactSource::Known(&facts), request).await? {
+            Ok(_) => false,
+            Err(AccessRefusal::MfaRequired) => true,
+            Err(refusal @ AccessRefusal::NotAllowed) => {
+                // What a directory has said stays: a lost group ends older tokens, and a new account can be given a group.
+                self.0.stores.commit_with_audit(work, preceding.as_slice()).await?;
+                return Err(refusal.into());
+            }
+            Err(refusal) => return Err(refusal.into()),
+        };
 
         // Second factor.
         let (mut account, has_factor) = self.0.factors.at_login(&mut work, tenant, user).await?;
@@ -173,20 +192,15 @@ impl LoginService {
                     Some(event.requester),
                 )
                 .await?;
-        let authentication = Authentication {
-            amr: first.amr(verified_factor.map(|verified_factor| verified_factor.amr).unwrap_or_default()),
-            auth_time: first_factor_at.map_or(now, |first_factor_at| first_factor_at.min(now)),
-        };
+        let second_amr = verified_factor.map(|factor| factor.amr).unwrap_or_default();
+        let grant = self.grant_of(&login, second_amr, &facts, now).await?;
         let used_factor = matches!(first, FirstFactor::Passkey)
             || verified_factor.is_some_and(|factor| {
                 !factor.amr.is_empty() && factor.action != Some(AccountAction::UseTrustedDevice)
             });
-        report_login(&mut work, &event, used_factor.then_some(&authentication.amr), device.is_new);
-        let session = self
-            .0
-            .sessions
-            .start_session(&mut work, target, user, event.requester, authentication, now)
-            .await?;
+        report_login(&mut work, &event, used_factor.then_some(grant.amr()), device.is_new);
+        let session =
+            self.0.sessions.start_session(&mut work, target, user, event.requester, grant, now).await?;
         let factor_event = verified_factor.and_then(|verified_factor| verified_factor.action).map(event_of);
         let events: Vec<_> = match second {
             SecondFactorInput::SameRequest { .. } => {

@@ -25,7 +25,7 @@ use super::authorize_outcome::ConsentPrompt;
 use super::current_login::CurrentLogin;
 use super::device::{allow_device, deny_device, device_user_code};
 use super::{AuthorizationResponse, AuthorizeOutcome, LoginPrompt, OAuthService, Params, TenantHint};
-use crate::access::{AccessPoint, AccessRefusal, AccessRequest, check_client};
+use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, check_client};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::login::{TenantClient, check_redirect_uri, client_ref};
 use crate::tokens::resources::describe_apis;
@@ -327,8 +327,7 @@ impl OAuthService {
             entry,
             client: Some(client),
             user: &login.account,
-            amr: &login.amr,
-            resources: &request.resources,
+            grant: login.grant.clone().granting(&request.scope, &request.resources).delegated(),
         };
         let involves_user = asked.consent_answer.is_some()
             || request.prompt.consent
@@ -353,7 +352,7 @@ impl OAuthService {
             return Err(Code::AccessDenied.into());
         }
         let access = AccessRequest { user: &user, ..access };
-        let verdict = self.0.access.check(&mut work, &access).await?;
+        let verdict = self.0.access.check(FactSource::Work(&mut work), access).await?;
         // A login that lacks MFA was not compared with the request's `acr`, and the user may have lost the role since.
         if let Some(refusal) = verdict.err().or(login.lacks_mfa.then_some(AccessRefusal::MfaRequired)) {
             work.rollback();
@@ -384,7 +383,7 @@ impl OAuthService {
                     let prompt = self.login_prompt(asked, proven, request, begun.unwrap_or(now))?;
                     return Ok(AuthorizeOutcome::NeedsMfa(prompt));
                 }
-                AccessRefusal::UserDisabled | AccessRefusal::UserLocked => {
+                AccessRefusal::Expired | AccessRefusal::UserDisabled | AccessRefusal::UserLocked => {
                     return Err(Code::LoginRequired.into());
                 }
                 _ => return Err(refusal.into()),

@@ -4,6 +4,7 @@ use hellojohn_control::documents::GrantType;
 
 use super::authorization_request::may_not_use;
 use super::{OAuthService, Params, scope};
+use crate::access::client_tokens::grant_of_client;
 use crate::login::TenantClient;
 use crate::tokens::TokenSet;
 use crate::{Code, Error, Result};
@@ -36,7 +37,9 @@ impl OAuthService {
         }
         scope.retain(|scope| !OF_PEOPLE.contains(&scope.as_str()));
         let now = self.0.clock.now();
-        let access = self.0.tokens.issue_for_client(view, entry, client, &scope, &resources, now)?;
+        let end = now.plus(self.0.tokens.lifetimes().access_of(entry, client));
+        let grant = grant_of_client(entry, client, (&scope, &resources), (now, end))?;
+        let access = self.0.tokens.issue_for_client(view, entry, client, &grant, now)?;
         Ok(TokenSet { access, refresh: None, cookie: None, id: None })
     }
 }

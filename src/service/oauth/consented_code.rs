@@ -6,7 +6,7 @@ use hellojohn_store::pg::browser_sessions::UnlockedRoles;
 
 use super::OAuthService;
 use crate::Result;
-use crate::access::AccessRequest;
+use crate::access::{AccessRequest, AccountFacts, FactSource};
 use crate::audit::{AccountEvent, AuditEvent as _};
 
 impl OAuthService {
@@ -22,8 +22,11 @@ impl OAuthService {
     ) -> Result<bool> {
         let stores = &self.0.stores;
         let row = stores.event_row(event);
+        let Some(facts) = AccountFacts::known(access, roles.map(|roles| roles.held.clone())) else {
+            return Ok(false);
+        };
         // Copies for log collectors need a transaction.
-        if !self.0.access.allows_without_reading(access, roles.map(|roles| &roles.held))
+        if self.0.access.check(FactSource::Known(&facts), access.clone()).await?.is_err()
             || !stores.events_of_audit(event, &row).is_empty()
         {
             return Ok(false);

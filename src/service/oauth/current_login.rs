@@ -15,7 +15,7 @@ use hellojohn_store::pg::browser_sessions::UnlockedRoles;
 use super::OAuthService;
 use super::authorization_request::{AuthorizationRequest, TwoFactors};
 use super::authorize::AuthorizeInput;
-use crate::access::{AccessPoint, AccessRefusal, AccessRequest};
+use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, Grant};
 use crate::authenticator::{TokenOwner, person_of};
 use crate::login::TenantClient;
 use crate::second_factors::both_factors::has_both_factors;
@@ -35,9 +35,8 @@ pub(super) struct CurrentLogin {
     pub(super) authorizer: AuthorizingSession,
     /// When the session began.
     began: Timestamp,
-    /// When the person was authenticated. A provider may have done so before the session began.
-    auth_time: Timestamp,
-    pub(super) amr: Vec<String>,
+    /// A provider may have authenticated the person before the session began.
+    pub(super) grant: Grant,
     /// Whether the user needs a second factor that the login lacks. The decision about the code then asks for it.
     pub(super) lacks_mfa: bool,
 }
@@ -60,10 +59,9 @@ impl OAuthService {
             entry,
             client: Some(client),
             user: &login.account,
-            amr: &login.amr,
-            resources: &[],
+            grant: login.grant.clone(),
         };
-        Ok(match self.0.access.check_alone(&self.0.stores, &request).await? {
+        Ok(match self.0.access.check(FactSource::Stores(&self.0.stores), request).await? {
             Ok(_) => Some(login),
             Err(AccessRefusal::MfaRequired) => Some(CurrentLogin { lacks_mfa: true, ..login }),
             Err(_) => None,
@@ -82,7 +80,8 @@ impl OAuthService {
             return Ok(None);
         }
         let family = self.0.stores.read(tenant).await?.refresh_tokens().find_family(person.session).await?;
-        Ok(family.map(|TokenFamily { id, created_at: began, auth_time, amr, .. }| {
+        Ok(family.map(|family| {
+            let TokenFamily { id, created_at: began, .. } = family;
             let authorizer = AuthorizingSession::Family(id);
             CurrentLogin {
                 user: user.id,
@@ -90,8 +89,7 @@ impl OAuthService {
                 roles: None,
                 authorizer,
                 began,
-                auth_time,
-                amr,
+                grant: Grant::of_family(&family, &[]),
                 lacks_mfa: false,
             }
         }))
@@ -106,7 +104,7 @@ impl OAuthService {
         let Some(token) = cookie.of(&tenant.slug) else { return Ok(None) };
         let found = self.0.sessions.browser_user_and_roles(token, with_roles).await?;
         Ok(found.map(|(BrowserUser { session, user, .. }, roles)| {
-            let BrowserSession { id, created_at: began, auth_time, amr, .. } = session;
+            let BrowserSession { id, created_at: began, .. } = session;
             let authorizer = AuthorizingSession::Browser(id);
             CurrentLogin {
                 user: user.id,
@@ -114,8 +112,7 @@ impl OAuthService {
                 roles,
                 authorizer,
                 began,
-                auth_time,
-                amr,
+                grant: Grant::of_browser(&session),
                 lacks_mfa: false,
             }
         }))
@@ -131,10 +128,10 @@ impl CurrentLogin {
         now: Timestamp,
     ) -> bool {
         let answered = self.began_after(begun);
-        let shown = answered && begun.is_some_and(|begun| self.auth_time.plus(SKEW) >= begun);
+        let shown = answered && begun.is_some_and(|begun| self.grant.auth_time().plus(SKEW) >= begun);
         // After a login for this request, time spent on our pages does not count.
         let at = if answered { self.began } else { now };
-        let age = at.secs().saturating_sub(self.auth_time.secs());
+        let age = at.secs().saturating_sub(self.grant.auth_time().secs());
         let young = request.max_age.is_none_or(|most| age <= most || shown);
         let again = !request.prompt.login || shown;
         let new = !request.prompt.create || answered;
@@ -153,6 +150,6 @@ impl CurrentLogin {
 
     /// Whether the login had two factors.
     pub(super) fn has_two_factors(&self) -> bool {
-        has_both_factors(&self.amr)
+        has_both_factors(self.grant.amr())
     }
 }

@@ -10,29 +10,26 @@ use hellojohn_control::documents::{Client, GrantType};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
-use hellojohn_domain::refresh_token::{
-    Authentication, FamilyGrant, FamilyId, RevocationReason, TokenFamily, TokenHash,
-};
+use hellojohn_domain::refresh_token::{FamilyGrant, FamilyId, RevocationReason, TokenHash};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::locked_code::LockedCode;
 
 use super::authorization_request::{may_not_use, missing_parameter};
 use super::{OAuthService, Params};
-use crate::access::{AccessPoint, AccessRequest, check_status};
+use crate::access::{
+    AccessPoint, AccessRefusal, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening, check_status,
+};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::login::TenantClient;
 use crate::sessions::start::NewTokenFamily;
-use crate::tokens::{TokenSet, resources};
+use crate::tokens::TokenSet;
 use crate::{Code, Error, Result};
 
 /// What a valid code grants at its redemption.
 struct CodeGrant {
-    /// How and when the person was authenticated.
-    authentication: Authentication,
+    grant: AllowedGrant,
     /// The browser session in which the code was issued.
     browser_session: Option<FamilyId>,
-    /// The resources that access tokens may still be for.
-    resources: Vec<String>,
 }
 
 /// Who redeems a code.
@@ -114,16 +111,12 @@ impl OAuthService {
                 return Err(invalid_code(why));
             }
         };
-        let wanted: Vec<String> = params.resources().map(str::to_owned).collect();
         let opening = NewTokenFamily {
-            ends: None,
-            authentication: standing.authentication,
+            grant: standing.grant,
             user_agent: None,
-            scope: resources::allowed_scopes_at(entry, client, &standing.resources, &code.scope),
-            grant: FamilyGrant::AuthorizationCode,
+            kind: FamilyGrant::AuthorizationCode,
             browser_session: standing.browser_session,
-            resources: code.resources.clone(),
-            target: resources::select_requested(standing.resources, &wanted)?,
+            target: params.resources().map(str::to_owned).collect(),
             nonce: code.nonce.clone(),
         };
         let (family, set) =
@@ -157,8 +150,7 @@ impl OAuthService {
         Ok(invalid_code(USED))
     }
 
-    /// Checks the policy of the authorization endpoint again, because it may have changed since. Returns how the
-    /// person was authenticated and the session's public id, if the code came from a browser session.
+    /// Checks the policy of the authorization endpoint again, because it may have changed since.
     async fn check_code(
         &self,
         work: &mut UnitOfWork,
@@ -180,36 +172,30 @@ impl OAuthService {
         if locked.consent_revoked_at.is_some_and(|revoked| revoked >= code.created_at) {
             return Ok(Err("consent_revoked"));
         }
-        let Some(resources) =
-            resources::still_allowed(&tenant_client.entry.tenant, &tenant_client.client, &code.resources)
-        else {
-            return Ok(Err("resources_removed"));
-        };
         let authenticated = match code.authorizer {
             AuthorizingSession::Browser(_) => {
                 let live = locked.session.as_ref().filter(|session| session.expires_at > now);
-                live.map(|session| (session.authentication.clone(), Some(session.sid)))
+                live.map(|session| (Grant::behind_code(session), Some(session.sid)))
             }
             AuthorizingSession::Family(family) => {
                 let family = work.refresh_tokens().find_family(family).await?;
                 let live = family.filter(|family| family.user_id == user.id && family.is_live_at(now));
-                live.map(|TokenFamily { amr, auth_time, .. }| (Authentication { amr, auth_time }, None))
+                live.map(|family| (Grant::of_family(&family, &[]), None))
             }
         };
-        let Some((authentication, browser_session)) = authenticated else { return Ok(Err("session_over")) };
+        let Some((parent, browser_session)) = authenticated else { return Ok(Err("session_over")) };
         let TenantClient { entry, client, .. } = tenant_client;
-        let request = AccessRequest {
-            point: AccessPoint::CodeExchange,
-            entry,
-            client: Some(client),
-            user,
-            amr: &authentication.amr,
-            resources: &resources,
-        };
-        if let Err(refusal) = self.0.access.check(work, &request).await? {
-            return Ok(Err(refusal.audit_reason()));
-        }
-        Ok(Ok(CodeGrant { authentication, browser_session, resources }))
+        let end = now.plus(self.0.tokens.lifetimes().refresh_of(entry, client));
+        let grant = parent
+            .granting(&code.scope, &code.resources)
+            .delegated()
+            .widened(GrantWidening::ClientLifetime(client, end));
+        let request =
+            AccessRequest { point: AccessPoint::CodeExchange, entry, client: Some(client), user, grant };
+        let verdict = self.0.access.check(FactSource::Work(work), request).await?;
+        Ok(verdict
+            .map(|allowed| CodeGrant { grant: allowed.grant, browser_session })
+            .map_err(AccessRefusal::audit_reason))
     }
 }
 

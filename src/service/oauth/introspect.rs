@@ -10,10 +10,10 @@ use serde_json::{Map, Value};
 use subtle::ConstantTimeEq as _;
 
 use super::{ClientProof, OAuthService, PresentedClient, TenantHint};
-use crate::access::{AccessPoint, AccessRequest};
+use crate::access::{AccessPoint, AccessRequest, FactSource, Grant};
 use crate::login::TenantClient;
 use crate::sessions::start::may_refresh;
-use crate::tokens::{join_scopes, person_claims, resources};
+use crate::tokens::{join_scopes, person_claims};
 use crate::{Code, Error, Result};
 
 /// The caller.
@@ -187,22 +187,22 @@ impl OAuthService {
             .get(&family.client_id)
             .filter(|client| client.id == family.client_uuid && may_refresh(client));
         let (Some(client), Some(user)) = (client, user) else { return Ok(None) };
-        let audience = resources::still_allowed(&entry.tenant, client, &family.resources);
+        let grant = Grant::of_family(&family, &row.scope);
         let request = AccessRequest {
             point: AccessPoint::Introspection,
             entry,
             client: Some(client),
             user: &user,
-            amr: &family.amr,
-            resources: audience.as_deref().unwrap_or(&family.resources),
+            grant,
         };
-        let usable = family.is_live_at(now)
-            && row.is_unused_at(now)
-            && self.0.access.check(&mut work, &request).await?.is_ok();
+        let Ok(allowed) = self.0.access.check(FactSource::Work(&mut work), request).await? else {
+            return Ok(None);
+        };
+        let usable = family.is_live_at(now) && row.is_unused_at(now);
         let known = asker.is_none_or(|tenant_client| tenant_client.client.id == family.client_uuid);
         Ok((usable && known).then(|| Introspection {
             active: true,
-            scope: Some(join_scopes(&row.scope)),
+            scope: Some(join_scopes(allowed.grant.scope())),
             client_id: Some(family.client_id.as_str().to_owned()),
             username: person_claims::preferred_username(entry, &user),
             exp: Some(row.expires_at.secs()),

@@ -7,7 +7,7 @@ use hellojohn_domain::consent::OFFLINE_SCOPE;
 use super::Params;
 use crate::catalogue::new_documents::has_usual_scopes;
 use crate::tokens::allowed_scopes;
-use crate::tokens::resources::{allowed_scopes_at, find_allowed};
+use crate::tokens::resources::{allows_scope_at_any, find_allowed};
 use crate::{Code, Error, Result};
 
 /// Most scopes of a request.
@@ -98,8 +98,7 @@ pub(super) fn check_scope(
         }
         return Ok(registered);
     };
-    let allowed = allowed_scopes_at(entry, client, resources, &wanted);
-    match wanted.iter().find(|scope| !allowed.contains(scope)) {
+    match wanted.iter().find(|scope| !allows_scope_at_any(entry, client, resources, scope)) {
         None => Ok(wanted),
         Some(more) => Err(refusal(format!(
             "the client may not ask for {more}: add it to the client's scopes here, or ask for less in the application"

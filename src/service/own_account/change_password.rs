@@ -2,13 +2,15 @@
 
 use hellojohn_control::{ClientId, ScopeName};
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::refresh_token::{FamilyGrant, RevocationReason};
+use hellojohn_domain::refresh_token::{Authentication, FamilyGrant, RevocationReason};
 use hellojohn_domain::user::{PasswordHash, User};
+use hellojohn_store::UnitOfWork;
 
 use super::OwnAccountService;
-use crate::access::{AccessPoint, AccessRequest};
+use crate::access::{AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening};
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::authenticator::{TokenPerson, person_of};
@@ -20,7 +22,7 @@ use crate::second_factors::both_factors::ShownBothFactors;
 use crate::second_factors::{SecondFactorProof, events_with_factor};
 use crate::sessions::start::NewTokenFamily;
 use crate::sessions::{BrowserUser, NewBrowserSession, NewSession, drop_pending_logins_and_trust};
-use crate::tokens::{TokenSet, allowed_scopes};
+use crate::tokens::TokenSet;
 use crate::{Code, Error, Principal, Result};
 
 /// The request field with the new password.
@@ -30,6 +32,7 @@ const NEW: &str = "new_password";
 struct PasswordOwner<'a> {
     person: &'a TokenPerson,
     goal: &'a LoginTarget,
+    browser: Option<&'a BrowserSession>,
     /// The scope of their access token, which may be narrower than that of the session; empty at a browser.
     scope: Vec<ScopeName>,
 }
@@ -68,7 +71,7 @@ impl OwnAccountService {
             self.0.login.client_for_people(&person.tenant, &client_id.ok_or(Code::InvalidToken)?)?,
         );
         let scope = principal.scopes.iter().filter_map(|scope| ScopeName::parse(scope).ok()).collect();
-        let owner = PasswordOwner { person: &person, goal: &goal, scope };
+        let owner = PasswordOwner { person: &person, goal: &goal, browser: None, scope };
         match self.change_password_with_audit(requester, &owner, change).await? {
             NewSession::Tokens(tokens) => Ok(tokens),
             NewSession::Browser(_) => Err(Error::internal("a login for tokens started a browser session")),
@@ -83,8 +86,12 @@ impl OwnAccountService {
         change: &PasswordChange,
     ) -> Result<NewBrowserSession> {
         let goal = LoginTarget::Browser(self.0.sessions.target_of_session(&browser_user.session)?);
-        let owner =
-            PasswordOwner { person: &person_of(&browser_user.principal())?, goal: &goal, scope: Vec::new() };
+        let owner = PasswordOwner {
+            person: &person_of(&browser_user.principal())?,
+            goal: &goal,
+            browser: Some(&browser_user.session),
+            scope: Vec::new(),
+        };
         match self.change_password_with_audit(requester, &owner, change).await? {
             NewSession::Browser(start) => Ok(start),
             NewSession::Tokens(_) => Err(Error::internal("a browser login started a session with tokens")),
@@ -145,6 +152,31 @@ impl OwnAccountService {
         }
     }
 
+    /// The grant and the kind of the session that replaces the owner's.
+    async fn grant_after_change(
+        &self,
+        work: &mut UnitOfWork,
+        PasswordOwner { person, goal, browser, scope }: &PasswordOwner<'_>,
+        user: &User,
+        shown: Authentication,
+    ) -> Result<(AllowedGrant, FamilyGrant)> {
+        let (entry, client) = (goal.entry(), goal.client());
+        // The password must open the account. The client need not allow password logins.
+        self.0.access.check_account_method(work, &entry.tenant, user, &FirstFactor::Password).await??;
+        let (point, parent, kind) = match browser {
+            None => {
+                let family =
+                    work.refresh_tokens().find_family(person.session).await?.ok_or(Code::InvalidToken)?;
+                (AccessPoint::AccountApi, Grant::of_family(&family, scope), family.grant)
+            }
+            Some(session) => (AccessPoint::AccountPages, Grant::of_browser(session), FamilyGrant::Login),
+        };
+        let grant =
+            parent.widened(GrantWidening::PasswordShown(shown, self.0.sessions.end_of_new_session(goal)));
+        let request = AccessRequest { point, entry, client, user, grant };
+        Ok((self.0.access.check(FactSource::Work(work), request).await??.grant, kind))
+    }
+
     /// Locks the account before its sessions, so that a login at the same time is either ended here or sees the new password.
     async fn store_changed_password(
         &self,
@@ -154,7 +186,7 @@ impl OwnAccountService {
         proof: Option<&SecondFactorProof>,
         new: PasswordHash,
     ) -> AuditedResult<NewSession> {
-        let PasswordOwner { person, goal, scope } = owner;
+        let PasswordOwner { person, goal, .. } = owner;
         let mut work = self.0.stores.begin(&goal.entry().tenant).await?;
         let mut user = self.0.login.lock_verified_account(&mut work, verified).await?;
         let shown = self
@@ -163,15 +195,7 @@ impl OwnAccountService {
             .check_both_factors(work, &goal.entry().tenant, person, &user, proof, event)
             .await?;
         let ShownBothFactors { mut work, authentication: was, used } = shown;
-        // Checks the way in which the session began. The client need not allow password logins.
-        let point = match goal {
-            LoginTarget::Tokens(_) => AccessPoint::AccountApi,
-            LoginTarget::Browser(_) => AccessPoint::AccountPages,
-        };
-        self.0
-            .access
-            .check(&mut work, &AccessRequest { point, ..goal.access_request(&user, &was.amr) })
-            .await??;
+        let (grant, kind) = self.grant_after_change(&mut work, owner, &user, was).await?;
         let (now, old) = (self.0.clock.now(), user.password_hash.as_ref());
         work.mail_tokens().drop_all_of_user(user.id).await?;
         let kept = work.users().record_login(user.id, old, &FirstFactor::Password, now).await?
@@ -185,23 +209,15 @@ impl OwnAccountService {
         drop_pending_logins_and_trust(&mut work, user.id).await?;
         let started = match goal {
             LoginTarget::Browser(_) => {
-                self.0.sessions.start_session(&mut work, goal, &user, event.requester, was, now).await?
+                self.0.sessions.start_session(&mut work, goal, &user, event.requester, grant, now).await?
             }
             LoginTarget::Tokens(place) => {
-                let before =
-                    work.refresh_tokens().find_family(person.session).await?.ok_or(Code::InvalidToken)?;
-                let (ends, user_agent) = match before.grant {
-                    FamilyGrant::Login => (None, event.requester.user_agent.clone()),
-                    FamilyGrant::AuthorizationCode => (Some(before.expires_at), None),
-                };
+                let user_agent = event.requester.user_agent.clone().filter(|_| kind == FamilyGrant::Login);
                 let opening = NewTokenFamily {
-                    authentication: was,
-                    ends,
+                    grant,
                     user_agent,
-                    scope: allowed_scopes(&place.entry, &place.client, scope),
-                    grant: before.grant,
+                    kind,
                     browser_session: None,
-                    resources: before.resources,
                     target: Vec::new(),
                     nonce: None,
                 };

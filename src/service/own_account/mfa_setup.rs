@@ -12,7 +12,7 @@ use hellojohn_store::UnitOfWork;
 
 use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, event};
-use crate::access::{AccessPoint, AccessRefusal};
+use crate::access::{AccessPoint, AccessRefusal, FactSource};
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::TokenPerson;
 use crate::limits::{LimitedAccount, LimitedAction};
@@ -126,7 +126,9 @@ impl OwnAccountService {
         self.0.factors.session_authentication(&mut work, &person, now).await?;
         let had_factor = self.has_factor(&mut work, &entry.tenant, &user).await?;
         let request = login.access_request(AccessPoint::BrowserLogin, &entry, client);
-        let step = if self.0.access.check(&mut work, &request).await? != Err(AccessRefusal::MfaRequired) {
+        let step = if self.0.access.check(FactSource::Work(&mut work), request).await?
+            != Err(AccessRefusal::MfaRequired)
+        {
             MfaSetupStep::Continue
         } else if had_factor || now.since(login.session.created_at) > RECENT_LOGIN {
             MfaSetupStep::LogIn

@@ -4,7 +4,7 @@ use hellojohn_control::documents::Client;
 use hellojohn_domain::start_url::start_url;
 
 use super::OwnAccountService;
-use crate::access::{AccessPoint, AccessRefusal};
+use crate::access::{AccessPoint, AccessRefusal, AccountFacts, FactSource};
 use crate::sessions::BrowserUser;
 use crate::{Code, Result};
 
@@ -37,19 +37,25 @@ impl OwnAccountService {
             return Ok(Vec::new());
         }
         clients.sort_by_cached_key(|(client, _)| client.name.to_lowercase());
-        let request = login.access_request(AccessPoint::Authorize, &entry, None);
-        let mut work = self.0.stores.read(&entry.tenant).await?;
-        let decide = self.0.access.check_for_clients(&mut work, request).await?;
-        drop(work);
-        // The user can confirm the email address and show a second factor on the way.
-        let open = clients.into_iter().take(MAX_DECISIONS).filter(|&(client, _)| {
-            matches!(decide(client), Ok(_) | Err(AccessRefusal::EmailUnverified | AccessRefusal::MfaRequired))
-        });
-        let tiles = open.take(MAX_TILES).map(|(client, url)| ApplicationTile {
-            name: client.name.clone(),
-            url,
-            logo_uri: client.logo_uri.clone(),
-        });
-        Ok(tiles.collect())
+        let facts =
+            AccountFacts::read(&mut self.0.stores.read(&entry.tenant).await?, &entry.tenant, login.user.id)
+                .await?;
+        let mut tiles = Vec::new();
+        for (client, url) in clients.into_iter().take(MAX_DECISIONS) {
+            let request = login.access_request(AccessPoint::Authorize, &entry, Some(client));
+            let verdict = self.0.access.check(FactSource::Known(&facts), request).await?;
+            // The user can confirm the email address and show a second factor on the way.
+            if matches!(verdict, Ok(_) | Err(AccessRefusal::EmailUnverified | AccessRefusal::MfaRequired)) {
+                tiles.push(ApplicationTile {
+                    name: client.name.clone(),
+                    url,
+                    logo_uri: client.logo_uri.clone(),
+                });
+            }
+            if tiles.len() == MAX_TILES {
+                break;
+            }
+        }
+        Ok(tiles)
     }
 }

@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::SamlService;
-use crate::access::{AccessPoint, AccessRefusal, check_client};
+use crate::access::{AccessPoint, AccessRefusal, FactSource, check_client};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::long_work::parse_message;
 use crate::sessions::BrowserUser;
@@ -208,7 +208,7 @@ impl SamlService<'_> {
     ) -> Result<Option<Error>> {
         let (session, CheckedRequest { request, begun, .. }) = (&login.session, checked);
         let access = login.access_request(AccessPoint::BrowserLogin, entry, Some(client));
-        let lacks_mfa = match self.parts.access.check_alone(&self.parts.stores, &access).await? {
+        let lacks_mfa = match self.parts.access.check(FactSource::Stores(&self.parts.stores), access).await? {
             Ok(_) => false,
             Err(AccessRefusal::MfaRequired) => true,
             Err(refusal) => return Ok(Some(refusal.into())),
@@ -251,7 +251,7 @@ impl SamlService<'_> {
         let verdict = self
             .parts
             .access
-            .check(&mut work, &login.access_request(AccessPoint::Saml, entry, Some(client)))
+            .check(FactSource::Work(&mut work), login.access_request(AccessPoint::Saml, entry, Some(client)))
             .await?;
         if verdict == Err(AccessRefusal::NotAllowed) {
             work.rollback();

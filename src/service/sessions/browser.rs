@@ -12,14 +12,14 @@ use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::refresh_token::{Authentication, FamilyId, RevocationReason, TokenHash};
+use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
 use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_domain::rng;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::browser_sessions::{SessionWithUser, UnlockedRoles};
 
-use crate::access::{AccessPoint, AccessRequest};
+use crate::access::{AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant};
 use crate::audit::{AccountEvent, Requester};
 use crate::login::client_ref;
 use crate::login::login_target::{BrowserTarget, referenced_client};
@@ -78,7 +78,7 @@ impl BrowserUser {
         entry: &'a TenantEntry,
         client: Option<&'a Client>,
     ) -> AccessRequest<'a> {
-        AccessRequest { point, entry, client, user: &self.user, amr: &self.session.amr, resources: &[] }
+        AccessRequest { point, entry, client, user: &self.user, grant: Grant::of_browser(&self.session) }
     }
 
     /// Whether the login had two factors. If so, changing the password or deleting the account needs no second factor again.
@@ -303,7 +303,7 @@ impl Sessions {
         };
         let login = BrowserUser { session, user, at: self.0.clock.now() };
         let request = login.access_request(AccessPoint::AccountPages, &entry, client.as_deref());
-        Ok(self.0.access.check(work, &request).await?.is_ok().then_some(login))
+        Ok(self.0.access.check(FactSource::Work(work), request).await?.is_ok().then_some(login))
     }
 
     /// The tenant and the client at which a session began.
@@ -324,7 +324,7 @@ impl Sessions {
         browser: &BrowserTarget,
         user: &User,
         requester: &Requester,
-        Authentication { amr, auth_time }: Authentication,
+        grant: &AllowedGrant,
         now: Timestamp,
     ) -> Result<NewBrowserSession> {
         let rng = self.0.rng.as_ref();
@@ -337,10 +337,10 @@ impl Sessions {
             tenant: tenant.clone(),
             user_id: user.id,
             client: browser.client.as_deref().map(client_ref),
-            amr,
-            auth_time,
+            amr: grant.amr().to_vec(),
+            auth_time: grant.auth_time(),
             created_at: now,
-            expires_at: now.plus(self.0.settings.session_ttl),
+            expires_at: grant.expires_at(),
         };
         let (user_agent, ip) = (requester.user_agent.as_deref(), Some(requester.ip));
         work.browser_sessions().insert(&TokenHash(token.hash()), &session, user_agent, ip).await?;

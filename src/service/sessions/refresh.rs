@@ -21,12 +21,12 @@ use hellojohn_store::pg::refresh_rotation::TokenRotation;
 use hellojohn_store::pg::refresh_tokens::PresentedToken;
 use uuid::Uuid;
 
-use crate::access::{AccessPoint, AccessRequest};
+use crate::access::{AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant};
 use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
 use crate::sessions::Sessions;
 use crate::sessions::start::may_refresh;
 use crate::tokens::rights_claims::RightsClaims;
-use crate::tokens::{AuthorizedGrant, TokenSet, allowed_scopes, resources};
+use crate::tokens::{AuthorizedGrant, TokenSet, allowed_scopes};
 use crate::{Code, Error, Result};
 
 /// The request to exchange a refresh token.
@@ -141,57 +141,48 @@ impl Sessions {
             }
             RefreshDecision::Refuse(why) => return Err(log_refusal(&event, why)),
         };
-        let (client, resources) =
-            check_refresh_request(exchange, case).map_err(|why| log_refusal(&event, why))?;
-        let request = AccessRequest {
-            point: AccessPoint::Refresh,
-            entry,
-            client: Some(client),
-            user,
-            amr: &presented.family.amr,
-            resources: &resources,
-        };
-        if let Err(refusal) = self.0.access.check_alone(&self.0.stores, &request).await? {
-            Box::pin(self.0.stores.record_repeatable_refusal(&event, refusal.audit_reason())).await;
-            return Err(invalid_token(refusal.audit_reason()));
-        }
-        let (successor, scope, rotation) = match repeated {
-            Some((successor, scope)) => {
-                (successor, resources::allowed_scopes_at(entry, client, &resources, &scope), None)
+        let client = check_refresh_request(exchange, case).map_err(|why| log_refusal(&event, why))?;
+        let family = &presented.family;
+        let grant =
+            Grant::of_family(family, repeated.as_ref().map_or(&presented.token.scope, |(_, scope)| scope));
+        let request = AccessRequest { point: AccessPoint::Refresh, entry, client: Some(client), user, grant };
+        let mut grant = match self.0.access.check(FactSource::Stores(&self.0.stores), request).await? {
+            Ok(allowed) => allowed.grant,
+            Err(refusal) => {
+                Box::pin(self.0.stores.record_repeatable_refusal(&event, refusal.audit_reason())).await;
+                return Err(invalid_token(refusal.audit_reason()));
             }
+        };
+        let (successor, rotation) = match repeated {
+            Some((successor, _)) => (successor, None),
             None => {
-                // The scope never grows, and shrinks when the client loses a scope. If the client gets that scope back later,
-                // this session does not.
-                let scope = resources::allowed_scopes_at(entry, client, &resources, &presented.token.scope);
-                let (successor, row) =
-                    self.new_refresh_token((entry, client), &presented.family, scope.clone(), now);
+                // If the client gets a lost scope back later, this session does not.
+                let (successor, row) = self.new_refresh_token((entry, client), family, &grant, now);
                 let sealed =
                     seal_successor(self.0.rng.as_ref(), token, &successor).map_err(Error::internal)?;
                 let overlap = SealedSuccessor { sealed, until: now.plus(REFRESH_OVERLAP) };
-                (successor, scope, Some((row, overlap)))
+                (successor, Some((row, overlap)))
             }
         };
         let redemption = exchange.at_token_endpoint.as_ref();
         let wanted = redemption.and_then(|redemption| redemption.scope.as_deref());
-        let (family, access_scope) = (&presented.family, narrow_scope(&scope, wanted)?);
+        narrow_scope(&mut grant, wanted)?;
         let wanted = redemption.map(|redemption| redemption.resources.as_slice()).unwrap_or_default();
-        let resources = resources::select_requested(resources, wanted)?;
-        let family = &TokenFamily { resources, ..family.clone() };
-        let rights = RightsClaims::of(entry, client, &access_scope);
+        let allowed = &grant.for_token(entry, client, wanted)?;
+        let rights = RightsClaims::of(entry, client, allowed.scope());
         let authority = self.read_role_claims_alone(entry, (user.id, &family.amr), &rights).await?;
         let named = match user.username {
             Some(_) => None,
             None => Some(Box::pin(self.with_username_alone(entry, user)).await?),
         };
         let user = named.as_ref().unwrap_or(user);
-        let scope = &access_scope;
         let grant = AuthorizedGrant {
             view,
             entry,
             client,
             user,
             family,
-            scope,
+            allowed,
             rights: &rights,
             role_claims: &authority,
             nonce: None,
@@ -311,13 +302,14 @@ fn check_client_authentication(
 }
 
 /// Narrows the scope to the requested one (RFC 6749 §6).
-fn narrow_scope(scope: &[ScopeName], wanted: Option<&[ScopeName]>) -> Result<Vec<ScopeName>> {
-    let Some(wanted) = wanted else { return Ok(scope.to_vec()) };
-    match wanted.iter().find(|wanted| !scope.contains(wanted)) {
-        None => Ok(scope.iter().filter(|scope| wanted.contains(scope)).cloned().collect()),
-        Some(more) => Err(Error::new(Code::InvalidScope)
-            .detail(format!("{more} is not in the granted scope: ask for it at a new login"))),
+fn narrow_scope(grant: &mut AllowedGrant, wanted: Option<&[ScopeName]>) -> Result<()> {
+    let Some(wanted) = wanted else { return Ok(()) };
+    if let Some(more) = wanted.iter().find(|wanted| !grant.scope().contains(wanted)) {
+        return Err(Error::new(Code::InvalidScope)
+            .detail(format!("{more} is not in the granted scope: ask for it at a new login")));
     }
+    grant.keep_scopes(|scope| wanted.contains(scope));
+    Ok(())
 }
 
 /// Logs the refusal without a row in the database: otherwise an invalid token could be used to fill the table.
@@ -331,11 +323,11 @@ fn invalid_token(why: InvalidityReason) -> Error {
     Error::new(Code::InvalidRefreshToken).detail(detail).context(why)
 }
 
-/// Checks the request against the client. Returns the client and the audience that it still has.
+/// Checks the request against the client, and returns that.
 fn check_refresh_request<'a>(
     exchange: &RefreshRequest,
     case: &PresentedRefresh<'a>,
-) -> std::result::Result<(&'a Client, Vec<String>), InvalidityReason> {
+) -> std::result::Result<&'a Client, InvalidityReason> {
     let (entry, PresentedToken { token: row, family }) = (case.entry, case.presented);
     if exchange.client_id.as_ref().is_some_and(|client_id| *client_id != family.client_id) {
         return Err("another_client_named");
@@ -350,7 +342,5 @@ fn check_refresh_request<'a>(
     if !may_refresh(client) || row.scope.iter().any(lost_offline) {
         return Err("grant_removed");
     }
-    let resources =
-        resources::still_allowed(&entry.tenant, client, &family.resources).ok_or("resources_removed")?;
-    Ok((client, resources))
+    Ok(client)
 }

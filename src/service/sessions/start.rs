@@ -1,7 +1,7 @@
 //! Starts the session of a login: a family of refresh tokens with its first tokens, or a browser session.
 
 use hellojohn_control::documents::{Client, GrantType, Tenant};
-use hellojohn_control::{ScopeName, TenantEntry, Timestamp};
+use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::first_factor::FirstFactor;
@@ -12,12 +12,13 @@ use hellojohn_domain::rng;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
+use crate::access::{AccessPoint, AccessRequest, AllowedGrant, Grant};
 use crate::audit::Requester;
 use crate::login::TenantClient;
 use crate::login::login_target::LoginTarget;
 use crate::sessions::{NewBrowserSession, Sessions};
 use crate::tokens::rights_claims::RightsClaims;
-use crate::tokens::{AuthorizedGrant, TokenSet, allowed_scopes};
+use crate::tokens::{AuthorizedGrant, TokenSet};
 use crate::usernames::{AddressSource, give_usernames};
 use crate::{Code, Error, Result};
 
@@ -33,21 +34,13 @@ pub enum NewSession {
 /// The parameters of a new token family.
 #[derive(Debug)]
 pub(crate) struct NewTokenFamily {
-    /// How the person was authenticated.
-    pub(crate) authentication: Authentication,
-    /// Its end; by default after the configured lifetime.
-    pub(crate) ends: Option<Timestamp>,
+    pub(crate) grant: AllowedGrant,
     /// The person's `User-Agent`; `None` if the request comes from the client's server.
     pub(crate) user_agent: Option<String>,
-    /// The granted scope.
-    pub(crate) scope: Vec<ScopeName>,
-    /// The grant.
-    pub(crate) grant: FamilyGrant,
+    pub(crate) kind: FamilyGrant,
     /// The browser session that it belongs to.
     pub(crate) browser_session: Option<FamilyId>,
-    /// The audience that its access tokens may have (RFC 8707).
-    pub(crate) resources: Vec<String>,
-    /// The audience of the first access token.
+    /// The part of the audience that the first access token is for; by default all of it.
     pub(crate) target: Vec<String>,
     /// The nonce of the first ID token.
     pub(crate) nonce: Option<String>,
@@ -63,7 +56,44 @@ pub(crate) fn needs_no_consent_page(tenant_client: &TenantClient) -> bool {
     !tenant_client.client.require_consent
 }
 
+fn is_by_typed_password(grant: &Grant) -> bool {
+    FirstFactor::from_amr(grant.amr()).is_some_and(|first| first.is_typed_password())
+}
+
 impl Sessions {
+    /// When a session ends that starts now.
+    pub(crate) fn end_of_new_session(&self, target: &LoginTarget) -> Timestamp {
+        self.0.clock.now().plus(match target {
+            LoginTarget::Tokens(TenantClient { entry, client, .. }) => {
+                self.0.tokens.lifetimes().refresh_of(entry, client)
+            }
+            LoginTarget::Browser(_) => self.0.settings.session_ttl,
+        })
+    }
+
+    /// The access request of a login that has shown these factors, by default just now.
+    pub(crate) fn login_request<'a>(
+        &self,
+        target: &'a LoginTarget,
+        user: &'a User,
+        amr: Vec<String>,
+        shown_at: Option<Timestamp>,
+    ) -> AccessRequest<'a> {
+        let auth_time = shown_at.unwrap_or_else(|| self.0.clock.now());
+        let grant = Grant::of_login(Authentication { amr, auth_time }, self.end_of_new_session(target));
+        let (point, grant) = match target {
+            LoginTarget::Browser(_) => (AccessPoint::BrowserLogin, grant),
+            LoginTarget::Tokens(TenantClient { client, .. }) => {
+                let grant = grant.granting(&client.scopes, &[]);
+                (
+                    AccessPoint::TokenLogin,
+                    if is_by_typed_password(&grant) { grant } else { grant.delegated() },
+                )
+            }
+        };
+        AccessRequest { point, entry: target.entry(), client: target.client(), user, grant }
+    }
+
     /// Starts a session. Takes effect when `work` is committed.
     ///
     /// Does not ask for the second factor. Logins must call `complete_login`, which does.
@@ -73,32 +103,28 @@ impl Sessions {
         target: &LoginTarget,
         user: &User,
         requester: &Requester,
-        authentication: Authentication,
+        mut grant: AllowedGrant,
         now: Timestamp,
     ) -> Result<NewSession> {
         let tenant_client = match target {
             LoginTarget::Tokens(tenant_client) => tenant_client,
             LoginTarget::Browser(browser) => {
-                let begun = self.start_browser_session(work, browser, user, requester, authentication, now);
+                let begun = self.start_browser_session(work, browser, user, requester, &grant, now);
                 return Ok(NewSession::Browser(begun.await?));
             }
         };
-        let (grant, scope) =
-            self.grant_without_consent_page(work, tenant_client, user, &authentication.amr).await?;
+        let TenantClient { entry, client, .. } = tenant_client;
+        self.keep_consented_scopes(work, client, user, &mut grant).await?;
+        let (amr, end) = (grant.amr().to_vec(), grant.expires_at());
         let opening = NewTokenFamily {
-            authentication,
-            ends: None,
-            user_agent: requester.user_agent.clone(),
-            scope,
+            kind: if grant.is_delegated() { FamilyGrant::AuthorizationCode } else { FamilyGrant::Login },
             grant,
+            user_agent: requester.user_agent.clone(),
             browser_session: None,
-            resources: Vec::new(),
             target: Vec::new(),
             nonce: None,
         };
-        let (TenantClient { entry, client, .. }, amr) = (tenant_client, opening.authentication.amr.clone());
         let (family, tokens) = self.start_token_family(work, tenant_client, user, opening, now).await?;
-        let end = now.plus(self.0.tokens.lifetimes().refresh_of(entry, client));
         attach_provider_login(work, &entry.tenant, (user.id, &amr), (family, end)).await?;
         Ok(NewSession::Tokens(tokens))
     }
@@ -106,30 +132,23 @@ impl Sessions {
     /// The scope that a client gets by a login at our own API, where no consent page is shown. A client that people type their
     /// password into gets its whole scope, because it could do anything with the password. After a login at a provider, or with
     /// `require_consent`, a client gets only what the person granted before or need not be asked for.
-    async fn grant_without_consent_page(
+    async fn keep_consented_scopes(
         &self,
         work: &mut UnitOfWork,
-        tenant_client: &TenantClient,
+        client: &Client,
         user: &User,
-        amr: &[String],
-    ) -> Result<(FamilyGrant, Vec<ScopeName>)> {
-        let client = &tenant_client.client;
-        let mut scope = allowed_scopes(&tenant_client.entry, client, &client.scopes);
-        let grant = match FirstFactor::from_amr(amr) {
-            Some(first) if first.is_typed_password() => FamilyGrant::Login,
-            Some(_) | None => FamilyGrant::AuthorizationCode,
-        };
-        if grant == FamilyGrant::Login && !client.require_consent {
-            return Ok((grant, scope));
+        grant: &mut AllowedGrant,
+    ) -> Result<()> {
+        if grant.scope().is_empty() || is_by_typed_password(grant) && !client.require_consent {
+            return Ok(());
         }
         let known = work.consents().find(user.id, client.id).await?;
-        let asked_for = !scope.is_empty();
-        scope.retain(|scope| self.0.settings.consent.allows(client, known.as_ref(), scope));
-        if asked_for && scope.is_empty() {
+        grant.keep_scopes(|scope| self.0.settings.consent.allows(client, known.as_ref(), scope));
+        if grant.scope().is_empty() {
             let detail = "the person has not consented to this client: send them to /oauth2/authorize";
             return Err(Error::new(Code::ConsentRequired).detail(detail));
         }
-        Ok((grant, scope))
+        Ok(())
     }
 
     /// Starts a token family with its first tokens. Takes effect when `work` is committed. Does not ask for the second factor.
@@ -147,40 +166,38 @@ impl Sessions {
             None => Some(Box::pin(self.with_username(work, entry, user)).await?),
         };
         let user = named.as_ref().unwrap_or(user);
-        let NewTokenFamily { authentication, ends, user_agent, scope, grant, .. } = opening;
-        let NewTokenFamily { browser_session, resources, target, nonce, .. } = opening;
-        let Authentication { amr, auth_time } = authentication;
-        let life = self.0.tokens.lifetimes().refresh_of(entry, client);
+        let NewTokenFamily { grant, user_agent, kind, browser_session, target, nonce } = opening;
         let family = TokenFamily {
             id: FamilyId(rng::uuid(self.0.rng.as_ref())),
             tenant: entry.tenant.slug.clone(),
             user_id: user.id,
             client_uuid: client.id,
             client_id: client.client_id.clone(),
-            amr,
-            auth_time,
+            amr: grant.amr().to_vec(),
+            auth_time: grant.auth_time(),
             created_at: now,
-            expires_at: ends.unwrap_or_else(|| now.plus(life)),
-            grant,
+            expires_at: grant.expires_at(),
+            grant: kind,
             browser_session,
-            resources,
+            resources: grant.audience().to_vec(),
             revoked: None,
         };
         let hears_logout = client.backchannel_logout_uri.is_some();
         let (token, row) = may_refresh(client)
-            .then(|| self.new_refresh_token((entry, client), &family, scope.clone(), now))
+            .then(|| self.new_refresh_token((entry, client), &family, &grant, now))
             .unzip();
+        let allowed = &grant.for_token(entry, client, &target)?;
         work.refresh_tokens().insert_family(&family, row.as_ref(), hears_logout, user_agent.as_deref())?;
         let refresh = token.map(|token| SecretString::from(token.expose()));
-        let rights = RightsClaims::of(entry, client, &scope);
+        let rights = RightsClaims::of(entry, client, allowed.scope());
         let authority = self.read_role_claims(work, entry, (user.id, &family.amr), &rights).await?;
         let grant = AuthorizedGrant {
             view,
             entry,
             client,
             user,
-            family: &TokenFamily { resources: target, ..family.clone() },
-            scope: &scope,
+            family: &family,
+            allowed,
             rights: &rights,
             role_claims: &authority,
             nonce: nonce.as_deref(),
@@ -205,7 +222,7 @@ impl Sessions {
         &self,
         (entry, client): (&TenantEntry, &Client),
         family: &TokenFamily,
-        scope: Vec<ScopeName>,
+        grant: &AllowedGrant,
         now: Timestamp,
     ) -> (OpaqueToken, RefreshToken) {
         let lifetimes = self.0.tokens.lifetimes();
@@ -215,7 +232,7 @@ impl Sessions {
             id: RefreshTokenId(rng::uuid(rng)),
             family_id: family.id,
             token_hash: TokenHash(token.hash()),
-            scope,
+            scope: grant.scope().to_vec(),
             created_at: now,
             expires_at: lifetimes.refresh_expiry(family, lifetimes.access_of(entry, client), now),
             used_at: None,

@@ -23,7 +23,8 @@ impl TokenIssuer {
         access: &AccessToken,
         now: Timestamp,
     ) -> Result<Option<SecretString>, IssueError> {
-        let AuthorizedGrant { view, entry, client, user, family, scope, nonce, .. } = *grant;
+        let AuthorizedGrant { view, entry, client, user, family, nonce, .. } = *grant;
+        let scope = grant.allowed.scope();
         if !scope.iter().any(|scope| ScopeName::as_str(scope) == OPENID) {
             return Ok(None);
         }

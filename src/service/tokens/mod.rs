@@ -32,6 +32,7 @@ pub use self::refresh_cookie::RefreshCookieTerms;
 use self::rights_claims::RightsClaims;
 use super::principal::ADMIN_SCOPE;
 use super::{Code, Error, Result};
+use crate::access::AllowedGrant;
 use crate::access::client_tokens::new_token_id;
 
 /// The claim with an administrator's rights, inside `custom`.
@@ -93,8 +94,8 @@ pub struct AuthorizedGrant<'a> {
     pub user: &'a User,
     /// The session.
     pub family: &'a TokenFamily,
-    /// The granted scopes.
-    pub scope: &'a [ScopeName],
+    /// The grant of the access token.
+    pub(crate) allowed: &'a AllowedGrant,
     /// The claims of the scopes that tell roles, permissions and attributes.
     pub(crate) rights: &'a RightsClaims<'a>,
     /// The roles and permissions for them.
@@ -205,7 +206,8 @@ impl TokenIssuer {
         refresh: Option<SecretString>,
         now: Timestamp,
     ) -> Result<TokenSet> {
-        let lifetime = self.lifetimes.access_of(grant.entry, grant.client);
+        let lifetime =
+            self.lifetimes.access_of(grant.entry, grant.client).min(grant.allowed.expires_at().since(now));
         let mut claims = self.claims(grant, now, now.plus(lifetime));
         loop {
             let signed = self
@@ -275,19 +277,18 @@ impl TokenIssuer {
         view: &View,
         entry: &TenantEntry,
         client: &Client,
-        scope: &[ScopeName],
-        resources: &[String],
+        grant: &AllowedGrant,
         now: Timestamp,
     ) -> Result<AccessToken> {
-        let lifetime = self.lifetimes.access_of(entry, client);
+        let lifetime = grant.expires_at().since(now);
         let client_id = client.client_id.as_str().to_owned();
         let claims = AccessClaims {
             iss: view.issuer_of(entry),
             sub: client_id.clone(),
-            aud: audience(resources, &client_id),
+            aud: audience(grant.audience(), &client_id),
             azp: Some(client_id.clone()),
             client_id,
-            scope: join_scopes(scope),
+            scope: join_scopes(grant.scope()),
             tid: entry.tenant.slug.as_str().to_owned(),
             sid: None,
             exp: now.plus(lifetime).secs(),
@@ -307,10 +308,10 @@ impl TokenIssuer {
         AccessClaims {
             iss: grant.view.issuer_of(grant.entry),
             sub: grant.user.id.to_string(),
-            aud: audience(&grant.family.resources, &client_id),
+            aud: audience(grant.allowed.audience(), &client_id),
             azp: Some(client_id.clone()),
             client_id,
-            scope: join_scopes(grant.scope),
+            scope: join_scopes(grant.allowed.scope()),
             tid: grant.entry.tenant.slug.as_str().to_owned(),
             sid: Some(grant.family.id.to_string()),
             exp: expires_at.secs(),
@@ -337,7 +338,9 @@ impl TokenIssuer {
 
     /// The claim `custom` of an administrator. An application gets it only with the scope `sys:admin`.
     fn admin_claims(&self, grant: &AuthorizedGrant<'_>) -> Option<Map<String, Value>> {
-        if grant.family.is_delegated() && !grant.scope.iter().any(|scope| scope.as_str() == ADMIN_SCOPE) {
+        if grant.allowed.is_delegated()
+            && !grant.allowed.scope().iter().any(|scope| scope.as_str() == ADMIN_SCOPE)
+        {
             return None;
         }
         let system = &grant.role_claims.system;

@@ -35,20 +35,26 @@ pub(crate) fn select_requested(left: Vec<String>, wanted: &[String]) -> Result<V
     })
 }
 
-/// The scopes of `wanted` that the tenant has, and that belong to the client or to an API among `resources`.
-pub(crate) fn allowed_scopes_at(
+/// Whether the tenant has the scope, and it belongs to the client or to an API among `resources`.
+pub(crate) fn allows_scope_at_any(
     entry: &TenantEntry,
     client: &Client,
     resources: &[String],
-    wanted: &[ScopeName],
-) -> Vec<ScopeName> {
-    let is_of_api = |scope: &ScopeName| {
-        entry.tenant.settings.apis_among(resources).any(|(_, api)| api.scopes.contains(scope))
-    };
-    let is_allowed = |scope: &&ScopeName| {
-        (client.scopes.contains(scope) || is_of_api(scope)) && entry.scopes.contains(scope)
-    };
-    wanted.iter().filter(is_allowed).cloned().collect()
+    scope: &ScopeName,
+) -> bool {
+    let mut apis = entry.tenant.settings.apis_among(resources);
+    (client.scopes.contains(scope) || apis.any(|(_, api)| api.scopes.contains(scope)))
+        && entry.scopes.contains(scope)
+}
+
+/// Whether one token for all of `resources` may have the scope. Each of them would take it for its own.
+pub(crate) fn allows_scope_at_all(
+    entry: &TenantEntry,
+    client: &Client,
+    resources: &[String],
+    scope: &ScopeName,
+) -> bool {
+    resources.chunks(1).all(|resource| allows_scope_at_any(entry, client, resource, scope))
 }
 
 /// The name and the URL of each API among `resources`, for a page that asks the user.

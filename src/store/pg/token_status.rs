@@ -2,19 +2,18 @@
 
 use std::sync::Arc;
 
-use hellojohn_control::Slug;
-use hellojohn_domain::refresh_token::{FamilyGrant, FamilyId};
+use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::refresh_token::{Authentication, FamilyGrant, FamilyId};
 use hellojohn_domain::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
 use uuid::Uuid;
 
 use super::batched_query::{BatchedAnswer, BatchedQuery, QueryBatch, in_places};
-use super::rows::DomainRow;
+use super::rows::{DomainRow, moment, parsed};
 use super::users::user_columns;
 use crate::database::Database;
 use crate::error::StoreError;
-use crate::pg::rows::optional_parsed;
 
 /// The claims of an access token that are checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,28 +31,37 @@ pub struct ClaimedSession {
 pub struct TokenStatus {
     /// The token itself was revoked.
     pub denied: bool,
-    /// The session exists, belongs to this account and was not revoked.
-    pub session_live: bool,
-    /// The client document that the session was started for.
-    pub client_uuid: Option<Uuid>,
-    /// The grant that started the session.
-    pub grant: Option<FamilyGrant>,
-    /// How its user was authenticated (RFC 8176).
-    pub amr: Vec<String>,
+    /// `None` unless the session exists, belongs to this account and was not revoked.
+    pub session: Option<SessionOfToken>,
     /// The account.
     pub user: User,
 }
 
+/// The token family of an access token. It may have expired.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SessionOfToken {
+    /// The client document that it was started for.
+    pub client_uuid: Uuid,
+    pub grant: FamilyGrant,
+    pub authentication: Authentication,
+    pub expires_at: Timestamp,
+}
+
 impl FromRow<'_, PgRow> for TokenStatus {
     fn from_row(row: &PgRow) -> sqlx::Result<Self> {
-        Ok(Self {
-            denied: row.try_get("denied")?,
-            session_live: row.try_get("session_live")?,
-            client_uuid: row.try_get("client_uuid")?,
-            grant: optional_parsed(row, "grant_type")?,
-            amr: row.try_get::<Option<_>, _>("amr")?.unwrap_or_default(),
-            user: User::read(row)?,
-        })
+        let session = match row.try_get("client_uuid")? {
+            Some(client_uuid) => Some(SessionOfToken {
+                client_uuid,
+                grant: parsed(row, "grant_type")?,
+                authentication: Authentication {
+                    amr: row.try_get("amr")?,
+                    auth_time: moment(row, "auth_time")?,
+                },
+                expires_at: moment(row, "expires_at")?,
+            }),
+            None => None,
+        };
+        Ok(Self { denied: row.try_get("denied")?, session, user: User::read(row)? })
     }
 }
 
@@ -65,15 +73,15 @@ macro_rules! standings {
     ($more:literal) => {
         concat!(
             "SELECT n, u.*, q_jti <> '' AND EXISTS (SELECT 1 FROM denied_jti WHERE tenant = q_tenant AND jti = q_jti) AS denied, \
-            COALESCE(session_live, false) AS session_live, client_uuid, grant_type, amr",
+            f.*",
             $more,
             " FROM (SELECT * FROM unnest($1::text[], $2::text[], $3::uuid[], $4::uuid[]) \
                 WITH ORDINALITY AS q (q_tenant, q_jti, q_session, q_user, n) LIMIT cardinality($1)) AS q \
             JOIN LATERAL (SELECT ",
             user_columns!(),
             " FROM users WHERE tenant = q_tenant AND id = q_user) AS u ON true \
-            LEFT JOIN LATERAL (SELECT revoked_at IS NULL AS session_live, client_uuid, grant_type, amr FROM token_families \
-                WHERE tenant = q_tenant AND id = q_session AND (user_id = q_user) IS TRUE) AS f ON true"
+            LEFT JOIN LATERAL (SELECT client_uuid, grant_type, amr, auth_time, expires_at FROM token_families \
+                WHERE tenant = q_tenant AND id = q_session AND (user_id = q_user AND revoked_at IS NULL) IS TRUE) AS f ON true"
         )
     };
 }

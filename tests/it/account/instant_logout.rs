@@ -196,6 +196,7 @@ async fn a_listening_application_learns_nothing_of_other_clients_or_addresses() 
     world.register("acme", "bob@example.com").await;
     let mut claims = own.claims();
     claims.aud = vec!["https://api.example".to_owned()];
+    world.put_client("acme", "web", json!({"resources": claims.aud})).await;
     let for_resource = world.forge(&KeySet::Global, &claims);
     let server = SocketServer::start(&world).await;
     let mut owner = server.listen(&own.access).await;

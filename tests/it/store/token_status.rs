@@ -36,10 +36,10 @@ async fn whoever_asks_beside_others_gets_the_own_answer() {
             };
             let standing = database.token_status(claimed).await.unwrap().unwrap();
             assert_eq!(standing.user, user);
-            assert_eq!(standing.client_uuid, Some(family.client_uuid));
+            let session = standing.session.unwrap();
             assert_eq!(
-                (standing.session_live, standing.grant, standing.amr),
-                (true, Some(family.grant), family.amr)
+                (session.client_uuid, session.grant, session.authentication.amr, session.expires_at),
+                (family.client_uuid, family.grant, family.amr, family.expires_at)
             );
             assert_eq!(standing.denied, jti == "denied" && slug == "acme", "of the own tenant");
         })
@@ -59,7 +59,7 @@ async fn a_session_is_that_of_its_account_until_it_is_revoked() {
     let (family, _) = logged_in(&database, "acme", &ann).await;
     let ask = async |slug: &str, user, session| {
         let claimed = ClaimedSession { tenant: tenant(slug), jti: "j".to_owned(), session, user };
-        database.token_status(claimed).await.unwrap().map(|standing| standing.session_live)
+        database.token_status(claimed).await.unwrap().map(|standing| standing.session.is_some())
     };
     assert_eq!(ask("acme", ann.id, family.id).await, Some(true));
     assert_eq!(ask("acme", bob.id, family.id).await, Some(false));

@@ -17,7 +17,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{NamedClient, OAuthService, TenantHint};
-use crate::access::{AccessPoint, AccessRefusal, AccessRequest, check_client};
+use crate::access::{
+    AccessPoint, AccessRefusal, AccessRequest, AccountFacts, FactSource, Grant, check_client,
+};
 use crate::authenticator::{TokenPerson, invalid_token, person_in};
 use crate::login::TenantClient;
 use crate::{Code, Error, Result};
@@ -110,21 +112,21 @@ impl ProtectedSite<'_> {
         let found = parts.stores.checked_database(&entry.tenant).await?.proxy_status(claimed).await?;
         let ProxyStatus { status, roles: held } =
             found.ok_or_else(|| invalid_token("the account is gone"))?;
-        let TokenStatus { denied, session_live, client_uuid, amr, user, .. } = status;
-        if denied || !session_live || client_uuid != Some(client.id) {
-            return Err(invalid_token("the session is over"));
-        }
-        let mut roles = visible_roles(&held.of_session(&entry.tenant, &amr), &entry.tenant, client);
+        let TokenStatus { denied, session, user } = status;
+        let session = session.filter(|session| !denied && session.client_uuid == client.id);
+        let grant = Grant::of_site_visit(session.ok_or_else(|| invalid_token("the session is over"))?);
+        let mut roles = visible_roles(&held.of_session(&entry.tenant, grant.amr()), &entry.tenant, client);
         roles.retain(|role| !role.is_system());
         let request = AccessRequest {
             point: AccessPoint::ForwardAuth,
             entry,
             client: Some(client),
             user: &user,
-            amr: &amr,
-            resources: &[],
+            grant,
         };
-        parts.access.check_with_roles(&parts.stores, &request, held).await?.map_err(refused)?;
+        let facts = AccountFacts::known(&request, Some(held));
+        let source = facts.as_ref().map_or(FactSource::Stores(&parts.stores), FactSource::Known);
+        parts.access.check(source, request).await?.map_err(refused)?;
         Ok(ProxiedUser { user, roles })
     }
 

@@ -72,7 +72,8 @@ fn is_open(method: &FirstFactor, point: AccessPoint, reason: Reason) -> bool {
         AccessRefusal::NotAllowed => matches!(point, BrowserLogin | AccountPages | Console),
         AccessRefusal::SsoOnly => is_directory,
         // These sessions and tokens are for no API of the tenant.
-        AccessRefusal::ApiNotAllowed => true,
+        AccessRefusal::AudienceRemoved | AccessRefusal::ApiNotAllowed => true,
+        AccessRefusal::Expired => matches!(point, BrowserLogin | TokenLogin),
         // A login at a provider or directory that vouches for the email address confirms it again.
         AccessRefusal::RegistrationUnconfirmed | AccessRefusal::EmailUnverified if point == TokenLogin => {
             *method != FirstFactor::Password
@@ -368,6 +369,18 @@ impl Matrix {
                     world.put_client("acme", client, json!({"access": {"allow": ["member"]}})).await;
                 }
                 sql("DELETE FROM user_roles WHERE role = 'member'", join).await;
+            }
+            AccessRefusal::Expired => {
+                world
+                    .sql("UPDATE token_families SET created_at = '2000-01-01', expires_at = '2000-01-02'")
+                    .await;
+                world
+                    .sql("UPDATE browser_sessions SET created_at = '2000-01-01', expires_at = '2000-01-02'")
+                    .await;
+            }
+            AccessRefusal::AudienceRemoved => {
+                let resources = Vec::from_iter((!holds).then_some(super::apis::WIKI.1));
+                world.put_client("acme", "agent", json!({"resources": resources})).await;
             }
             AccessRefusal::ApiNotAllowed => {
                 let api = json!({"resource": super::apis::WIKI.1, "everybody": !holds});

@@ -6,6 +6,7 @@ mod budgets;
 mod company;
 mod factors;
 mod forward_auth;
+mod grants;
 mod groups;
 mod guards;
 mod links;

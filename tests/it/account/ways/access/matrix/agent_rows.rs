@@ -56,7 +56,8 @@ impl Matrix {
             (AccessPoint::Introspection, is_active(&tokens.refresh).await),
             (AccessPoint::Refresh, refresh(world, AGENT, &tokens.refresh).await.status == 200),
         ];
-        let is_api_open = reason != Reason::Refusal(AccessRefusal::ApiNotAllowed);
+        let is_api_open =
+            !matches!(reason, Reason::Refusal(AccessRefusal::AudienceRemoved | AccessRefusal::ApiNotAllowed));
         cells
             .into_iter()
             .filter(|(point, accepted)| *accepted != (is_api_open && is_open(method, *point, reason)))

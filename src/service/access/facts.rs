@@ -1,0 +1,59 @@
+//! What the user database says of an account beyond its row. It is read only where the decision depends on it.
+
+use hellojohn_control::documents::Tenant;
+use hellojohn_domain::held_roles::HeldRoles;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
+
+use super::{AccessRequest, has_sso_only_provider, roles_that_lack_mfa};
+use crate::Result;
+use crate::user_store::UserStores;
+
+#[derive(Debug, Default)]
+pub(crate) struct AccountFacts {
+    pub(crate) roles: HeldRoles,
+    /// The ids of the providers that the account is linked to.
+    pub(crate) providers: Vec<String>,
+}
+
+impl AccountFacts {
+    /// Enough for any request.
+    pub(crate) async fn read(work: &mut UnitOfWork, tenant: &Tenant, user: UserId) -> Result<Self> {
+        let roles = work.roles().held(user).await?;
+        let providers =
+            if has_sso_only_provider(tenant) { linked_providers(work, user).await? } else { Vec::new() };
+        Ok(Self { roles, providers })
+    }
+
+    /// Enough for this request, and for the same request with more factors.
+    pub(crate) async fn read_for(work: &mut UnitOfWork, request: &AccessRequest<'_>) -> Result<Self> {
+        match Self::known(request, None) {
+            Some(facts) => Ok(facts),
+            None => Box::pin(Self::read(work, &request.entry.tenant, request.user.id)).await,
+        }
+    }
+
+    /// `None` if the request needs more than these roles.
+    pub(crate) fn known(request: &AccessRequest<'_>, roles: Option<HeldRoles>) -> Option<Self> {
+        let AccessRequest { point, entry, client, grant, .. } = request;
+        let needs_roles = point.administers()
+            || point.uses_client() && client.is_some_and(|client| client.access.is_some())
+            || entry.tenant.settings.apis_among(grant.audience()).any(|(_, api)| !api.everybody)
+            || roles_that_lack_mfa(request).next().is_some();
+        let roles = if needs_roles { roles? } else { HeldRoles::default() };
+        (!has_sso_only_provider(&entry.tenant)).then_some(Self { roles, providers: Vec::new() })
+    }
+}
+
+pub(crate) async fn linked_providers(work: &mut UnitOfWork, user: UserId) -> Result<Vec<String>> {
+    let links = work.identities().links(user).await?;
+    Ok(links.into_iter().filter(|link| !link.is_ended).filter_map(|link| link.provider).collect())
+}
+
+/// Where a decision gets its facts.
+pub(crate) enum FactSource<'a> {
+    Work(&'a mut UnitOfWork),
+    /// For a caller that holds no database connection. Most requests need none.
+    Stores(&'a UserStores),
+    Known(&'a AccountFacts),
+}

@@ -1,0 +1,245 @@
+//! What a session or token stands for. A login creates a grant, and everything else derives one from it.
+//!
+//! The fields are private, and only [`Grant::widened`] gives more than it got.
+
+use hellojohn_control::documents::Client;
+use hellojohn_control::{ScopeName, TenantEntry, Timestamp};
+use hellojohn_crypto::jwt::AccessClaims;
+use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_domain::consent::{OFFLINE_SCOPE, is_privileged_scope};
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::refresh_token::{Authentication, TokenFamily};
+use hellojohn_store::pg::locked_code::SessionOfCode;
+use hellojohn_store::pg::token_status::SessionOfToken;
+
+use super::AccessRefusal;
+use crate::Result;
+use crate::tokens::resources::{allows_scope_at_all, allows_scope_at_any, select_requested, still_allowed};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Grant {
+    authentication: Authentication,
+    expires_at: Timestamp,
+    scope: Vec<ScopeName>,
+    /// Resource indicators (RFC 8707). If empty, the grant is for its client alone.
+    audience: Vec<String>,
+    /// Whether the holder is limited to the scope. Otherwise it has all rights of the user.
+    is_delegated: bool,
+}
+
+/// The derivations that may exceed their parent. Each has its condition in [`Grant::widened`].
+#[derive(Debug)]
+pub(crate) enum GrantWidening<'a> {
+    /// A client's tokens outlive the session in which they were granted.
+    ClientLifetime(&'a Client, Timestamp),
+    /// The user has typed the password again, perhaps with a second factor. That renews only a login by password.
+    PasswordShown(Authentication, Timestamp),
+}
+
+impl Grant {
+    /// All rights of a user who has just logged in.
+    pub(crate) fn of_login(authentication: Authentication, expires_at: Timestamp) -> Self {
+        Self { authentication, expires_at, scope: Vec::new(), audience: Vec::new(), is_delegated: false }
+    }
+
+    pub(crate) fn of_browser(session: &BrowserSession) -> Self {
+        Self::of_login(
+            Authentication { amr: session.amr.clone(), auth_time: session.auth_time },
+            session.expires_at,
+        )
+    }
+
+    /// That of the browser session in which a code was issued.
+    pub(crate) fn behind_code(session: &SessionOfCode) -> Self {
+        Self::of_login(session.authentication.clone(), session.expires_at)
+    }
+
+    /// `scope` is that of one of the family's tokens.
+    pub(crate) fn of_family(family: &TokenFamily, scope: &[ScopeName]) -> Self {
+        Self {
+            authentication: Authentication { amr: family.amr.clone(), auth_time: family.auth_time },
+            expires_at: family.expires_at,
+            scope: scope.to_vec(),
+            audience: family.resources.clone(),
+            is_delegated: family.is_delegated(),
+        }
+    }
+
+    /// A client's own token has no session.
+    pub(crate) fn of_access_token(claims: &AccessClaims, session: Option<SessionOfToken>) -> Self {
+        let is_delegated =
+            session.as_ref().is_none_or(|session| session.grant.is_delegated(&session.authentication.amr));
+        let (authentication, expires_at) = match session {
+            Some(session) => (session.authentication, session.expires_at),
+            None => (
+                Authentication { amr: Vec::new(), auth_time: Timestamp::from_secs(claims.iat) },
+                Timestamp::from_secs(claims.exp),
+            ),
+        };
+        let scope = claims.scope.split(' ').flat_map(ScopeName::parse).collect();
+        let audience = claims.aud.iter().filter(|name| **name != claims.client_id).cloned().collect();
+        Self { authentication, expires_at, scope, audience, is_delegated }
+    }
+
+    /// A site behind forward auth learns who the user is, and nothing else.
+    pub(crate) fn of_site_visit(session: SessionOfToken) -> Self {
+        Self::of_login(session.authentication, session.expires_at).delegated()
+    }
+
+    pub(crate) fn amr(&self) -> &[String] {
+        &self.authentication.amr
+    }
+
+    pub(crate) fn auth_time(&self) -> Timestamp {
+        self.authentication.auth_time
+    }
+
+    pub(crate) fn expires_at(&self) -> Timestamp {
+        self.expires_at
+    }
+
+    pub(crate) fn scope(&self) -> &[ScopeName] {
+        &self.scope
+    }
+
+    pub(crate) fn audience(&self) -> &[String] {
+        &self.audience
+    }
+
+    pub(crate) fn is_delegated(&self) -> bool {
+        self.is_delegated
+    }
+
+    /// The user can grant any scope and audience. A delegated grant only loses scopes.
+    pub(crate) fn granting(mut self, scope: &[ScopeName], audience: &[String]) -> Self {
+        if self.is_delegated {
+            self.keep_scopes(|held| scope.contains(held));
+        } else {
+            (self.scope, self.audience) = (scope.to_vec(), audience.to_vec());
+        }
+        self
+    }
+
+    pub(crate) fn delegated(self) -> Self {
+        Self { is_delegated: true, ..self }
+    }
+
+    /// If its condition does not hold, the time in `widening` can only shorten the grant.
+    pub(crate) fn widened(mut self, widening: GrantWidening<'_>) -> Self {
+        let (is_renewed, end) = match widening {
+            GrantWidening::ClientLifetime(client, end) => {
+                let names = || self.scope.iter().map(ScopeName::as_str);
+                let is_bound = client.is_agent() || names().any(is_privileged_scope);
+                (!is_bound || names().any(|name| name == OFFLINE_SCOPE), end)
+            }
+            GrantWidening::PasswordShown(shown, end) => {
+                let is_by_password = FirstFactor::from_amr(self.amr()) == Some(FirstFactor::Password);
+                let auth_time = if is_by_password { shown.auth_time } else { self.auth_time() };
+                self.authentication = Authentication { auth_time, ..shown };
+                (is_by_password && !self.is_delegated, end)
+            }
+        };
+        Self { expires_at: if is_renewed { end } else { end.min(self.expires_at) }, ..self }
+    }
+
+    fn keep_scopes(&mut self, keeps: impl Fn(&ScopeName) -> bool) {
+        self.scope.retain(keeps);
+    }
+
+    /// The part of the decision that needs no user: what the client may still have.
+    pub(super) fn left_to(
+        mut self,
+        entry: &TenantEntry,
+        client: &Client,
+    ) -> std::result::Result<Self, AccessRefusal> {
+        self.audience =
+            still_allowed(&entry.tenant, client, &self.audience).ok_or(AccessRefusal::AudienceRemoved)?;
+        self.scope.retain(|scope| allows_scope_at_any(entry, client, &self.audience, scope));
+        Ok(self)
+    }
+}
+
+/// A grant as the decision has returned it. Sessions and tokens are made from nothing else.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct AllowedGrant(pub(super) Grant);
+
+impl std::ops::Deref for AllowedGrant {
+    type Target = Grant;
+
+    fn deref(&self) -> &Grant {
+        &self.0
+    }
+}
+
+impl AllowedGrant {
+    pub(crate) fn keep_scopes(&mut self, keeps: impl Fn(&ScopeName) -> bool) {
+        self.0.keep_scopes(keeps);
+    }
+
+    /// The grant of one access token: for the `wanted` part of the audience, or for all of it (RFC 8707 §2.2).
+    ///
+    /// # Errors
+    /// `invalid_target`.
+    pub(crate) fn for_token(self, entry: &TenantEntry, client: &Client, wanted: &[String]) -> Result<Self> {
+        let Self(mut grant) = self;
+        grant.audience = select_requested(grant.audience, wanted)?;
+        grant.scope.retain(|scope| allows_scope_at_all(entry, client, &grant.audience, scope));
+        Ok(Self(grant))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hellojohn_control::ClientId;
+    use uuid::Uuid;
+
+    use super::*;
+
+    fn proof(method: &str, second: i64) -> Authentication {
+        Authentication { amr: vec![method.to_owned()], auth_time: Timestamp::from_secs(second) }
+    }
+
+    fn login(method: &str) -> Grant {
+        Grant::of_login(proof(method, 1), Timestamp::from_secs(10))
+    }
+
+    fn scopes(names: &str) -> Vec<ScopeName> {
+        names.split(' ').flat_map(ScopeName::parse).collect()
+    }
+
+    #[test]
+    fn an_application_passes_on_no_more_than_it_has() {
+        let held = login("pwd").granting(&scopes("a b"), &["urn:one".to_owned()]).delegated();
+        let derived = held.clone().granting(&scopes("b c"), &[]);
+        assert_eq!((derived.scope(), derived.audience()), (scopes("b").as_slice(), held.audience()));
+    }
+
+    #[test]
+    fn privileged_tokens_and_agents_outlive_the_session_only_offline() {
+        let plain = Client::new(Uuid::nil(), ClientId::parse("web").unwrap(), Timestamp::from_secs(1));
+        let agent = Client { open_registration: true, ..plain.clone() };
+        for (client, scope, end) in [
+            (&plain, "openid", 99),
+            (&plain, "account", 10),
+            (&plain, "sys:admin", 10),
+            (&plain, "sys:admin offline_access", 99),
+            (&agent, "openid", 10),
+            (&agent, "offline_access", 99),
+        ] {
+            let lifetime = GrantWidening::ClientLifetime(client, Timestamp::from_secs(99));
+            let grant = login("pwd").granting(&scopes(scope), &[]).delegated().widened(lifetime);
+            assert_eq!(grant.expires_at().secs(), end, "{scope}");
+        }
+    }
+
+    #[test]
+    fn a_password_renews_only_the_users_own_login_by_password() {
+        for (grant, times) in
+            [(login("pwd"), (5, 99)), (login("pwd").delegated(), (5, 10)), (login("corp"), (1, 10))]
+        {
+            let shown = GrantWidening::PasswordShown(proof(&grant.amr()[0], 5), Timestamp::from_secs(99));
+            let grant = grant.widened(shown);
+            assert_eq!((grant.auth_time().secs(), grant.expires_at().secs()), times);
+        }
+    }
+}
