@@ -6,6 +6,7 @@
 pub(crate) mod client_tokens;
 mod facts;
 mod grant;
+mod login_age;
 mod login_methods;
 mod lost_access;
 mod point;
@@ -25,6 +26,7 @@ use hellojohn_store::UnitOfWork;
 
 pub(crate) use self::facts::{AccountFacts, FactSource, linked_providers};
 pub(crate) use self::grant::{AllowedGrant, Grant, GrantWidening};
+pub(crate) use self::login_age::longest_login_age;
 pub(crate) use self::login_methods::{has_sso_only_provider, is_in_sso_only_domain};
 pub(crate) use self::lost_access::{end_lost_access, without_access};
 pub use self::point::AccessPoint;

@@ -4,6 +4,7 @@
 use hellojohn_control::ScopeName;
 use hellojohn_control::documents::{Client, ClientType, GrantType};
 use hellojohn_crypto::pkce::CodeChallenge;
+use hellojohn_domain::consent::is_privileged_scope;
 use hellojohn_domain::mfa::{LOA_ONE, LOA_TWO};
 use hellojohn_domain::user::UserId;
 
@@ -11,6 +12,7 @@ use super::claims_parameter::{LoginConditions, parse_login_conditions};
 use super::device::device_user_code;
 use super::id_token_hint::hinted_person;
 use super::{Params, scope};
+use crate::access::longest_login_age;
 use crate::login::TenantClient;
 use crate::{Code, Error, Result};
 
@@ -50,7 +52,9 @@ pub(super) struct AuthorizationRequest {
     pub(super) challenge: Option<[u8; 32]>,
     pub(super) prompt: Prompt,
     /// Longest time since the login, in seconds.
-    pub(super) max_age: Option<i64>,
+    pub(super) max_age: Option<u64>,
+    /// Whether a scope gives rights over the account or the installation.
+    pub(super) is_privileged: bool,
     /// Whether the client wants two factors.
     pub(super) two_factors: TwoFactors,
     /// The person that the client expects (`id_token_hint`, or `sub` in `claims`).
@@ -95,7 +99,7 @@ impl AuthorizationRequest {
                 invalid_parameter("max_age is no number of seconds: correct it in the application")
             })
         });
-        let max_age = max_age.transpose()?.or(client.default_max_age.map(i64::from));
+        let max_age = max_age.transpose()?;
         let nonce = params.get("nonce");
         if nonce.is_some_and(|nonce| nonce.len() > MAX_NONCE) {
             return Err(invalid_parameter(
@@ -109,13 +113,16 @@ impl AuthorizationRequest {
             ));
         }
         let resources = scope::parse_resources(params, &tenant_client.entry, client)?;
+        let scope = scope::check_scope(&tenant_client.entry, client, wanted, &resources)?;
+        let is_privileged = scope.iter().any(|scope| is_privileged_scope(scope.as_str()));
         Ok(Self {
-            scope: scope::check_scope(&tenant_client.entry, client, wanted, &resources)?,
+            scope,
             resources,
             nonce: nonce.map(str::to_owned),
             challenge: parse_challenge(params, client)?,
             prompt: parse_prompt(params)?,
-            max_age,
+            max_age: longest_login_age(Some(client), max_age, is_privileged),
+            is_privileged,
             two_factors: parse_two_factors(params, &asked)?,
             expected_person: parse_expected_person(params, tenant_client, asked.sub.as_deref())?,
         })

@@ -172,7 +172,7 @@ impl OAuthService {
 
     async fn decide(&self, asked: &AuthorizeInput<'_>, proven: &CheckedClient) -> Result<AuthorizeOutcome> {
         let (params, tenant_client) = (asked.params, &proven.tenant_client);
-        let request = proven.parse(params)?;
+        let mut request = proven.parse(params)?;
         let now = self.0.clock.now();
         // A request that could not come back from the login page is refused with a session too. Otherwise it would work
         // for the developer, and fail for new users.
@@ -187,6 +187,11 @@ impl OAuthService {
             return Err(another_person_expected());
         }
         let login = login.filter(|login| !another(login));
+        if let Some(login) = login.as_ref().filter(|_| request.is_privileged)
+            && Box::pin(self.has_unshown_factor(&tenant_client.entry.tenant, login)).await?
+        {
+            request.two_factors = TwoFactors::Required;
+        }
         // The person has just shown every factor they have. Another login would not help.
         let weak = |login: &CurrentLogin| {
             request.two_factors == TwoFactors::Required && !login.has_two_factors() && !login.lacks_mfa
@@ -261,7 +266,7 @@ impl OAuthService {
             client_id: client.client_id.clone(),
             below_tenant: asked.path.is_some(),
             create: request.prompt.create && entry.tenant.settings.self_registration,
-            two_factors: request.two_factors != TwoFactors::NotRequested,
+            two_factors: request.is_privileged || request.two_factors != TwoFactors::NotRequested,
             login_hint: hint.filter(|hint| hint.len() <= 320).map(str::to_owned),
             ui_locales: asked.params.get("ui_locales").filter(|text| text.len() <= 128).map(str::to_owned),
             return_to: self.return_to(asked, &proven.tenant_client, begun)?,

@@ -68,6 +68,15 @@ impl OAuthService {
         })
     }
 
+    /// Whether the account has a second factor that the login has not shown, as on a trusted device.
+    pub(super) async fn has_unshown_factor(&self, tenant: &Tenant, login: &CurrentLogin) -> Result<bool> {
+        if login.has_two_factors() {
+            return Ok(false);
+        }
+        let (mut work, factors) = (self.0.stores.read(tenant).await?, self.0.login_service.second_factors());
+        Ok(!factors.methods_of(&mut work, tenant, &login.account).await?.is_empty())
+    }
+
     async fn login_of_token(&self, tenant: &Tenant, bearer: &str) -> Result<Option<CurrentLogin>> {
         let TokenOwner { principal, user, .. } =
             match self.0.authenticator.find_owner(bearer, AccessPoint::AccountApi).await {
@@ -131,7 +140,7 @@ impl CurrentLogin {
         let shown = answered && begun.is_some_and(|begun| self.grant.auth_time().plus(SKEW) >= begun);
         // After a login for this request, time spent on our pages does not count.
         let at = if answered { self.began } else { now };
-        let age = at.secs().saturating_sub(self.grant.auth_time().secs());
+        let age = at.secs().saturating_sub(self.grant.auth_time().secs()).max(0).unsigned_abs();
         let young = request.max_age.is_none_or(|most| age <= most || shown);
         let again = !request.prompt.login || shown;
         let new = !request.prompt.create || answered;

@@ -7,6 +7,7 @@ use hellojohn_control::documents::{Client, ClientType, SocialKind};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::pkce::new_verifier;
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::consent::is_privileged_scope;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_domain::rng;
@@ -14,6 +15,7 @@ use hellojohn_domain::user::UserId;
 use serde::{Deserialize, Serialize};
 
 use super::state::SocialState;
+use crate::access::longest_login_age;
 use crate::login::LoginService;
 use crate::login::login_target::check_redirect_uri;
 use crate::{Code, Error, Result};
@@ -179,7 +181,14 @@ pub(super) fn requested_freshness(target: &SocialTarget, client: Option<&Client>
         .is_some_and(|prompt| prompt.split(' ').any(|one| matches!(one, "login" | "select_account")))
         || return_to.as_ref().is_some_and(|page| is_of_account(page.path()) || wants_fresh_login(page));
     let max_age = requested("max_age").and_then(|seconds| seconds.parse().ok());
-    let max_age = max_age.or_else(|| client?.default_max_age.map(u64::from));
+    // An authorization request without `scope` asks for all scopes of its client.
+    let is_privileged = match requested("scope") {
+        Some(scope) => scope.split(' ').any(is_privileged_scope),
+        None => requested("client_id")
+            .and(client)
+            .is_some_and(|client| client.scopes.iter().any(|scope| is_privileged_scope(scope.as_str()))),
+    };
+    let max_age = longest_login_age(client, max_age, is_privileged);
     // OpenID Connect Core §3.1.2.1 calls `max_age=0` equal to `prompt=login`, and some issuers refuse it.
     Freshness { new_login: new_login || max_age == Some(0), max_age: max_age.filter(|seconds| *seconds > 0) }
 }

@@ -185,3 +185,18 @@ async fn an_outage_lets_nobody_pass_and_only_a_page_load_tries_again() {
     }
     world.end().await;
 }
+
+#[tokio::test]
+async fn max_age_in_the_address_bar_does_not_lift_the_limit_of_a_site() {
+    let world = World::with_apps().await;
+    let (_, mut ada) = protect_sites(&world).await;
+    world.put_client("acme", "app", json!({"default_max_age": 60})).await;
+    let begun = ask_as_proxy(&world, "/", &[PAGE_LOAD]).await;
+    for gets_code in [true, false] {
+        let answer = ada.open(&format!("{}&max_age=99999", begun.header("location").unwrap())).await.answer;
+        assert_eq!(answer.header("location").unwrap().starts_with(SITE), gets_code);
+        world.clock.advance(Duration::from_secs(61));
+    }
+    drop(ada);
+    world.end().await;
+}

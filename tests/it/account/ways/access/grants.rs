@@ -164,3 +164,22 @@ async fn deleting_an_api_revives_no_token() {
     }
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_privileged_scope_needs_a_recent_login_with_all_factors() {
+    let world = World::with_apps().await;
+    let mut ada = administrator(&world).await;
+    world.clock.advance(11 * MINUTE);
+    for (scope, is_granted) in [("sys:admin", false), ("account", false), ("openid", true)] {
+        assert_eq!(ada.code_for(scope).await.is_some(), is_granted, "{scope}");
+    }
+    ada = world.visitor();
+    ada.sit(ADA).await;
+    assert!(ada.code_for("sys:admin").await.is_some());
+    // The session then lacks the account's second factor, as on a trusted device.
+    world.enrol_totp(&world.login("acme", ADA).await.access).await;
+    world.sql("UPDATE browser_sessions SET revoked_at = NULL, revoke_reason = NULL").await;
+    assert!(ada.code_for("sys:admin").await.is_none() && ada.code_for("openid").await.is_some());
+    drop(ada);
+    world.end().await;
+}
