@@ -37,12 +37,15 @@ struct CodeGrant {
 pub(super) enum CodeRedemption {
     /// The client.
     Real,
+    /// The check of forward auth.
+    Site,
     /// An administrator who wants to see the tokens. Their session is not stored.
     Trial,
 }
 
 /// The reason for refusing a code that was redeemed before.
 const USED: &str = "used before";
+const OF_SITE: &str = "a protected site's";
 
 impl OAuthService {
     /// Issues the tokens for a code.
@@ -87,6 +90,12 @@ impl OAuthService {
         // A code of another client must stay usable for that client.
         if code.client.uuid != client.id {
             return Err(invalid_code("another client's"));
+        }
+        // A script of one site can read such a code, and its token would open the client's other sites.
+        if redemption != CodeRedemption::Site
+            && client.proxy.as_ref().is_some_and(|proxy| proxy.is_callback(&code.redirect_uri))
+        {
+            return Err(invalid_code(OF_SITE));
         }
         let now = self.0.clock.now();
         let event = AccountEvent {
@@ -234,6 +243,7 @@ fn invalid_code(why: &'static str) -> Error {
             error.detail("the code has expired: it is good for a minute, and the person can log in again")
         }
         USED => error.detail("the code was used before: each is good once, and the person can log in again"),
+        OF_SITE => error.detail("only forward auth redeems this code: use another redirect_uri"),
         // One text for all of them, so it does not tell which codes exist.
         "unknown" | "malformed" | "another client's" | "another tenant's" => error.detail(
             "this client was given no such code: compare client_id and tenant with those of the login",

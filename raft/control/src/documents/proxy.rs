@@ -21,7 +21,8 @@ impl ClientProxy {
         self.origins.iter().any(|listed| listed == origin)
     }
 
-    pub(super) fn is_callback(&self, uri: &str) -> bool {
+    /// Whether codes for this redirect URI go to a protected site.
+    pub fn is_callback(&self, uri: &str) -> bool {
         uri.strip_suffix(PROXY_CALLBACK_PATH).is_some_and(|origin| self.protects(origin))
     }
 

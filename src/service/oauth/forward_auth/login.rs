@@ -107,7 +107,7 @@ impl ProtectedSite<'_> {
         let params = Params::new(pairs.map(|(name, value)| (name.to_owned(), SecretString::from(value))));
         let params = params.map_err(|error| invalid_parameter(error.to_string()))?;
         let tokens =
-            Box::pin(self.oauth.exchange_code(requester, &self.tenant_client, &params, CodeRedemption::Real))
+            Box::pin(self.oauth.exchange_code(requester, &self.tenant_client, &params, CodeRedemption::Site))
                 .await?;
         let TokenPerson { user, session, .. } =
             parts.authenticator.read_person(tokens.access.token.expose())?;

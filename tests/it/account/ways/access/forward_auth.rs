@@ -8,7 +8,7 @@ use serde_json::json;
 use super::groups::change_members;
 use super::restricted_clients::{make_member, restrict};
 use super::{ACME, ADA};
-use crate::account::oauth::{ASK, with};
+use crate::account::oauth::{ASK, encoded, query, value, with};
 use crate::account::pages::PageBrowser;
 use crate::account::world::{Choice, TestAnswer, World, call};
 
@@ -197,6 +197,19 @@ async fn max_age_in_the_address_bar_does_not_lift_the_limit_of_a_site() {
         assert_eq!(answer.header("location").unwrap().starts_with(SITE), gets_code);
         world.clock.advance(Duration::from_secs(61));
     }
+    drop(ada);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn only_the_check_redeems_the_code_of_a_site() {
+    let world = World::with_apps().await;
+    let (_, mut ada) = protect_sites(&world).await;
+    let callback = [("redirect_uri", "https://site.example/_hellojohn/callback")];
+    let granted = ada.open(&format!("/oauth2/authorize?{}", encoded(&with(&ASK, &callback)))).await;
+    let back = query(granted.answer.header("location").unwrap().split_once('?').unwrap().1);
+    let answer = world.redeem(value(&back, "code").unwrap(), &callback).await;
+    assert!(answer.text().contains("only forward auth"), "{}", answer.text());
     drop(ada);
     world.end().await;
 }
