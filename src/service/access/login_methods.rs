@@ -73,6 +73,11 @@ impl AccessPolicy {
         Ok(self.decide_account_method(tenant, user, first, &facts))
     }
 
+    /// A provider with `allowedClients` opens only those, and a further login method would open all.
+    pub(crate) fn may_add_login_method(&self, entry: &TenantEntry, amr: &[String]) -> bool {
+        !matches!(FirstFactor::from_amr(amr), Some(FirstFactor::Provider(name)) if !self.social.has(entry, None, &name))
+    }
+
     /// A company decides about its users at each login. Another method would still work after the company has dismissed the user.
     pub(crate) fn decide_account_method(
         &self,

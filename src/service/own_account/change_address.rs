@@ -60,6 +60,8 @@ impl OwnAccountService {
             self.0.limits.count_action(LimitedAction::Verify, requester.ip, Some(account)).await?;
         }
         let FreshAccount { mut work, entry, user, .. } = self.begin_fresh(principal).await?;
+        // The new mailbox could set a password.
+        self.check_may_add_method(&mut work, &entry, &person).await?;
         if self.is_address_managed(&mut work, &entry.tenant, &user).await? {
             return Err(Error::new(Code::Forbidden).detail("the address is set where the account comes from"));
         }

@@ -45,6 +45,22 @@ impl OwnAccountService {
         Ok(FreshAccount { work, entry, person, user, had_factor })
     }
 
+    /// # Errors
+    /// `forbidden`, `invalid_token`, `storage_unavailable`.
+    pub(super) async fn check_may_add_method(
+        &self,
+        work: &mut UnitOfWork,
+        entry: &TenantEntry,
+        person: &TokenPerson,
+    ) -> Result<()> {
+        let login = self.0.factors.session_authentication(work, person, self.0.clock.now()).await?;
+        if self.0.access.may_add_login_method(entry, &login.amr) {
+            return Ok(());
+        }
+        Err(Error::new(Code::Forbidden)
+            .detail("this login opens only some applications: log in another way, or ask an administrator"))
+    }
+
     /// Requires a recent login, with two factors if the account has them, so that a stolen session adds no factor.
     pub(super) async fn require_fresh_login(
         &self,

@@ -4,6 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_crypto::webauthn::{ALGORITHMS, PasskeyAnswer};
 use hellojohn_domain::audit::truncate_visible;
+use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_texts::device;
 use serde_json::{Value, json};
 
@@ -74,6 +75,11 @@ impl OwnAccountService {
             .and_then(clean)
             .unwrap_or_else(|| device(requester.language, requester.user_agent.as_deref()));
         let FreshAccount { work, entry, person, user, .. } = &mut account;
+        // Otherwise the passkey is only a second factor.
+        if self.0.access.check_account_method(work, &entry.tenant, user, &FirstFactor::Passkey).await?.is_ok()
+        {
+            self.check_may_add_method(work, entry, person).await?;
+        }
         let new = NewPasskey { answer, name, session: person.session };
         PasskeyKind::enrol(&mut self.0.factors.of_account(work, &entry.tenant, user).await?, new).await?;
         let person = person.clone();

@@ -72,7 +72,8 @@ impl OwnAccountService {
         if !self.0.login.all_nodes_know_codes() {
             return Err(Code::UpgradePending.into());
         }
-        let FreshAccount { work, person, user, .. } = self.begin_fresh(principal).await?;
+        let FreshAccount { mut work, entry, person, user, .. } = self.begin_fresh(principal).await?;
+        self.check_may_add_method(&mut work, &entry, &person).await?;
         work.rollback();
         if user.directory.is_some() {
             return Err(Code::ProviderNotAllowed.into());

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::super::authenticator::SoftPasskey;
 use super::{ACME, ADA};
 use crate::account::mail::Mailing;
 use crate::account::oauth::{ASK, basic, with};
@@ -182,4 +183,22 @@ async fn a_privileged_scope_needs_a_recent_login_with_all_factors() {
     assert!(ada.code_for("sys:admin").await.is_none() && ada.code_for("openid").await.is_some());
     drop(ada);
     world.end().await;
+}
+
+#[tokio::test]
+async fn a_provider_for_some_clients_adds_no_login_method() {
+    let (mailing, company) = Mailing::with_company(&[]).await;
+    let world = &mailing.world;
+    world.set(json!({"passkeys": {}, "socialProviders": {"other": company.settings()}})).await;
+    let mut ada = company.log_in(world, ADA, &[]).await;
+    for (clients, may_add) in [(json!(["app"]), false), (json!([]), true)] {
+        world.set(json!({"socialProviders": {"corp": {"allowedClients": clients}}})).await;
+        let page = ada.open("/t/acme/account/providers").await;
+        let linking = ada.submit(&page, &[("do", "link"), ("provider", "other")]).await;
+        assert_eq!(linking.answer.status != 403, may_add, "{}", linking.text());
+        ada.add_passkey(&SoftPasskey::new(1)).await;
+        assert_eq!(world.count("SELECT count(*) FROM passkeys").await, i64::from(may_add));
+    }
+    drop(ada);
+    mailing.end().await;
 }
