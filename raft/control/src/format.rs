@@ -30,6 +30,9 @@ pub const ACCESS_FORMAT: u16 = 6;
 /// The first format with identities of databases, and with moves and restores of single tenants.
 pub const DATABASES_FORMAT: u16 = 7;
 
+/// The first format in which a client limits its grants, and an API names the clients that run it.
+pub const GRANTS_FORMAT: u16 = 7;
+
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which
 /// its nodes could go back.
 pub const FIRST_PUBLISHED_FORMAT: u16 = REGISTRATION_FORMAT;

@@ -184,8 +184,11 @@ fn editor_of<'a>(visit: &'a Visit, OpenApplication { entry, client }: &OpenAppli
         editor
             .without(&["saml"])
             .section("app_urls", &["redirect_uris", "post_logout_redirect_uris", "allowed_origins"])
-            .section("app_rights", &["scopes", "grant_types", "first_party"])
-            .fold("app_tokens", &["access_ttl_seconds", "refresh_ttl_seconds", "claim_sources"])
+            .section("app_rights", &["scopes", "grant_types", "first_party", "password_api"])
+            .fold(
+                "app_tokens",
+                &["access_ttl_seconds", "refresh_ttl_seconds", "ends_with_session", "claim_sources"],
+            )
             .fold("app_agent", &["metadata_url", "open_registration"])
     };
     editor

@@ -4,7 +4,7 @@ use axum::http::{Method, StatusCode};
 use hellojohn_config::value::Invalid;
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::TenantEntry;
-use hellojohn_control::format::ACCESS_FORMAT;
+use hellojohn_control::format::{ACCESS_FORMAT, GRANTS_FORMAT};
 use hellojohn_domain::applications::{
     APPLICATIONS, Application, ApplicationValues, SAML_PRESETS, SamlPreset, missing_scopes, proxy_client,
 };
@@ -115,7 +115,12 @@ fn add_access(visit: &Visit, client: &mut Value) -> Result<(), Error> {
 
 pub(super) async fn create(visit: &Visit, client: &Value) -> Result<Value, ApiProblem> {
     let path = visit.tenant_api(&format!("/clients/{}", segment(visit.value("client_id"))));
-    Ok(visit.call(Method::PUT, &path, client, WriteCondition::Absent).await?.body)
+    let mut client = client.clone();
+    // Programs have no other way to a protected site.
+    if client["proxy"].is_null() && visit.app().catalogue.plane().view().format() >= GRANTS_FORMAT {
+        client["password_api"] = json!(false);
+    }
+    Ok(visit.call(Method::PUT, &path, &client, WriteCondition::Absent).await?.body)
 }
 
 /// Makes the client of a service provider, and the tenant's first SAML key. Returns the page that follows.

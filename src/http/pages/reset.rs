@@ -50,7 +50,8 @@ pub(super) async fn set(
     let Some(token) = mailed_link::parse_token(below.as_ref(), &text_of_token) else {
         return Ok(invalid_link_page(visit, None, NEW)?);
     };
-    let reset = PasswordReset { token: text_of_token, new_password, client_id: None, log_in: false };
+    let reset =
+        PasswordReset { token: text_of_token, new_password, client_id: None, log_in: false, caller: None };
     let shown = match login_service.reset_password(&requester, &reset).await {
         Ok(CompletedReset { account, .. }) => {
             let visit = visit.on_kept_way(token.tenant(), account.client_id.as_ref());

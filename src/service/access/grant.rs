@@ -13,6 +13,7 @@ use hellojohn_store::pg::locked_code::SessionOfCode;
 use hellojohn_store::pg::token_status::SessionOfToken;
 
 use super::AccessRefusal;
+use super::password_api::passes_tokens_on;
 use crate::Result;
 use crate::tokens::resources::{allows_scope_at_all, allows_scope_at_any, select_requested, still_allowed};
 
@@ -129,7 +130,8 @@ impl Grant {
         let (is_renewed, end) = match widening {
             GrantWidening::ClientLifetime(client, end) => {
                 let names = || self.scope.iter().map(ScopeName::as_str);
-                let is_bound = client.is_agent() || names().any(is_privileged_scope);
+                let is_bound =
+                    client.ends_with_session || client.is_agent() || names().any(is_privileged_scope);
                 (!is_bound || names().any(|name| name == OFFLINE_SCOPE), end)
             }
             GrantWidening::PasswordShown(shown, end) => {
@@ -155,6 +157,10 @@ impl Grant {
         self.audience =
             still_allowed(&entry.tenant, client, &self.audience).ok_or(AccessRefusal::AudienceRemoved)?;
         self.scope.retain(|scope| allows_scope_at_any(entry, client, &self.audience, scope));
+        if !self.is_delegated && passes_tokens_on(client) {
+            self.keep_scopes(|scope| !is_privileged_scope(scope.as_str()));
+            self.is_delegated = true;
+        }
         Ok(self)
     }
 }
@@ -218,7 +224,9 @@ mod tests {
     fn privileged_tokens_and_agents_outlive_the_session_only_offline() {
         let plain = Client::new(Uuid::nil(), ClientId::parse("web").unwrap(), Timestamp::from_secs(1));
         let agent = Client { open_registration: true, ..plain.clone() };
+        let bound = Client { ends_with_session: true, ..plain.clone() };
         for (client, scope, end) in [
+            (&bound, "openid", 10),
             (&plain, "openid", 99),
             (&plain, "account", 10),
             (&plain, "sys:admin", 10),

@@ -9,6 +9,7 @@ mod grant;
 mod login_age;
 mod login_methods;
 mod lost_access;
+mod password_api;
 mod point;
 mod refusal;
 
@@ -29,6 +30,7 @@ pub(crate) use self::grant::{AllowedGrant, Grant, GrantWidening};
 pub(crate) use self::login_age::longest_login_age;
 pub(crate) use self::login_methods::{has_sso_only_provider, is_in_sso_only_domain};
 pub(crate) use self::lost_access::{end_lost_access, without_access};
+pub(crate) use self::password_api::check_password_api;
 pub use self::point::AccessPoint;
 pub use self::refusal::AccessRefusal;
 use crate::login::SocialLogins;
@@ -118,6 +120,12 @@ impl AccessPolicy {
         }
         let first = FirstFactor::from_amr(request.grant.amr()).ok_or(AccessRefusal::MethodClosed)?;
         self.check_method(entry, client, &first)?;
+        if point == AccessPoint::TokenLogin
+            && first.is_typed_password()
+            && client.is_some_and(|client| !client.password_api)
+        {
+            return Err(AccessRefusal::MethodClosed);
+        }
         check_status(user)?;
         self.decide_account_method(&entry.tenant, user, &first, facts)?;
         // The user needs a browser session to enter the mailed code.

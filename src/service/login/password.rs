@@ -15,9 +15,10 @@ use super::audited::AuditedResult;
 use super::login_target::LoginTarget;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
-use crate::access::check_status;
+use crate::access::{check_password_api, check_status};
 use crate::audit::{AccountEvent, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
+use crate::oauth::PresentedClient;
 use crate::second_factors::SecondFactorProof;
 use crate::{Code, Error, Result};
 
@@ -41,6 +42,7 @@ impl LoginService {
     ///
     /// # Errors
     /// `tenant_not_found`, `client_not_found`, `tenant_suspended`, `client_disabled`, `provider_not_allowed`;
+    /// `unauthorized_client`, `invalid_client`;
     /// `invalid_parameter` for a password over 1,024 bytes; `invalid_credentials` for any wrong credentials; after the right
     /// password only: `account_disabled`, `account_locked` and `invalid_mfa_code`;
     /// `too_many_requests`; `busy`; `storage_unavailable`.
@@ -48,9 +50,12 @@ impl LoginService {
         &self,
         requester: &Requester,
         client_id: &ClientId,
+        caller: Option<&PresentedClient>,
         credentials: &Credentials,
     ) -> Result<LoginOutcome> {
-        let target = LoginTarget::Tokens(self.client_for_people(&credentials.tenant, client_id)?);
+        let tenant_client = self.client_for_people(&credentials.tenant, client_id)?;
+        check_password_api(&tenant_client.client, caller, self.0.clock.now())?;
+        let target = LoginTarget::Tokens(tenant_client);
         self.log_in_within_limits(requester, &target, credentials).await
     }
 

@@ -14,11 +14,12 @@ use hellojohn_domain::user::{PasswordHash, User, UserId};
 use super::login_target::{BrowserTarget, LoginTarget, TenantClient};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
-use crate::access::is_in_sso_only_domain;
+use crate::access::{check_password_api, is_in_sso_only_domain};
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
 use crate::limits::{LimitedAccount, LimitedAction};
+use crate::oauth::PresentedClient;
 use crate::sessions::NewSession;
 use crate::sessions::start::needs_no_consent_page;
 use crate::{Code, Error, Result};
@@ -45,8 +46,8 @@ pub struct Registration {
 /// The session that starts with a new account.
 #[derive(Debug, Clone)]
 pub enum FirstSession {
-    /// Tokens, if `REGISTER_AUTO_LOGIN` is set.
-    Tokens,
+    /// Tokens, if `REGISTER_AUTO_LOGIN` is set. Holds the client in the `Authorization` header.
+    Tokens(Option<PresentedClient>),
     /// A browser session.
     Browser {
         /// The page to show afterwards.
@@ -186,8 +187,9 @@ impl LoginService {
     /// The target of the first session, if one starts with the account.
     fn first_login_target(&self, tenant_client: &TenantClient, begins: &FirstSession) -> Option<LoginTarget> {
         match begins {
-            FirstSession::Tokens => {
+            FirstSession::Tokens(caller) => {
                 let starts = self.0.settings.auto_login
+                    && check_password_api(&tenant_client.client, caller.as_ref(), self.0.clock.now()).is_ok()
                     && needs_no_consent_page(tenant_client)
                     && !tenant_client.client.require_verified_email;
                 starts.then(|| LoginTarget::Tokens(tenant_client.clone()))

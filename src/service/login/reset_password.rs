@@ -12,9 +12,11 @@ use super::login_target::{LoginTarget, TenantClient};
 use super::mailed_token::{MailedToken, event};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
+use crate::access::check_password_api;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::limits::LimitedAction;
+use crate::oauth::PresentedClient;
 use crate::sessions::start::needs_no_consent_page;
 use crate::{Code, Error, Result};
 
@@ -32,6 +34,8 @@ pub struct PasswordReset {
     pub client_id: Option<ClientId>,
     /// Whether the caller can use tokens; a page cannot.
     pub log_in: bool,
+    /// The client in the `Authorization` header.
+    pub caller: Option<PresentedClient>,
 }
 
 /// A password that was reset.
@@ -93,7 +97,11 @@ impl LoginService {
         let client =
             self.client_after_reset(presented, reset.client_id.as_ref(), found.client_id.as_ref())?;
         let logs_in = reset.log_in && self.0.settings.reset_auto_login;
-        let client = client.filter(|client| logs_in && needs_no_consent_page(client));
+        let client = client.filter(|found| {
+            logs_in
+                && needs_no_consent_page(found)
+                && check_password_api(&found.client, reset.caller.as_ref(), self.0.clock.now()).is_ok()
+        });
 
         let policy =
             password_policy_of(&self.0.settings.password_policy, tenant.settings.password_policy.as_ref());

@@ -1,7 +1,7 @@
 //! Client authentication (RFC 6749 §2.3, OpenID Connect Core §9).
 
-use hellojohn_control::ClientId;
 use hellojohn_control::documents::{AuthMethod, Client};
+use hellojohn_control::{ClientId, Timestamp};
 use hellojohn_crypto::secret::SecretString;
 use sha2::{Digest as _, Sha256};
 use subtle::{Choice, ConstantTimeEq as _};
@@ -87,7 +87,7 @@ impl OAuthService {
             // Only clients that may show a JWT have keys or a workload.
             ClientProof::Assertion(assertion) => return self.use_assertion(tenant_client, assertion).await,
         };
-        if !self.has_secret(client, secret) {
+        if !has_secret(client, secret, self.0.clock.now()) {
             return Err(invalid_client("its secret is wrong"));
         }
         match client.token_endpoint_auth_method {
@@ -100,15 +100,14 @@ impl OAuthService {
             }
         }
     }
+}
 
-    /// Whether the secret is a valid one of the client. Compares all of them, each in constant time.
-    fn has_secret(&self, client: &Client, secret: &SecretString) -> bool {
-        let digest: [u8; 32] = Sha256::digest(secret.expose().as_bytes()).into();
-        let now = self.0.clock.now();
-        let live = client.secrets.iter().filter(|known| known.expires_at.is_none_or(|end| now < end));
-        let found = live.fold(Choice::from(0), |found, known| found | known.hash.digest().ct_eq(&digest));
-        found.into()
-    }
+/// Whether the secret is a valid one of the client. Compares all of them, each in constant time.
+pub(crate) fn has_secret(client: &Client, secret: &SecretString, now: Timestamp) -> bool {
+    let digest: [u8; 32] = Sha256::digest(secret.expose().as_bytes()).into();
+    let live = client.secrets.iter().filter(|known| known.expires_at.is_none_or(|end| now < end));
+    let found = live.fold(Choice::from(0), |found, known| found | known.hash.digest().ct_eq(&digest));
+    found.into()
 }
 
 /// All reasons give the same answer. The log has the reason.

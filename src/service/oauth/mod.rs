@@ -9,7 +9,7 @@ mod authorization_request;
 mod authorize;
 mod authorize_outcome;
 mod claims_parameter;
-mod client_authentication;
+pub(crate) mod client_authentication;
 mod client_credentials;
 mod consented_code;
 mod csrf_token;

@@ -10,7 +10,9 @@ use hellojohn_domain::user::{PasswordHash, User};
 use hellojohn_store::UnitOfWork;
 
 use super::OwnAccountService;
-use crate::access::{AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening};
+use crate::access::{
+    AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening, check_password_api,
+};
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::authenticator::{TokenPerson, person_of};
@@ -171,8 +173,11 @@ impl OwnAccountService {
             }
             Some(session) => (AccessPoint::AccountPages, Grant::of_browser(session), FamilyGrant::Login),
         };
-        let grant =
-            parent.widened(GrantWidening::PasswordShown(shown, self.0.sessions.end_of_new_session(goal)));
+        // New tokens are renewed only where the password alone would get them.
+        let is_closed = browser.is_none()
+            && client.is_some_and(|client| check_password_api(client, None, self.0.clock.now()).is_err());
+        let end = if is_closed { parent.expires_at() } else { self.0.sessions.end_of_new_session(goal) };
+        let grant = parent.widened(GrantWidening::PasswordShown(shown, end));
         let request = AccessRequest { point, entry, client, user, grant };
         Ok((self.0.access.check(FactSource::Work(work), request).await??.grant, kind))
     }

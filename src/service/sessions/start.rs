@@ -1,6 +1,6 @@
 //! Starts the session of a login: a family of refresh tokens with its first tokens, or a browser session.
 
-use hellojohn_control::documents::{Client, GrantType, Tenant};
+use hellojohn_control::documents::{Client, ClientType, GrantType, Tenant};
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
@@ -116,8 +116,11 @@ impl Sessions {
         let TenantClient { entry, client, .. } = tenant_client;
         self.keep_consented_scopes(work, client, user, &mut grant).await?;
         let (amr, end) = (grant.amr().to_vec(), grant.expires_at());
+        // A confidential client would have to authenticate for each refresh of the other kind.
+        let is_like_code = grant.is_delegated()
+            && (client.client_type == ClientType::Public || !is_by_typed_password(&grant));
         let opening = NewTokenFamily {
-            kind: if grant.is_delegated() { FamilyGrant::AuthorizationCode } else { FamilyGrant::Login },
+            kind: if is_like_code { FamilyGrant::AuthorizationCode } else { FamilyGrant::Login },
             grant,
             user_agent: requester.user_agent.clone(),
             browser_session: None,

@@ -19,6 +19,7 @@ async fn scopes_and_clients_name_the_claims_that_tell_rights() {
     world.put_client("acme", "web", json!({"scopes": ["openid", "groups", "minio"]})).await;
     let own = json!({"scopes": ["openid", "groups"], "claim_sources": {"groups": {"teams": "roles"}}});
     world.put_client("acme", "server", own).await;
+    world.put_client("acme", "server", json!({"grant_types": null})).await;
     let id = world.session("acme", "ann@example.com").await.claims().sub;
     for (path, name) in [(format!("users/{id}/roles"), "admins"), ("roles/admins/perms".to_owned(), "all")] {
         let path = format!("/v1/admin/rbac/{path}?tenant_id=acme");

@@ -165,6 +165,7 @@ async fn usernames_and_the_attribute_are_one_set_of_names() {
 async fn introspection_tells_the_username() {
     let world = World::with_apps().await;
     world.tell_usernames().await;
+    world.put_client("acme", "server", json!({"grant_types": null})).await;
     let header = basic("server", &world.secret("acme", "server").await);
     world.register("acme", "ann@example.com").await;
     let body =

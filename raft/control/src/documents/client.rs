@@ -12,7 +12,7 @@ use super::saml::SamlApplication;
 use super::value::{TextRule, choices};
 use super::workloads::Workload;
 use super::{Alg, ClaimSource, ClientAccess, ClientJwks, Patch, Scope, SecretHash, TenantRole};
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, OIDC_FORMAT};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, GRANTS_FORMAT, OIDC_FORMAT};
 use crate::validate::{DocumentError, DocumentErrors, is_on_loopback_origin};
 use crate::{ClientId, ScopeName, Timestamp, limits, redirect_uri_matches};
 
@@ -260,6 +260,11 @@ document! {
             access: Option<ClientAccess> = None, since ACCESS_FORMAT;
             /// The only groups that the client receives in claims and SAML attributes. Default: all groups of the user.
             visible_groups / "visibleGroups": Option<Vec<String>> [TextRule::Short("engineering")] = None, since ACCESS_FORMAT;
+            /// Whether the application's own form may get tokens for a password at `/v1/auth`. Default: true.
+            password_api / "passwordApi": bool = true, since GRANTS_FORMAT;
+            /// Whether tokens without `offline_access` expire with the browser session in which they were granted.
+            /// Those with `sys:admin` or `account`, and those of agents, always do. Default: false.
+            ends_with_session / "endsWithSession": bool = false, since GRANTS_FORMAT;
         }
         stored_last {
             /// Counter of changes, from 1, never reused for the name; the ETag.

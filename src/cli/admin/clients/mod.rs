@@ -17,7 +17,7 @@ use serde_json::{Map, Value, json};
 use self::application::{ClientPreset, fetch_metadata};
 use self::members::ClientMembers;
 use super::{report_removal, report_warnings, scopes};
-use crate::cli::api::{ApiAnswer, ApiClient, Condition};
+use crate::cli::api::{ApiAnswer, ApiClient, CallError, Condition};
 use crate::cli::connection::ApiConnection;
 use crate::cli::context::CommandContext;
 use crate::cli::document;
@@ -245,14 +245,32 @@ impl PutClientArgs {
         context.terminal.show(&body, || format!("{}{}", describe(&answer), application.instructions(&values)))
     }
 
+    /// The new client of a preset gets no password API, if the cluster knows that field. Programs need it at a proxy.
+    async fn write(&self, api: &ApiClient, body: Value) -> Result<ApiAnswer, CallError> {
+        let path = self.client.path();
+        let is_chosen = ["password_api", "passwordApi"].iter().any(|name| body.get(name).is_some());
+        if matches!(self.application, Some(ClientPreset::Oidc(_) | ClientPreset::Saml(_))) && !is_chosen {
+            let mut closed = body.clone();
+            closed["password_api"] = json!(false);
+            match api.put(&path, &closed, Condition::Absent).await {
+                Err(CallError::Refused(refusal))
+                    if matches!(
+                        refusal.code.as_str(),
+                        "precondition_failed" | "upgrade_pending" | "validation_failed"
+                    ) => {}
+                written => return written,
+            }
+        }
+        api.put(&path, &body, Condition::Always).await
+    }
+
     async fn put(
         &self,
         api: &ApiClient,
         members: &Map<String, Value>,
         context: &mut CommandContext<'_>,
     ) -> Result<ApiAnswer, CommandError> {
-        let body = Value::Object(members.clone());
-        let answer = api.put(&self.client.path(), &body, Condition::Always).await.map_err(|error| {
+        let answer = self.write(api, Value::Object(members.clone())).await.map_err(|error| {
             CommandError::from(error).while_doing(format!("cannot put the client {}", self.client.client_id))
         })?;
         // A failure here must not hide a secret that is shown only once.

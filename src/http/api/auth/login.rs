@@ -15,6 +15,7 @@ use super::refresh_cookie::RefreshCookie;
 use super::response::login_response;
 use crate::ApiResult;
 use crate::api::mfa::proof_of;
+use crate::api::oauth2::optional_client;
 use crate::server::cookies;
 use crate::server::extract::{Extracted, JsonBody};
 use crate::server::state::AppState;
@@ -47,6 +48,8 @@ pub(super) async fn login(
     // Refuses a page that could not get the cookie, before a session starts.
     RefreshCookie::find(&state, &tenant, &client_id, &headers)?;
     let credentials = Credentials { tenant, email, password, proof, device };
-    let reached = state.login_service.log_in_for_tokens(&requester, &client_id, &credentials).await?;
+    let caller = optional_client(&headers);
+    let reached =
+        state.login_service.log_in_for_tokens(&requester, &client_id, caller.as_ref(), &credentials).await?;
     Ok(login_response(&reached, &state.cookies, &headers)?)
 }

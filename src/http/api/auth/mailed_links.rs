@@ -18,6 +18,7 @@ use serde_json::json;
 use super::accepted;
 use super::response::login_response;
 use crate::ApiResult;
+use crate::api::oauth2::optional_client;
 use crate::server::bearer::{BearerToken, bearer_of};
 use crate::server::cookies::CookieRules;
 use crate::server::extract::{Extracted, JsonBody, OptionalJsonBody, Query};
@@ -149,7 +150,8 @@ pub(super) async fn reset(
     JsonBody(body): JsonBody<ResetPasswordBody>,
 ) -> ApiResult<Response> {
     let ResetPasswordBody { token, new_password, client_id } = body;
-    let reset = PasswordReset { token, new_password, client_id, log_in: true };
+    let reset =
+        PasswordReset { token, new_password, client_id, log_in: true, caller: optional_client(&headers) };
     Ok(match login_service.reset_password(&requester, &reset).await?.login {
         Some(login) => login_response(&login, &rules, &headers)?,
         None => StatusCode::NO_CONTENT.into_response(),

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::refresh_cookie::add_refresh_cookie;
 use super::response::{OwnAccountBody, TokensBody};
 use crate::ApiResult;
+use crate::api::oauth2::optional_client;
 use crate::server::cookies::CookieRules;
 use crate::server::extract::{Extracted, JsonBody};
 
@@ -53,7 +54,7 @@ pub(super) async fn register(
         password: body.password,
         given_name: body.given_name,
         family_name: body.family_name,
-        first_session: FirstSession::Tokens,
+        first_session: FirstSession::Tokens(optional_client(&headers)),
     };
     let registered = match login_service.register(&requester, &registration).await? {
         RegistrationOutcome::Made(registered) => registered,

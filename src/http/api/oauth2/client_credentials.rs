@@ -55,6 +55,12 @@ pub(super) fn read_client(headers: &HeaderMap, params: &Params) -> Result<Presen
     Ok(PresentedClient { client_id: client_id.to_owned(), proof })
 }
 
+/// The client of HTTP Basic, at a route that most callers use without it. Any other `Authorization` header is ignored.
+pub(crate) fn optional_client(headers: &HeaderMap) -> Option<PresentedClient> {
+    let (client_id, secret) = basic(headers).ok()??;
+    Some(PresentedClient { client_id, proof: ClientProof::Basic(secret) })
+}
+
 /// The name that a client gives itself, whether or not its credentials are in order. For logs only.
 pub(super) fn name_in(headers: &HeaderMap, params: &Params) -> Option<String> {
     let in_header = || basic(headers).ok().flatten().map(|(name, _)| name);

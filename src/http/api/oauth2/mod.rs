@@ -13,6 +13,7 @@ mod token;
 mod userinfo;
 
 pub(crate) use authorize::{client_response, keep_outage, outcome_response, told};
+pub(crate) use client_credentials::optional_client;
 pub(crate) use introspect::read_caller;
 pub(crate) use parameters::parse_query;
 pub(crate) use token::{error_of_client, tenant_hint};

@@ -36,11 +36,12 @@ paths:
         `account_locked` or `email_unverified`. An account with a second factor needs `mfa_code` or `recovery_code`. Without them the answer has an
         `mfa_token` for `POST /v1/mfa/totp/challenge`. The cookie `hj_device` of a trusted device replaces the second factor. Ten failed
         logins in a row lock an account for 15 minutes (`AUTH_MAX_FAILED_LOGINS`, `AUTH_LOCK_DURATION`).
+        The client needs `password_api`. One with the grant `client_credentials` must send its secret by HTTP Basic.
       security: []
       x-codes:
         [unauthorized_client, consent_required, tenant_not_found, client_not_found, tenant_suspended, client_disabled, provider_not_allowed, invalid_credentials,
          account_disabled, account_locked, email_unverified, invalid_mfa_code, provider_failed, email_taken, unmet_authentication_requirements, access_denied,
-         csrf_refused, tenant_db_missing, tenant_db_error]
+         csrf_refused, invalid_client, tenant_db_missing, tenant_db_error]
       requestBody:
         required: true
         content:

@@ -14,6 +14,7 @@ mod lost_access;
 mod matrix;
 mod mfa_setup;
 mod model;
+mod password_api;
 mod registration_domains;
 mod restricted_clients;
 mod sessions;

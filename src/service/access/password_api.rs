@@ -1,0 +1,45 @@
+//! Which clients get tokens for a password at our own API, and with which rights.
+
+use hellojohn_control::Timestamp;
+use hellojohn_control::documents::{AuthMethod, Client, GrantType};
+
+use crate::oauth::client_authentication::has_secret;
+use crate::oauth::{ClientProof, PresentedClient};
+use crate::{Code, Error, Result};
+
+/// `caller` is the client in the `Authorization` header.
+///
+/// # Errors
+/// `unauthorized_client`, `invalid_client`.
+pub(crate) fn check_password_api(
+    client: &Client,
+    caller: Option<&PresentedClient>,
+    now: Timestamp,
+) -> Result<()> {
+    if !client.password_api {
+        return Err(Error::new(Code::UnauthorizedClient)
+            .detail("the client takes no passwords here: use /oauth2/authorize, or set its password_api"));
+    }
+    // APIs trust the scopes of such a client, which a stranger would get by naming it (RFC 6749 §4.3.2).
+    if !client.grant_types.contains(&GrantType::ClientCredentials) {
+        return Ok(());
+    }
+    let uses_secret = matches!(
+        client.token_endpoint_auth_method,
+        AuthMethod::ClientSecretBasic | AuthMethod::ClientSecretPost
+    );
+    match caller.filter(|caller| uses_secret && caller.client_id == client.client_id.as_str()) {
+        Some(PresentedClient { proof: ClientProof::Basic(secret), .. })
+            if has_secret(client, secret, now) =>
+        {
+            Ok(())
+        }
+        _ => Err(Error::new(Code::InvalidClient)
+            .detail("a client with client_credentials must send its secret by HTTP Basic")),
+    }
+}
+
+/// Whether the client's tokens reach parties that the user does not trust with the password.
+pub(super) fn passes_tokens_on(client: &Client) -> bool {
+    client.proxy.is_some() || client.saml.is_some() || client.is_agent()
+}

@@ -1,0 +1,65 @@
+//! Which clients get tokens for a password at `/v1/auth`, and with which rights.
+
+use serde_json::{Value, json};
+
+use super::{ACME, ADA};
+use crate::account::mail::Mailing;
+use crate::account::oauth::basic;
+use crate::account::tenant_roles::AUDITOR;
+use crate::account::world::{PASSWORD, TokenPair, World, call};
+
+fn login_at(client: &str) -> Value {
+    json!({"tenant_id": "acme", "client_id": client, "email": ADA, "password": PASSWORD})
+}
+
+#[tokio::test]
+async fn without_the_password_api_neither_login_nor_registration_nor_reset_gives_tokens() {
+    let mailing = Mailing::with(&[("AUTH_RESET_AUTO_LOGIN", "1")]).await;
+    let world = &mailing.world;
+    world.wait_for_newest_format().await;
+    world.put_client("acme", "web", json!({"password_api": false})).await;
+    assert_eq!(world.try_register("acme", ADA).await.status, 201);
+    assert!(world.try_login("acme", ADA, PASSWORD).await.text().contains("password_api"));
+    assert!(mailing.reset_by_mail(ADA).await);
+    assert_eq!(world.count("SELECT count(*) FROM token_families").await, 0);
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn a_client_with_its_own_tokens_must_show_its_secret() {
+    let world = World::with_apps().await;
+    let registered = world.post("/v1/auth/register", &login_at("server")).await;
+    assert!(registered.status == 201 && registered.json()["access_token"].is_null());
+    assert_eq!(world.post("/v1/auth/login", &login_at("server")).await.status, 401);
+    for (secret, status) in [("wrong".to_owned(), 401), (world.secret("acme", "server").await, 200)] {
+        let mut request = call("POST", "/v1/auth/login", None, &login_at("server").to_string());
+        request.headers_mut().insert("authorization", basic("server", &secret).parse().unwrap());
+        assert_eq!(world.send(request).await.status, status);
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_token_of_a_proxy_an_agent_or_a_saml_client_has_no_rights_here() {
+    let world = World::with_apps().await;
+    let id = world.make_user(ADA, true).await;
+    world.change_role(&world.root(), &id, json!({"add": [AUDITOR]})).await;
+    world.add_scopes("acme", json!([{"name": "sys:admin"}, {"name": "account"}])).await;
+    for (client, kind) in [
+        ("site", json!({"proxy": {"origins": ["https://site.example"]}})),
+        ("agent", json!({"metadata_url": "https://agent.example/client.json"})),
+        ("wiki", json!({"saml": {"entity_id": "wiki", "acs_urls": ["https://wiki.example/acs"]}})),
+    ] {
+        world.put_client("acme", client, json!({"scopes": ["openid", "account", "sys:admin"]})).await;
+        let log_in = async || TokenPair::of(&world.post("/v1/auth/login", &login_at(client)).await).access;
+        let earlier = log_in().await;
+        assert_eq!(world.get(ACME, &earlier).await.status, 200);
+        world.put_client("acme", client, kind).await;
+        for token in [earlier, log_in().await] {
+            for (path, status) in [(ACME, 403), ("/v1/mfa", 403), ("/userinfo", 200)] {
+                assert_eq!(world.get(path, &token).await.status, status, "{client} at {path}");
+            }
+        }
+    }
+    world.end().await;
+}
