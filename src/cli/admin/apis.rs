@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use hellojohn_control::{ScopeName, Slug};
+use hellojohn_control::{ClientId, ScopeName, Slug};
 use hellojohn_domain::role::Role;
 use serde_json::{Value, json};
 
@@ -84,6 +84,9 @@ pub struct PutApiArgs {
     /// Whether the tenant's MCP agents may request tokens for the API
     #[arg(long, value_name = "BOOL")]
     agents: Option<bool>,
+    /// Confidential client that runs the API, and may introspect its tokens; repeatable
+    #[arg(long = "client", value_name = "CLIENT", value_parser = ClientId::parse)]
+    clients: Vec<ClientId>,
     /// File with a JSON object to merge into the API, or - for standard input. Other options override it
     #[arg(long, value_name = "JSON")]
     file: Option<PathBuf>,
@@ -146,6 +149,7 @@ impl PutApiArgs {
         let given = [
             ("resource", json!(self.resource)),
             ("displayName", json!(self.display_name)),
+            ("clients", json!((!self.clients.is_empty()).then_some(&self.clients))),
             ("agents", json!(self.agents)),
             ("scopes", json!((!self.scopes.is_empty()).then_some(&self.scopes))),
         ];

@@ -2,6 +2,7 @@
 
 use axum::http::HeaderMap;
 use hellojohn_control::Slug;
+use hellojohn_control::documents::is_same_resource;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::oauth::{OAuthService, Params, UserRights};
@@ -29,6 +30,10 @@ pub(super) async fn verify_token(
     let caller = read_caller(oauth, headers, &params).map_err(refused)?;
     let permission = (!request.permission.is_empty()).then_some(request.permission.as_str());
     let verified = oauth.verify_token(&hint, &caller, &request.token, permission).await.map_err(refused)?;
+    let verified = verified.filter(|(token, _)| {
+        request.audience.is_empty()
+            || token.aud.iter().any(|named| is_same_resource(named, &request.audience))
+    });
     let Some((token, rights)) = verified else { return Ok(VerifyTokenResponse::default()) };
     Ok(VerifyTokenResponse {
         active: true,
@@ -39,6 +44,7 @@ pub(super) async fn verify_token(
         roles: rights.roles,
         exp: token.exp.unwrap_or_default(),
         allowed: rights.allowed,
+        audience: token.aud,
     })
 }
 

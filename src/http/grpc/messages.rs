@@ -12,6 +12,8 @@ pub struct VerifyTokenRequest {
     pub token: String,
     #[prost(string, tag = "2")]
     pub permission: String,
+    #[prost(string, tag = "3")]
+    pub audience: String,
 }
 
 impl fmt::Debug for VerifyTokenRequest {
@@ -39,6 +41,8 @@ pub struct VerifyTokenResponse {
     pub exp: i64,
     #[prost(bool, tag = "8")]
     pub allowed: bool,
+    #[prost(string, repeated, tag = "9")]
+    pub audience: Vec<String>,
 }
 
 /// The request of `GetUserPermissions`.

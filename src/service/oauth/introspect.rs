@@ -1,7 +1,7 @@
 //! Token introspection (RFC 7662). A token that the caller may not see is answered like one that does not exist.
 
+use hellojohn_control::Slug;
 use hellojohn_control::documents::ClientType;
-use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::jwt::AccessClaims;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::refresh_token::TokenHash;
@@ -21,7 +21,7 @@ use crate::{Code, Error, Result};
 pub enum IntrospectionCaller {
     /// A resource server of the operator, which may see the tokens of every tenant (`INTROSPECT_BASIC_USER`).
     Operator,
-    /// A confidential client, which may see tokens that were issued to it or are for it.
+    /// A confidential client, which may see tokens that were issued to it or are for its API.
     Client(Box<PresentedClient>),
 }
 
@@ -217,15 +217,11 @@ impl OAuthService {
     }
 }
 
-/// Whether the token was issued to the client or is for it.
-fn may_see(tenant_client: &TenantClient, claims: &AccessClaims) -> bool {
-    let name = tenant_client.client.client_id.as_str();
-    claims.tid == tenant_client.entry.tenant.slug.as_str()
-        && (claims.client_id == name || claims.aud.iter().any(|aud| aud == name))
-        // A client that was deleted and created again is another client.
-        && claims.iat >= made_at(tenant_client.client.created_at)
-}
-
-fn made_at(created_at: Timestamp) -> i64 {
-    created_at.secs()
+/// Whether the token was issued to the client, or is for an API that the client runs.
+fn may_see(TenantClient { entry, client, .. }: &TenantClient, claims: &AccessClaims) -> bool {
+    // A client that was deleted and created again is another client.
+    let is_own = claims.client_id == client.client_id.as_str() && claims.iat >= client.created_at.secs();
+    let mut apis = entry.tenant.settings.apis_among(&claims.aud);
+    claims.tid == entry.tenant.slug.as_str()
+        && (is_own || apis.any(|(_, api)| api.clients.contains(&client.client_id)))
 }

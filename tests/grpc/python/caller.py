@@ -56,6 +56,7 @@ def check_identity(channel: grpc.Channel, authorization: str, token: str) -> Non
         roles=["editor"],
         exp=claims["exp"],
         allowed=True,
+        audience=[claims["client_id"]],
     ), told
 
     user = auth.UserRequest(tenant_id="acme", user_id=told.sub)

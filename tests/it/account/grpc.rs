@@ -47,7 +47,11 @@ impl GrpcNode {
         token: &str,
         permission: &str,
     ) -> Result<VerifyTokenResponse, String> {
-        let request = VerifyTokenRequest { token: token.to_owned(), permission: permission.to_owned() };
+        let request = VerifyTokenRequest {
+            token: token.to_owned(),
+            permission: permission.to_owned(),
+            audience: String::new(),
+        };
         call(&self.url, VERIFY_TOKEN, metadata, &request).await
     }
 
@@ -225,5 +229,26 @@ async fn a_call_waits_for_the_new_primary() {
         link.start();
     });
     assert_eq!(rights, json!([[], false]));
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_token_for_another_audience_is_not_active() {
+    let world = World::with(choice()).await;
+    let (token, node) = (world.session("acme", ANN).await.access, GrpcNode::start(&world.services).await);
+    for (audience, expected) in [
+        ("", json!([true, ["web"]])),
+        ("web", json!([true, ["web"]])),
+        ("https://payroll.example", json!([false, []])),
+    ] {
+        let request = VerifyTokenRequest {
+            token: token.clone(),
+            permission: String::new(),
+            audience: audience.to_owned(),
+        };
+        let told: VerifyTokenResponse =
+            call(&node.url, VERIFY_TOKEN, &[("authorization", &gateway())], &request).await.unwrap();
+        assert_eq!(json!([told.active, told.audience]), expected);
+    }
     world.end().await;
 }

@@ -4,8 +4,9 @@ use super::declare::object;
 use super::social::check_name;
 use super::value::TextRule;
 use super::{Client, TenantSettings};
-use crate::ScopeName;
+use crate::format::GRANTS_FORMAT;
 use crate::validate::DocumentErrors;
+use crate::{ClientId, ScopeName};
 
 /// These give rights at hellojohn itself, so only a client's own `scopes` can have them.
 const RESERVED_SCOPES: [&str; 3] = ["account", "offline_access", "sys:admin"];
@@ -26,6 +27,8 @@ object! {
         /// Whether the tenant's agents may request tokens for the API. An agent is a client with `metadata_url` or
         /// `open_registration`. The tenant needs its own issuer and endpoints. Default: false.
         agents: bool = false;
+        /// The confidential clients that run the API. They may introspect its access tokens.
+        clients: Vec<ClientId> = Vec::new(), since GRANTS_FORMAT;
     }
 }
 

@@ -194,11 +194,26 @@ async fn a_provider_for_some_clients_adds_no_login_method() {
     for (clients, may_add) in [(json!(["app"]), false), (json!([]), true)] {
         world.set(json!({"socialProviders": {"corp": {"allowedClients": clients}}})).await;
         let page = ada.open("/t/acme/account/providers").await;
-        let linking = ada.submit(&page, &[("do", "link"), ("provider", "other")]).await;
+        let linking = ada.submit(&page, &[("link", "other")]).await;
         assert_eq!(linking.answer.status != 403, may_add, "{}", linking.text());
         ada.add_passkey(&SoftPasskey::new(1)).await;
         assert_eq!(world.count("SELECT count(*) FROM passkeys").await, i64::from(may_add));
     }
     drop(ada);
     mailing.end().await;
+}
+
+#[tokio::test]
+async fn a_client_that_runs_an_api_sees_its_access_tokens_and_no_others() {
+    let world = world_with_two_apis().await;
+    world.set(json!({"apis": {"prod": {"clients": ["server"]}}})).await;
+    let (cookie, server) =
+        (world.log_in_browser(ADA).await, basic("server", &world.secret("acme", "server").await));
+    for api in [PROD, TEST] {
+        let code = world.auth_code(&cookie, &with(&ASK, &[("scope", "read"), api])).await;
+        let tokens = TokenPair::of(&world.redeem(&code, &[]).await);
+        assert_eq!(introspect(&world, &server, &tokens.access).await["active"], api == PROD);
+        assert_eq!(introspect(&world, &server, &tokens.refresh).await["active"], false);
+    }
+    world.end().await;
 }
