@@ -120,8 +120,8 @@ pub struct PendingLogin {
 /// What a pending login leads to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PendingTarget {
-    /// Tokens for a client.
-    Tokens(ClientRef),
+    /// Tokens for a client, and perhaps for one of its resources.
+    Tokens(ClientRef, Option<String>),
     /// The session of a browser, and no tokens.
     Browser {
         /// The client, if the person logs in to one.
@@ -135,7 +135,7 @@ impl PendingTarget {
     /// The client that the person logs in to.
     pub fn client(&self) -> Option<&ClientRef> {
         match self {
-            Self::Tokens(client) => Some(client),
+            Self::Tokens(client, _) => Some(client),
             Self::Browser { client, .. } => client.as_ref(),
         }
     }

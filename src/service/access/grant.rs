@@ -157,7 +157,7 @@ impl Grant {
         self.audience =
             still_allowed(&entry.tenant, client, &self.audience).ok_or(AccessRefusal::AudienceRemoved)?;
         self.scope.retain(|scope| allows_scope_at_any(entry, client, &self.audience, scope));
-        if !self.is_delegated && passes_tokens_on(client) {
+        if !self.is_delegated && (passes_tokens_on(client) || !self.audience.is_empty()) {
             self.keep_scopes(|scope| !is_privileged_scope(scope.as_str()));
             self.is_delegated = true;
         }

@@ -33,8 +33,8 @@ pub(crate) struct BrowserTarget {
 /// What a login leads to. Both kinds go through the same checks.
 #[derive(Debug)]
 pub(crate) enum LoginTarget {
-    /// Tokens for a client.
-    Tokens(TenantClient),
+    /// Tokens for a client, and perhaps for one of its resources (RFC 8707).
+    Tokens(TenantClient, Option<String>),
     /// The session of a browser.
     Browser(BrowserTarget),
 }
@@ -42,21 +42,21 @@ pub(crate) enum LoginTarget {
 impl LoginTarget {
     pub(crate) fn entry(&self) -> &Arc<TenantEntry> {
         match self {
-            Self::Tokens(tenant_client) => &tenant_client.entry,
+            Self::Tokens(tenant_client, _) => &tenant_client.entry,
             Self::Browser(browser) => &browser.entry,
         }
     }
 
     pub(crate) fn client(&self) -> Option<&Client> {
         match self {
-            Self::Tokens(tenant_client) => Some(&tenant_client.client),
+            Self::Tokens(tenant_client, _) => Some(&tenant_client.client),
             Self::Browser(browser) => browser.client.as_deref(),
         }
     }
 
     /// Whether the login itself is checked against the `access` of a client.
     pub(crate) fn is_restricted(&self) -> bool {
-        matches!(self, Self::Tokens(tenant_client) if tenant_client.client.access.is_some())
+        matches!(self, Self::Tokens(tenant_client, _) if tenant_client.client.access.is_some())
     }
 
     /// The client's id for audit events.
@@ -67,7 +67,9 @@ impl LoginTarget {
     /// The form that is stored with a pending login.
     pub(crate) fn pending(&self) -> PendingTarget {
         match self {
-            Self::Tokens(tenant_client) => PendingTarget::Tokens(client_ref(&tenant_client.client)),
+            Self::Tokens(tenant_client, resource) => {
+                PendingTarget::Tokens(client_ref(&tenant_client.client), resource.clone())
+            }
             Self::Browser(BrowserTarget { client, return_to, .. }) => PendingTarget::Browser {
                 client: client.as_deref().map(client_ref),
                 return_to: return_to.clone(),

@@ -4,6 +4,7 @@
 //! that counts the failure without waiting for the disk.
 
 use hellojohn_control::documents::Tenant;
+use hellojohn_control::format::GRANTS_FORMAT;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::password::{Password, PasswordCheck};
 use hellojohn_crypto::secret::SecretString;
@@ -12,7 +13,7 @@ use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::user::{PasswordHash, User};
 
 use super::audited::AuditedResult;
-use super::login_target::LoginTarget;
+use super::login_target::{LoginTarget, TenantClient};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
 use crate::access::{check_password_api, check_status};
@@ -20,6 +21,7 @@ use crate::audit::{AccountEvent, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::oauth::PresentedClient;
 use crate::second_factors::SecondFactorProof;
+use crate::tokens::resources::find_allowed;
 use crate::{Code, Error, Result};
 
 /// The request to log in with a password.
@@ -37,12 +39,27 @@ pub struct Credentials {
     pub device: Option<SecretString>,
 }
 
+/// The resource as it is registered.
+fn check_resource(TenantClient { view, entry, client }: &TenantClient, resource: &str) -> Result<String> {
+    // After the second factor, an older node would issue a token with all rights of the user.
+    if view.format() < GRANTS_FORMAT {
+        return Err(Code::UpgradePending.into());
+    }
+    let refused = |why| Error::new(Code::InvalidTarget).detail(why);
+    if client.is_agent() {
+        return Err(refused("an agent needs the user's consent: use /oauth2/authorize"));
+    }
+    find_allowed(&entry.tenant, client, resource)
+        .cloned()
+        .ok_or_else(|| refused("add this resource to the client's resources"))
+}
+
 impl LoginService {
     /// Starts a session, or a pending login if the account has a second factor.
     ///
     /// # Errors
     /// `tenant_not_found`, `client_not_found`, `tenant_suspended`, `client_disabled`, `provider_not_allowed`;
-    /// `unauthorized_client`, `invalid_client`;
+    /// `unauthorized_client`, `invalid_client`, `invalid_target`, `upgrade_pending`;
     /// `invalid_parameter` for a password over 1,024 bytes; `invalid_credentials` for any wrong credentials; after the right
     /// password only: `account_disabled`, `account_locked` and `invalid_mfa_code`;
     /// `too_many_requests`; `busy`; `storage_unavailable`.
@@ -51,11 +68,13 @@ impl LoginService {
         requester: &Requester,
         client_id: &ClientId,
         caller: Option<&PresentedClient>,
+        resource: Option<&str>,
         credentials: &Credentials,
     ) -> Result<LoginOutcome> {
         let tenant_client = self.client_for_people(&credentials.tenant, client_id)?;
         check_password_api(&tenant_client.client, caller, self.0.clock.now())?;
-        let target = LoginTarget::Tokens(tenant_client);
+        let resource = resource.map(|resource| check_resource(&tenant_client, resource)).transpose()?;
+        let target = LoginTarget::Tokens(tenant_client, resource);
         self.log_in_within_limits(requester, &target, credentials).await
     }
 

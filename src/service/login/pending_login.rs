@@ -207,10 +207,10 @@ impl LoginService {
             return Err(invalid("password_changed"));
         }
         let target = match (login.target, client) {
-            (PendingTarget::Tokens(_), Some(client)) => {
-                LoginTarget::Tokens(TenantClient { view, entry, client })
+            (PendingTarget::Tokens(_, resource), Some(client)) => {
+                LoginTarget::Tokens(TenantClient { view, entry, client }, resource)
             }
-            (PendingTarget::Tokens(_), None) => return Err(invalid("client_gone")),
+            (PendingTarget::Tokens(..), None) => return Err(invalid("client_gone")),
             (PendingTarget::Browser { return_to, .. }, client) => {
                 LoginTarget::Browser(BrowserTarget { entry, client, return_to })
             }

@@ -167,8 +167,8 @@ impl LoginService {
         let was_in_use = account.password_hash.is_some() || account.last_login_at.is_some();
         let told = was_in_use
             && self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
-        let target =
-            self.optional_login(&mut work, tenant_client.cloned().map(LoginTarget::Tokens), &user).await?;
+        let target = tenant_client.map(|client| LoginTarget::Tokens(client.clone(), None));
+        let target = self.optional_login(&mut work, target, &user).await?;
         let Some(target) = target else {
             self.0.stores.commit_with_audit(work, &[*event]).await?;
             self.wake_mail_delivery(tenant, told);

@@ -77,7 +77,7 @@ impl LoginService {
         target: Option<LoginTarget>,
         user: &User,
     ) -> crate::Result<Option<LoginTarget>> {
-        let Some(wanted @ LoginTarget::Tokens(_)) = &target else { return Ok(target) };
+        let Some(wanted @ LoginTarget::Tokens(..)) = &target else { return Ok(target) };
         let request = self.0.sessions.login_request(wanted, user, FirstFactor::Password.amr(&[]), None);
         let verdict = self.0.access.check(FactSource::Work(work), request).await?;
         let must_wait = matches!(
@@ -136,7 +136,7 @@ impl LoginService {
         let methods =
             if first.is_two_factors() || !has_factor { Vec::new() } else { account.methods().await? };
         // A browser gets its session, in which the person can set one up. No application accepts it before.
-        if is_demanded && methods.is_empty() && matches!(target, LoginTarget::Tokens(_)) {
+        if is_demanded && methods.is_empty() && matches!(target, LoginTarget::Tokens(..)) {
             return Err(AccessRefusal::MfaRequired.into());
         }
         if let SecondFactorInput::Pending { token, .. } = second {

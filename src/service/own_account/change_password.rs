@@ -71,6 +71,7 @@ impl OwnAccountService {
         let client_id = principal.client_id.as_deref().and_then(|id| ClientId::parse(id).ok());
         let goal = LoginTarget::Tokens(
             self.0.login.client_for_people(&person.tenant, &client_id.ok_or(Code::InvalidToken)?)?,
+            None,
         );
         let scope = principal.scopes.iter().filter_map(|scope| ScopeName::parse(scope).ok()).collect();
         let owner = PasswordOwner { person: &person, goal: &goal, browser: None, scope };
@@ -216,7 +217,7 @@ impl OwnAccountService {
             LoginTarget::Browser(_) => {
                 self.0.sessions.start_session(&mut work, goal, &user, event.requester, grant, now).await?
             }
-            LoginTarget::Tokens(place) => {
+            LoginTarget::Tokens(place, _) => {
                 let user_agent = event.requester.user_agent.clone().filter(|_| kind == FamilyGrant::Login);
                 let opening = NewTokenFamily {
                     grant,

@@ -64,7 +64,7 @@ impl Sessions {
     /// When a session ends that starts now.
     pub(crate) fn end_of_new_session(&self, target: &LoginTarget) -> Timestamp {
         self.0.clock.now().plus(match target {
-            LoginTarget::Tokens(TenantClient { entry, client, .. }) => {
+            LoginTarget::Tokens(TenantClient { entry, client, .. }, _) => {
                 self.0.tokens.lifetimes().refresh_of(entry, client)
             }
             LoginTarget::Browser(_) => self.0.settings.session_ttl,
@@ -83,8 +83,12 @@ impl Sessions {
         let grant = Grant::of_login(Authentication { amr, auth_time }, self.end_of_new_session(target));
         let (point, grant) = match target {
             LoginTarget::Browser(_) => (AccessPoint::BrowserLogin, grant),
-            LoginTarget::Tokens(TenantClient { client, .. }) => {
-                let grant = grant.granting(&client.scopes, &[]);
+            LoginTarget::Tokens(TenantClient { entry, client, .. }, resource) => {
+                let of_api =
+                    entry.tenant.settings.apis_among(resource.as_slice()).flat_map(|(_, api)| &api.scopes);
+                let mut scope = client.scopes.clone();
+                scope.extend(of_api.filter(|name| !client.scopes.contains(name)).cloned());
+                let grant = grant.granting(&scope, resource.as_slice());
                 (
                     AccessPoint::TokenLogin,
                     if is_by_typed_password(&grant) { grant } else { grant.delegated() },
@@ -107,7 +111,7 @@ impl Sessions {
         now: Timestamp,
     ) -> Result<NewSession> {
         let tenant_client = match target {
-            LoginTarget::Tokens(tenant_client) => tenant_client,
+            LoginTarget::Tokens(tenant_client, _) => tenant_client,
             LoginTarget::Browser(browser) => {
                 let begun = self.start_browser_session(work, browser, user, requester, &grant, now);
                 return Ok(NewSession::Browser(begun.await?));

@@ -25,15 +25,15 @@ const INSERT: &str = "WITH over AS ( \
             SELECT token_hash FROM mfa_tokens WHERE tenant = $1 AND user_id = $3 \
             ORDER BY expires_at DESC, token_hash OFFSET $8)) \
     INSERT INTO mfa_tokens (tenant, token_hash, user_id, client_uuid, client_id, password, \
-        expires_at, browser, return_to, long_return_to, provider, bound_to, auth_time, amr) \
+        expires_at, browser, return_to, long_return_to, provider, bound_to, auth_time, amr, resource) \
     VALUES ($1, $2, $3, $4, $5, $6, $7, $9, CASE WHEN octet_length($10::text) <= 4096 THEN $10 END, \
-        CASE WHEN octet_length($10) > 4096 THEN $10 END, $11, $12, $13, $14)";
+        CASE WHEN octet_length($10) > 4096 THEN $10 END, $11, $12, $13, $14, $15)";
 
 /// Most unfinished logins of an account.
 const MAX_HALVES: i64 = 10;
 
 const FIND: &str = "SELECT user_id, client_uuid, client_id, password, expires_at, browser, return_to, provider, \
-    long_return_to, bound_to, auth_time, amr FROM mfa_tokens \
+    long_return_to, bound_to, auth_time, amr, resource FROM mfa_tokens \
     WHERE tenant = $1 AND token_hash = $2 AND expires_at > $3 AND wrong_codes < $4";
 
 const ALL: &str = "SELECT * FROM mfa_tokens WHERE tenant = $1";
@@ -55,7 +55,10 @@ impl DomainRow for PendingLogin {
             let long: Option<ReturnTo> = optional_parsed(row, "long_return_to")?;
             PendingTarget::Browser { client, return_to: optional_parsed(row, "return_to")?.or(long) }
         } else {
-            PendingTarget::Tokens(client.ok_or_else(|| undecodable("client_uuid", "is null"))?)
+            PendingTarget::Tokens(
+                client.ok_or_else(|| undecodable("client_uuid", "is null"))?,
+                row.try_get("resource")?,
+            )
         };
         let first = match (row.try_get::<Option<Vec<String>>, _>("amr")?, row.try_get("provider")?) {
             (Some(amr), _) => FirstFactor::from_amr(&amr),
@@ -80,9 +83,9 @@ impl MfaTokens<'_> {
     /// Stores an unfinished login and keeps the account's nine newest others. The account's row must be locked.
     pub async fn insert(&mut self, hash: &TokenHash, login: &PendingLogin) -> Result<(), StoreError> {
         let client = login.target.client();
-        let (browser, return_to) = match &login.target {
-            PendingTarget::Tokens(_) => (false, None),
-            PendingTarget::Browser { return_to, .. } => (true, return_to.as_ref()),
+        let (browser, return_to, resource) = match &login.target {
+            PendingTarget::Tokens(_, resource) => (false, None, resource.as_deref()),
+            PendingTarget::Browser { return_to, .. } => (true, return_to.as_ref(), None),
         };
         // For nodes of e250931, which do not read `amr`.
         let provider = (login.first != FirstFactor::Password).then(|| login.first.name());
@@ -101,7 +104,8 @@ impl MfaTokens<'_> {
             .bind(provider)
             .bind(login.bound_to.as_ref().map(<[u8; 32]>::as_slice))
             .bind(login.auth_time.map(to_db))
-            .bind(login.first.amr(&[]));
+            .bind(login.first.amr(&[]))
+            .bind(resource);
         call.run(query.execute(connection)).await?;
         Ok(())
     }

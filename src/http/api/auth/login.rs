@@ -33,6 +33,8 @@ pub(super) struct LoginBody {
     mfa_code: Option<TotpCode>,
     #[serde(default, alias = "recoveryCode")]
     recovery_code: Option<RecoveryCode>,
+    #[serde(default)]
+    resource: Option<String>,
 }
 
 pub(super) async fn login(
@@ -41,7 +43,7 @@ pub(super) async fn login(
     headers: HeaderMap,
     JsonBody(body): JsonBody<LoginBody>,
 ) -> ApiResult<Response> {
-    let LoginBody { tenant_id, client_id, email, password, mfa_code, recovery_code } = body;
+    let LoginBody { tenant_id, client_id, email, password, mfa_code, recovery_code, resource } = body;
     let proof = proof_of(mfa_code, recovery_code)?;
     let device = cookies::value_of(&headers, cookies::DEVICE);
     let tenant = state.login_service.tenant_meant(tenant_id, Some(&client_id), None)?;
@@ -49,7 +51,9 @@ pub(super) async fn login(
     RefreshCookie::find(&state, &tenant, &client_id, &headers)?;
     let credentials = Credentials { tenant, email, password, proof, device };
     let caller = optional_client(&headers);
-    let reached =
-        state.login_service.log_in_for_tokens(&requester, &client_id, caller.as_ref(), &credentials).await?;
+    let reached = state
+        .login_service
+        .log_in_for_tokens(&requester, &client_id, caller.as_ref(), resource.as_deref(), &credentials)
+        .await?;
     Ok(login_response(&reached, &state.cookies, &headers)?)
 }

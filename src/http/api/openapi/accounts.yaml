@@ -41,7 +41,7 @@ paths:
       x-codes:
         [unauthorized_client, consent_required, tenant_not_found, client_not_found, tenant_suspended, client_disabled, provider_not_allowed, invalid_credentials,
          account_disabled, account_locked, email_unverified, invalid_mfa_code, provider_failed, email_taken, unmet_authentication_requirements, access_denied,
-         csrf_refused, invalid_client, tenant_db_missing, tenant_db_error]
+         csrf_refused, invalid_client, invalid_target, upgrade_pending, tenant_db_missing, tenant_db_error]
       requestBody:
         required: true
         content:
@@ -154,6 +154,7 @@ components:
         password: {$ref: '#/components/schemas/Password'}
         mfa_code: {$ref: '#/components/schemas/MaybeTotpCode'}
         recovery_code: {$ref: '#/components/schemas/MaybeRecoveryCode'}
+        resource: {type: [string, 'null'], example: 'https://api.example.com', description: The audience of the access tokens (RFC 8707).}
     Exchange:
       type: object
       x-minimal: [refresh_token]

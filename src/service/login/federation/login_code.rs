@@ -61,7 +61,7 @@ impl LoginService {
             first: first.clone(),
             auth_time: since,
             bound_to: Some(bound_to),
-            target: PendingTarget::Tokens(client_ref(client)),
+            target: PendingTarget::Tokens(client_ref(client), None),
             password: fingerprint(user),
             expires_at: self.0.clock.now().plus(self.0.social.code_ttl),
         };

@@ -63,3 +63,25 @@ async fn the_token_of_a_proxy_an_agent_or_a_saml_client_has_no_rights_here() {
     }
     world.end().await;
 }
+
+#[tokio::test]
+async fn the_resource_of_a_login_lasts_through_the_second_factor_and_a_refresh() {
+    const ORDERS: &str = "https://orders.example";
+    let (world, mut login) = (World::with_apps().await, login_at("web"));
+    let holder = world.holder("acme", ADA).await;
+    login["resource"] = json!(ORDERS);
+    world.set(json!({"apis": {"orders": {"resource": ORDERS}}})).await;
+    assert_eq!(world.post("/v1/auth/login", &login).await.status, 400);
+    world.put_client("acme", "web", json!({"resources": [ORDERS]})).await;
+    assert_eq!(world.post("/v1/auth/login", &login).await.status, 403);
+
+    world.set(json!({"apis": {"orders": {"everybody": true}}})).await;
+    let pending = world.post("/v1/auth/login", &login).await.json();
+    let second = json!({"mfa_token": pending["mfa_token"], "code": world.next_code(&holder.secret)});
+    let first = TokenPair::of(&world.post("/v1/mfa/totp/challenge", &second).await);
+    for tokens in [TokenPair::of(&world.refresh(&first.refresh).await), first] {
+        assert_eq!(tokens.claims().aud, [ORDERS]);
+        assert_eq!(world.get("/v1/mfa", &tokens.access).await.status, 401);
+    }
+    world.end().await;
+}
