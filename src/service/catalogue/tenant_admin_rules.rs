@@ -198,6 +198,8 @@ pub(super) fn check_client(
     let before: Option<&Client> = entry.clients.get(name).map(AsRef::as_ref);
     let (scopes, resources) = before.map_or((&[][..], &[][..]), |client| (&client.scopes, &client.resources));
     let shares_issuer = entry.tenant.settings.issuer_mode == IssuerMode::Global;
+    let old_url = before.and_then(|client| client.metadata_url.as_ref());
+    let has_new_url = patch.metadata_url.as_set().is_some_and(|url| Some(url) != old_url);
     refuse_first(&[
         (
             "scopes, by adding sys:admin",
@@ -208,6 +210,8 @@ pub(super) fn check_client(
             "resources, in a tenant with the global issuer",
             shares_issuer && added(resources, &patch.resources).next().is_some(),
         ),
+        // The URL is the audience of ID tokens, and another tenant's client may have it too.
+        ("metadata_url, in a tenant with the global issuer", shares_issuer && has_new_url),
     ])?;
     // A request without a tenant means the oldest client of the name, but first one that needs the global endpoints.
     let needs_name = |other: &TenantEntry| {

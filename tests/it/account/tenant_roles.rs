@@ -368,6 +368,23 @@ async fn a_tenants_admin_makes_no_client_that_reaches_beyond_it() {
 }
 
 #[tokio::test]
+async fn a_tenants_admin_chooses_a_metadata_url_only_with_the_tenants_own_issuer() {
+    let world = World::new().await;
+    world.wait_for_newest_format().await;
+    let (token, path) = (world.holder_of(ADMIN).await.access, format!("{ACME}/clients/agent"));
+    let put = async |url: Value| world.ask("PUT", &path, &token, json!({"metadata_url": url})).await.status;
+    let (first, second) = ("https://agent.example/first.json", "https://agent.example/second.json");
+    assert_eq!(put(json!(first)).await, 403);
+    world.put_client("acme", "agent", json!({"metadata_url": first})).await;
+    assert_eq!(put(json!(first)).await, 200, "sys:admin has chosen it");
+    assert_eq!(put(json!(second)).await, 403);
+    assert_eq!(put(Value::Null).await, 200);
+    world.put_tenant("acme", json!({"settings": {"issuerMode": "path"}})).await;
+    assert_eq!(put(json!(second)).await, 200);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_mail_server_that_the_tenant_chose_is_not_called_in_the_nodes_network() {
     let mailing = Mailing::with(&[("SERVER_PUBLIC_URL", "https://id.example")]).await;
     let (world, inside) = (&mailing.world, SmtpSink::start().await);
