@@ -204,13 +204,9 @@ pub(super) async fn activity(visit: Visit) -> Shown {
     open.show_tab(&visit, "activity", json!({"events": events}), None)
 }
 
-/// Whether the patch disables the client or binds a workload, or the client can administer before or after it.
+/// Whether a field of the patch needs a recent login, or the client can administer.
 pub(super) fn changes_access(visit: &VisitParts, patch: &Value) -> bool {
     let view = visit.app().catalogue.plane().view();
     let client = visit.tenant().ok().and_then(|slug| view.tenant(&slug)?.clients.get(visit.id.as_str()));
-    client.is_none_or(|client| administers(client))
-        || !patch["admin_role"].is_null()
-        || patch["scopes"].as_array().is_some_and(|scopes| scopes.contains(&json!(ADMIN_SCOPE)))
-        || patch["enabled"] == false
-        || !patch["workload"].is_null()
+    client.is_none_or(|client| administers(client)) || Client::patch_class(patch).needs_recent_login()
 }

@@ -181,7 +181,7 @@ fn clients_that_allow<'a>(entry: &'a TenantEntry, group: &str) -> Vec<(&'a str, 
         .collect()
 }
 
-/// Whether the patch changes the rights of all members, or of all new users.
+/// Whether a field of the patch needs a recent login.
 pub(super) fn changes_access(_: &VisitParts, patch: &Value) -> bool {
-    patch.get("roles").is_some() || patch.get("default").is_some()
+    Group::patch_class(patch).needs_recent_login()
 }

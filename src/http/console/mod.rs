@@ -137,7 +137,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/search", Never, search::search)
         .form("/tenants", Never, tenant_list::list)
         .page(Get, "/tenants/{slug}/overview", Administrator, overview::show)
-        .form("/tenants/{slug}/look", Never, look::edit)
+        .form("/tenants/{slug}/look", ToWrite(settings::changes_access), look::edit)
         .page(Get, "/tenants/{slug}/look/colors", Administrator, look::colors)
         .page(Get, "/tenants/{slug}/look/login", Administrator, look::login_page)
         .page(Get, "/tenants/{slug}/look/mail", Administrator, look::mail)

@@ -1,7 +1,8 @@
 //! A tenant's settings, except those that Login methods, Look and Own domain have.
 
+use hellojohn_control::documents::{FieldClass, Tenant};
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::Shown;
 use super::editor::{Editor, FormView};
@@ -18,10 +19,6 @@ const ON_OTHER_PAGES: &[&str] = &[
 ];
 
 const ISSUER: &[&str] = &["settings.issuerMode", "settings.issuerOverride", "settings.discoveryEndpoints"];
-
-/// The API refuses these, and [`ISSUER`], to a tenant's own administrators.
-const OF_THE_INSTALLATION: &[&str] =
-    &["status", "settings.userStore", "settings.budgets", "settings.smtp.checkAddress"];
 
 const MAIL_SERVER: &[&str] = &[
     "settings.smtp.host",
@@ -75,8 +72,16 @@ fn editor_of(visit: &Visit) -> Editor<'_> {
     if visit.rights().check_installation().is_ok() {
         editor
     } else {
-        editor.without(OF_THE_INSTALLATION).without(ISSUER)
+        // Only `sys:admin` can switch `checkAddress` off, and it switches itself on.
+        editor.without(&sys_admin_fields()).without(&["settings.smtp.checkAddress"])
     }
+}
+
+/// The paths of the fields that the API refuses to a tenant's own administrators.
+fn sys_admin_fields() -> Vec<&'static str> {
+    let patch_of = |path: &str| path.rsplit('.').fold(json!({}), |inner, name| json!({name: inner}));
+    let paths = TENANT.iter().map(|field| field.path.as_str());
+    paths.filter(|&path| Tenant::patch_class(&patch_of(path)) == FieldClass::SysAdmin).collect()
 }
 
 pub(super) async fn edit(visit: Visit) -> Shown {
@@ -96,7 +101,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     visit.show_again("settings", SettingsPage { form, has_database, changes_issuer }, problem.as_ref())
 }
 
-/// Whether the patch has more than the name.
+/// Whether a field of the patch needs a recent login.
 pub(super) fn changes_access(_: &VisitParts, patch: &Value) -> bool {
-    patch.as_object().into_iter().flatten().any(|(name, _)| name != "name")
+    Tenant::patch_class(patch).needs_recent_login()
 }

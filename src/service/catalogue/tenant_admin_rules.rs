@@ -1,6 +1,7 @@
 //! What the admin of one tenant may not change in it, because the change would reach the installation or other tenants.
 //!
 //! The rules compare a document before and after, so that the answer of a GET can be sent in a PUT.
+//! A field that always needs `sys:admin` says so in its declaration. The lists here have the rules that depend on a value.
 
 use hellojohn_control::documents::{
     Budgets, Client, ClientPatch, Directory, IssuerMode, Patch, SmsSettings, SocialProvider, Tenant,
@@ -28,20 +29,12 @@ pub(super) fn check_tenant(
 ) -> Result<TenantInput> {
     let (old, new) = (&before.settings, &after.settings);
     let servers = old.smtp.as_ref().zip(new.smtp.as_ref());
+    refuse_fields(&before.sys_admin_changes(after))?;
     refuse_first(&[
-        ("status", before.status != after.status),
-        ("settings.userStore", old.user_store != new.user_store),
-        ("settings.publicUrl", old.public_url != new.public_url),
-        ("settings.issuerOverride", old.issuer_override != new.issuer_override),
-        // The global keys would sign whatever the tenant says of its people.
-        ("settings.issuerMode", old.issuer_mode != new.issuer_mode),
-        // With the global endpoints, the names of its clients are closed to other tenants.
-        ("settings.discoveryEndpoints", old.discovery_endpoints != new.discovery_endpoints),
         (
             "settings.smtp.checkAddress",
             servers.is_some_and(|(old, new)| old.check_address && !new.check_address),
         ),
-        ("settings.budgets", old.budgets != new.budgets),
         (
             "a webhook of the kind installation_audit",
             installation_collectors(old) != installation_collectors(new),
@@ -196,6 +189,7 @@ pub(super) fn check_client(
     patch: &ClientPatch,
 ) -> Result<()> {
     let before: Option<&Client> = entry.clients.get(name).map(AsRef::as_ref);
+    refuse_fields(&Client::sys_admin_changes_by(before, name, patch))?;
     let (scopes, resources) = before.map_or((&[][..], &[][..]), |client| (&client.scopes, &client.resources));
     let shares_issuer = entry.tenant.settings.issuer_mode == IssuerMode::Global;
     let old_url = before.and_then(|client| client.metadata_url.as_ref());
@@ -227,6 +221,10 @@ pub(super) fn check_client(
 
 fn added<'a, T: PartialEq>(before: &'a [T], patch: &'a Patch<Vec<T>>) -> impl Iterator<Item = &'a T> {
     patch.as_set().into_iter().flatten().filter(move |item| !before.contains(item))
+}
+
+fn refuse_fields(paths: &[String]) -> Result<()> {
+    refuse_first(&[(paths.join(", ").as_str(), !paths.is_empty())])
 }
 
 /// Refuses the first member that is changed.

@@ -15,20 +15,20 @@ object! {
     /// An API that accepts the tenant's access tokens, such as an MCP server.
     pub struct TenantApi in "camelCase", patch TenantApiPatch {
         /// The URL that clients send as `resource`. It is the audience of the API's tokens.
-        resource: String [TextRule::Resource("https://mcp.example.com/mcp")] = String::new();
+        RecentLogin resource: String [TextRule::Resource("https://mcp.example.com/mcp")] = String::new();
         /// The name on the consent page. Default: the name of the entry.
-        display_name / "displayName": Option<String> [TextRule::Short("Wiki")] = None;
+        RecentLogin display_name / "displayName": Option<String> [TextRule::Short("Wiki")] = None;
         /// The scopes that a client can request together with this API. Only the tenant's scopes are granted.
-        scopes: Vec<ScopeName> = Vec::new();
+        RecentLogin scopes: Vec<ScopeName> = Vec::new();
         /// A user needs one of these groups or roles. An empty list refuses all users, unless `everybody` is set.
-        allow: Vec<String> [TextRule::Short("engineering")] = Vec::new();
+        RecentLogin allow: Vec<String> [TextRule::Short("engineering")] = Vec::new();
         /// Whether every user of the tenant may use the API. `allow` must then be empty. Default: false.
-        everybody: bool = false;
+        RecentLogin everybody: bool = false;
         /// Whether the tenant's agents may request tokens for the API. An agent is a client with `metadata_url` or
         /// `open_registration`. The tenant needs its own issuer and endpoints. Default: false.
-        agents: bool = false;
+        RecentLogin agents: bool = false;
         /// The confidential clients that run the API. They may introspect its access tokens.
-        clients: Vec<ClientId> = Vec::new(), since GRANTS_FORMAT;
+        RecentLogin clients: Vec<ClientId> = Vec::new(), since GRANTS_FORMAT;
     }
 }
 

@@ -131,10 +131,10 @@ document! {
         }
         members show_identity {
             /// The name that users see. Default: the `client_id`.
-            name: String [TextRule::Short("Web")] = String::new();
+            Harmless name: String [TextRule::Short("Web")] = String::new();
             /// Whether the client can keep a secret. A client that becomes `confidential` gets a secret.
             /// Default: `public`.
-            client_type / "clientType": ClientType = ClientType::Public;
+            RecentLogin client_type / "clientType": ClientType = ClientType::Public;
         }
         stored {
             /// Counts up at each change; equals `revision`.
@@ -146,125 +146,127 @@ document! {
             /// The redirect URIs that may receive an authorization response. Each uses https, http on a loopback host,
             /// or a private-use scheme in reverse domain form. The URI in a request must match byte for byte. Only a
             /// public client on a loopback host may use another port.
-            redirect_uris / "redirectUris": Vec<String>
+            RecentLogin redirect_uris / "redirectUris": Vec<String>
                 [TextRule::RedirectUri("https://app.example.com/callback")] = Vec::new();
             /// The redirect URIs to which a user may return after a logout. The rules of `redirect_uris` apply.
-            post_logout_redirect_uris / "postLogoutRedirectUris": Vec<String>
+            RecentLogin post_logout_redirect_uris / "postLogoutRedirectUris": Vec<String>
                 [TextRule::RedirectUri("https://app.example.com/")] = Vec::new();
             /// The origins of browser pages that may call the API for this client (CORS). An origin may have an
             /// application's own scheme, such as `capacitor://localhost`.
-            allowed_origins / "allowedOrigins": Vec<String>
+            RecentLogin allowed_origins / "allowedOrigins": Vec<String>
                 [TextRule::Origin("https://app.example.com")] = Vec::new();
             /// The login methods that the client accepts. The values are `password`, `passkey`, `mail_code`, and the
             /// names of identity providers and directories. `password` includes the tenant's passkeys, email codes and
             /// directories. Default: `[password]`.
-            providers: Vec<String> [TextRule::Short("password")] = vec!["password".to_owned()];
+            RecentLogin providers: Vec<String> [TextRule::Short("password")] = vec!["password".to_owned()];
             /// The scopes that the client may request. OpenID Connect needs `openid`.
-            scopes: Vec<ScopeName> = Vec::new();
+            RecentLogin scopes: Vec<ScopeName> = Vec::new();
             /// The grants that the client may use. Only a confidential client may use `client_credentials`.
             /// `device_code` is the device grant (RFC 8628). Default: `[authorization_code, refresh_token]`.
-            grant_types / "grantTypes": Vec<GrantType>
+            RecentLogin grant_types / "grantTypes": Vec<GrantType>
                 = vec![GrantType::AuthorizationCode, GrantType::RefreshToken];
             /// How the client authenticates at the token endpoint. A public client must use `none`. A confidential
             /// client must use another method, by default `client_secret_basic`.
-            token_endpoint_auth_method / "tokenEndpointAuthMethod": AuthMethod = AuthMethod::None;
+            RecentLogin token_endpoint_auth_method / "tokenEndpointAuthMethod": AuthMethod = AuthMethod::None;
             /// The algorithm that signs the client's ID tokens. Default: the first of the tenant's `signingAlgs`.
-            id_token_signed_response_alg / "idTokenSignedResponseAlg": Option<Alg> = None;
+            RecentLogin id_token_signed_response_alg / "idTokenSignedResponseAlg": Option<Alg> = None;
             /// The lifetime of the client's access tokens, in seconds. Default: the tenant's value.
-            access_ttl_seconds / "accessTtlSeconds": Option<u32> [1..=limits::ACCESS_TTL_SECONDS] = None;
+            RecentLogin access_ttl_seconds / "accessTtlSeconds": Option<u32> [1..=limits::ACCESS_TTL_SECONDS] = None;
             /// The lifetime of the client's refresh token families, in seconds. Default: the tenant's value.
-            refresh_ttl_seconds / "refreshTtlSeconds": Option<u32> [1..=limits::REFRESH_TTL_SECONDS] = None;
+            RecentLogin refresh_ttl_seconds / "refreshTtlSeconds": Option<u32> [1..=limits::REFRESH_TTL_SECONDS] = None;
             /// Whether the client can be used. Disabling a client ends its sessions. Default: true.
-            enabled: bool = true;
+            RecentLogin enabled: bool = true;
             /// Whether users must consent to every scope. By default, the scopes in `CONSENT_AUTO_SCOPES` are granted
             /// without asking.
-            require_consent / "requireConsent": bool = false;
+            RecentLogin require_consent / "requireConsent": bool = false;
             /// Whether an authorization request must have a PKCE challenge. Only a confidential client may turn this
             /// off. Default: true, but false for a new confidential client if the tenant's `clientDefaults` is
             /// `compatible`.
-            require_pkce / "requirePkce": bool = true;
+            RecentLogin require_pkce / "requirePkce": bool = true;
             /// The public keys of a client that authenticates with `private_key_jwt`. That method requires this field.
             /// Other methods do not allow it.
-            jwks: Option<ClientJwks> = None, since OIDC_FORMAT;
+            RecentLogin jwks: Option<ClientJwks> = None, since OIDC_FORMAT;
             /// The pod or pipeline that authenticates as this client, with a token of its platform. Setting it selects the
             /// method `workload_jwt`. A change ends the client's own tokens.
-            workload: Option<Workload> = None, since ACCESS_FORMAT;
+            RecentLogin workload: Option<Workload> = None, since ACCESS_FORMAT;
             /// The algorithm that signs the client's access tokens. Default: EdDSA if the tenant's `signingAlgs`
             /// include it, otherwise the first of them.
-            access_token_signed_response_alg / "accessTokenSignedResponseAlg": Option<Alg>
+            RecentLogin access_token_signed_response_alg / "accessTokenSignedResponseAlg": Option<Alg>
                 = None, since OIDC_FORMAT;
             /// The response modes that the client may use. At least one is required. Default: all.
-            response_modes / "responseModes": Vec<ResponseMode>
+            RecentLogin response_modes / "responseModes": Vec<ResponseMode>
                 = vec![ResponseMode::Query, ResponseMode::FormPost], since OIDC_FORMAT;
             /// The URL that receives a logout token when a session ends (OIDC Back-Channel Logout 1.0 §2.2). It uses
             /// https, or http on a loopback host.
-            backchannel_logout_uri / "backchannelLogoutUri": Option<String>
+            RecentLogin backchannel_logout_uri / "backchannelLogoutUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com/logout")] = None, since OIDC_FORMAT;
             /// Whether the client requires the session ID in logout tokens. Logout tokens include it in either case.
             /// Default: false.
-            backchannel_logout_session_required / "backchannelLogoutSessionRequired": bool
+            RecentLogin backchannel_logout_session_required / "backchannelLogoutSessionRequired": bool
                 = false, since OIDC_FORMAT;
             /// The resource indicators that the client may request (RFC 8707). Each is an absolute URI without a
             /// fragment.
-            resources: Vec<String> [TextRule::Resource("https://api.example.com")] = Vec::new(), since OIDC_FORMAT;
+            RecentLogin resources: Vec<String>
+                [TextRule::Resource("https://api.example.com")] = Vec::new(), since OIDC_FORMAT;
             /// The format of access tokens that are requested with a `resource`. `paseto` is PASETO `v4.public`, with one
             /// resource in each token. All other tokens are JWTs. Default: `jwt`.
-            resource_token_format / "resourceTokenFormat": TokenFormat = TokenFormat::Jwt, since ACCESS_FORMAT;
+            RecentLogin resource_token_format / "resourceTokenFormat": TokenFormat
+                = TokenFormat::Jwt, since ACCESS_FORMAT;
             /// The URL of an agent's client ID metadata document. The agent sends it as its `client_id`, and may also
             /// use the document's redirect URIs. The client must be public, and always asks for consent.
-            metadata_url / "metadataUrl": Option<String>
+            RecentLogin metadata_url / "metadataUrl": Option<String>
                 [TextRule::WebUrl("https://agent.example.com/oauth/client.json")] = None, since ACCESS_FORMAT;
             /// Whether an agent that registers one of the client's redirect URIs receives this client (RFC 7591). The
             /// client must be public, and always asks for consent. Its redirect URIs `http://127.0.0.1` and
             /// `http://localhost` match any port and path. Default: false.
-            open_registration / "openRegistration": bool = false, since ACCESS_FORMAT;
+            RecentLogin open_registration / "openRegistration": bool = false, since ACCESS_FORMAT;
             /// The URL of the application's logo. The consent page shows it.
-            logo_uri / "logoUri": Option<String>
+            Harmless logo_uri / "logoUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com/logo.png")] = None, since OIDC_FORMAT;
             /// The URL of the application's home page.
-            client_uri / "clientUri": Option<String>
+            Harmless client_uri / "clientUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com")] = None, since OIDC_FORMAT;
             /// The URL of the application's privacy policy.
-            policy_uri / "policyUri": Option<String>
+            Harmless policy_uri / "policyUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com/privacy")] = None, since OIDC_FORMAT;
             /// The URL of the application's terms of service.
-            tos_uri / "tosUri": Option<String>
+            Harmless tos_uri / "tosUri": Option<String>
                 [TextRule::WebUrl("https://app.example.com/terms")] = None, since OIDC_FORMAT;
             /// The maximum age of a login, in seconds (OIDC Dynamic Client Registration 1.0 §2). A user with an older
             /// login must log in again. Default: no limit.
-            default_max_age / "defaultMaxAge": Option<u32>
+            RecentLogin default_max_age / "defaultMaxAge": Option<u32>
                 [0..=limits::DEFAULT_MAX_AGE_SECONDS] = None, since OIDC_FORMAT;
             /// Whether this is one of your own applications, which skips the consent page. Users are still asked for
             /// the scopes `account` and `sys:admin`, and with `prompt=consent`. Default: false.
-            first_party / "firstParty": bool = false, since APPLICATIONS_FORMAT;
+            RecentLogin first_party / "firstParty": bool = false, since APPLICATIONS_FORMAT;
             /// Whether users need a verified email address to log in. Set this for every application that identifies
             /// users by their email address. Default: false.
-            require_verified_email / "requireVerifiedEmail": bool = false, since APPLICATIONS_FORMAT;
+            RecentLogin require_verified_email / "requireVerifiedEmail": bool = false, since APPLICATIONS_FORMAT;
             /// The claims that each scope adds for this client. An entry replaces the scope's own `claim_sources`.
-            claim_sources / "claimSources": BTreeMap<String, BTreeMap<String, ClaimSource>>
+            RecentLogin claim_sources / "claimSources": BTreeMap<String, BTreeMap<String, ClaimSource>>
                 = BTreeMap::new(), since APPLICATIONS_FORMAT;
             /// The role with which the client's own tokens administer its tenant. This makes the client a service
             /// account. The client needs the grant `client_credentials`.
-            admin_role / "adminRole": Option<TenantRole> = None, since APPLICATIONS_FORMAT;
+            RecentLogin admin_role / "adminRole": Option<TenantRole> = None, since APPLICATIONS_FORMAT;
             /// The roles whose users need MFA at this application. The tenant's `logins.twoFactorRoles` apply as well.
-            two_factor_roles / "twoFactorRoles": Vec<String>
+            RecentLogin two_factor_roles / "twoFactorRoles": Vec<String>
                 [TextRule::Short("finance")] = Vec::new(), since APPLICATIONS_FORMAT;
             /// The settings that make the client a SAML service provider (SP).
-            saml: Option<SamlApplication> = None, since APPLICATIONS_FORMAT;
+            RecentLogin saml: Option<SamlApplication> = None, since APPLICATIONS_FORMAT;
             /// The sites that a reverse proxy protects with this client (forward auth).
-            proxy: Option<ClientProxy> = None, since ACCESS_FORMAT;
+            RecentLogin proxy: Option<ClientProxy> = None, since ACCESS_FORMAT;
             /// Whether `/v1/auth` keeps the refresh token in an `HttpOnly` cookie, which scripts cannot read. Pages of
             /// `allowed_origins` may use the cookie. They must be on the same site as hellojohn. Default: false.
-            refresh_cookie / "refreshCookie": bool = false, since ACCESS_FORMAT;
+            RecentLogin refresh_cookie / "refreshCookie": bool = false, since ACCESS_FORMAT;
             /// Who may use the client. Default: all users of the tenant.
-            access: Option<ClientAccess> = None, since ACCESS_FORMAT;
+            RecentLogin access: Option<ClientAccess> = None, since ACCESS_FORMAT;
             /// The only groups that the client receives in claims and SAML attributes. Default: all groups of the user.
-            visible_groups / "visibleGroups": Option<Vec<String>> [TextRule::Short("engineering")] = None, since ACCESS_FORMAT;
+            RecentLogin visible_groups / "visibleGroups": Option<Vec<String>> [TextRule::Short("engineering")] = None, since ACCESS_FORMAT;
             /// Whether the application's own form may get tokens for a password at `/v1/auth`. Default: true.
-            password_api / "passwordApi": bool = true, since GRANTS_FORMAT;
+            RecentLogin password_api / "passwordApi": bool = true, since GRANTS_FORMAT;
             /// Whether tokens without `offline_access` expire with the browser session in which they were granted.
             /// Those with `sys:admin` or `account`, and those of agents, always do. Default: false.
-            ends_with_session / "endsWithSession": bool = false, since GRANTS_FORMAT;
+            RecentLogin ends_with_session / "endsWithSession": bool = false, since GRANTS_FORMAT;
         }
         stored_last {
             /// Counter of changes, from 1, never reused for the name; the ETag.
@@ -362,6 +364,19 @@ impl Client {
         }
         errors.into_result()?;
         Ok(client)
+    }
+
+    /// As [`Client::sys_admin_changes`], for a patch that need not be valid. A new client is compared with the defaults.
+    pub fn sys_admin_changes_by(
+        before: Option<&Self>,
+        client_id: &ClientId,
+        patch: &ClientPatch,
+    ) -> Vec<String> {
+        let defaults = Self::new(Uuid::nil(), client_id.clone(), Timestamp::default());
+        let before = before.unwrap_or(&defaults);
+        let mut after = before.clone();
+        after.merge(patch);
+        before.sys_admin_changes(&after)
     }
 
     /// Whether the client uses `private_key_jwt` without keys, so that it can never authenticate. Documents from before

@@ -12,12 +12,14 @@
 ///     }
 ///     members show_settings {
 ///         /// A member that an administrator sets. The text is also in the API description.
-///         logo_uri / "logoUri": Option<String> [TextRule::WebUrl("https://a.example/logo.png")] = None, since 3;
+///         Harmless logo_uri / "logoUri": Option<String>
+///             [TextRule::WebUrl("https://a.example/logo.png")] = None, since 3;
 ///     }
 ///     stored_last {}
 /// }
 /// ```
-/// An entry has the name, the name in camelCase if it differs, the type, in brackets what limits the value
+/// An entry begins with its [`FieldClass`](super::FieldClass), which has no default.
+/// It then has the name, the name in camelCase if it differs, the type, in brackets what limits the value
 /// ([`MemberValue::Rule`](super::value::MemberValue::Rule)), the default, and the format that it came with, if that is not
 /// the first one. A secret also has the name under which administrators see whether it is set: `shown "passwordSet"`.
 ///
@@ -49,7 +51,7 @@ macro_rules! document {
             )* }
             members $show:ident { $(
                 $(#[doc = $doc:literal])+
-                $field:ident $(/ $camel:literal)?: $ty:ty $([$rule:expr])? = $default:expr
+                $class:ident $field:ident $(/ $camel:literal)?: $ty:ty $([$rule:expr])? = $default:expr
                 $(, since $since:expr)? $(, shown $shown:literal)?;
             )* }
         )+
@@ -111,6 +113,25 @@ macro_rules! document {
                     }
                 )* )+
                 format
+            }
+
+            /// The strictest class of the fields that a merge patch sets or resets. Unknown names do not count.
+            pub fn patch_class(patch: &serde_json::Value) -> $crate::documents::FieldClass {
+                use $crate::documents::FieldClass;
+                FieldClass::strictest([ $( $(
+                    FieldClass::$class.of_field::<$ty>(&[stringify!($field) $(, $camel)?], patch),
+                )* )+ ])
+            }
+
+            /// The paths of the fields that differ in `after`, and that only `sys:admin` may change.
+            pub fn sys_admin_changes(&self, after: &Self) -> Vec<String> {
+                use $crate::documents::FieldClass;
+                let mut paths = Vec::new();
+                $( $(
+                    let name = $crate::documents::declare::document!(@name $case $field $($camel)?);
+                    paths.extend(FieldClass::$class.sys_admin_paths(name, &self.$field, &after.$field));
+                )* )+
+                paths
             }
 
             /// Checks each member by itself. `parent` is the path of the document in errors, with a dot at its end.
@@ -260,7 +281,7 @@ macro_rules! object {
         @value $name:ident $patch:ident [$($generic:tt)*] [$($most:expr)?]
         $(
             $(#[doc = $doc:literal])+
-            $field:ident $(/ $camel:literal)?: $ty:ty $([$rule:expr])? = $default:expr
+            $class:ident $field:ident $(/ $camel:literal)?: $ty:ty $([$rule:expr])? = $default:expr
             $(, since $since:expr)? $(, shown $shown:literal)?;
         )*
     ) => {
@@ -327,6 +348,15 @@ macro_rules! object {
 
             fn patch_format(patch: &$patch) -> u16 {
                 Self::patch_format(patch)
+            }
+
+            fn inner_class(patch: &serde_json::Value) -> $crate::documents::FieldClass {
+                Self::patch_class(patch)
+            }
+
+            fn inner_sys_admin_changes(old: Option<&Self>, new: Option<&Self>) -> Vec<String> {
+                let defaults = Self::with_defaults();
+                old.unwrap_or(&defaults).sys_admin_changes(new.unwrap_or(&defaults))
             }
 
             fn check(&self, (): (), field: &str, errors: &mut $crate::validate::DocumentErrors) {

@@ -12,43 +12,43 @@ object! {
     /// An LDAP directory or an Active Directory domain.
     pub struct Directory in "camelCase", patch DirectoryPatch<S> {
         /// Whether the directory's users can log in. Default: true.
-        enabled: bool = true;
+        RecentLogin enabled: bool = true;
         /// The URL of the server: `ldaps://host`, or `ldap://host` for StartTLS. Its IP address must be in
         /// `SERVER_DIRECTORY_NETWORKS`. Required.
-        server: String [TextRule::Short("ldaps://dc1.corp.example")] = String::new();
+        RecentLogin server: String [TextRule::Short("ldaps://dc1.corp.example")] = String::new();
         /// The CA certificates that verify the server's certificate, in PEM. Default: the system's CA certificates.
-        ca: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
+        RecentLogin ca: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
         /// The DN at which all searches start. Required.
-        base_dn / "baseDn": String [TextRule::Short("dc=corp,dc=example")] = String::new();
+        RecentLogin base_dn / "baseDn": String [TextRule::Short("dc=corp,dc=example")] = String::new();
         /// The DN of the account that runs the searches. By default, searches are anonymous.
-        bind_dn / "bindDn": Option<String> [TextRule::Short("cn=reader,dc=corp,dc=example")] = None;
+        RecentLogin bind_dn / "bindDn": Option<String> [TextRule::Short("cn=reader,dc=corp,dc=example")] = None;
         /// The password of the account in `bindDn`.
-        bind_password / "bindPassword": Option<Sealed>
+        RecentLogin bind_password / "bindPassword": Option<Sealed>
             [(|name| SecretField::DirectoryPassword(name), "secret")] = None, shown "bindPasswordSet";
         /// The DN below which users are searched. Give a full DN, or one relative to `baseDn`.
-        user_search_base / "userSearchBase": Option<String> [TextRule::Short("ou=people")] = None;
+        RecentLogin user_search_base / "userSearchBase": Option<String> [TextRule::Short("ou=people")] = None;
         /// The LDAP filter that finds a user. `{username}` stands for the name that the user entered. The default
         /// filter compares `sAMAccountName`, `uid`, `userPrincipalName` and `mail`.
-        user_search_filter / "userSearchFilter": Option<String> [TextRule::Long("(uid={username})")] = None;
+        RecentLogin user_search_filter / "userSearchFilter": Option<String> [TextRule::Long("(uid={username})")] = None;
         /// The DN below which groups are searched. Give a full DN, or one relative to `baseDn`.
-        group_search_base / "groupSearchBase": Option<String> [TextRule::Short("ou=groups")] = None;
+        RecentLogin group_search_base / "groupSearchBase": Option<String> [TextRule::Short("ou=groups")] = None;
         /// The LDAP filter that finds the groups of a user or of a nested group. It can use `{dn}` and `{username}`.
         /// The default filter compares `member`, `uniqueMember` and `memberUid`.
-        group_search_filter / "groupSearchFilter": Option<String> [TextRule::Long("(member={dn})")] = None;
+        RecentLogin group_search_filter / "groupSearchFilter": Option<String> [TextRule::Long("(member={dn})")] = None;
         /// The domains of the users' email addresses. Add the NetBIOS name if it is not the first label of one of these
         /// domains.
-        domains: Vec<String> [TextRule::Short("corp.example")] = Vec::new();
+        RecentLogin domains: Vec<String> [TextRule::Short("corp.example")] = Vec::new();
         /// Whether usernames without a domain are tried at this directory. The directory then receives the passwords
         /// that are entered with those names. Default: true.
-        bare_names / "bareNames": bool = true;
+        RecentLogin bare_names / "bareNames": bool = true;
         /// Whether you trust the directory's email addresses in `domains`. The directory then takes over local accounts
         /// with the same email address. Default: false.
-        link_by_email / "linkByEmail": bool = false;
+        RecentLogin link_by_email / "linkByEmail": bool = false;
         /// Maps a group to the role that its users get, such as `{"Finance": "finance"}`. Give the group's name or DN.
-        group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
+        RecentLogin group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
         /// Whether `server` must be in `budgets.directoryNetworks` even if that list is empty. This becomes true when
         /// the tenant's own administrator or a setup link chooses the server. Default: false.
-        check_address / "checkAddress": bool = false, since ACCESS_FORMAT;
+        RecentLogin check_address / "checkAddress": bool = false, since ACCESS_FORMAT;
     }
 }
 
@@ -56,17 +56,17 @@ object! {
     /// A system that creates, changes and disables users through SCIM.
     pub struct ScimSource in "camelCase", patch ScimSourcePatch<S> {
         /// Whether the source's token is accepted. Default: true.
-        enabled: bool = true;
+        RecentLogin enabled: bool = true;
         /// The bearer token of the source. Use at least 32 random characters.
-        token: Option<Sealed>
+        RecentLogin token: Option<Sealed>
             [(|name| SecretField::ScimToken(name), "4f1c9be27a6d4c03b8e5d2a7f90c61e3")] = None, shown "tokenSet";
         /// The domains that the users' email addresses must belong to. Default: any domain.
-        domains: Vec<String> [TextRule::Domain("corp.example")] = Vec::new();
+        RecentLogin domains: Vec<String> [TextRule::Domain("corp.example")] = Vec::new();
         /// Whether the source takes over existing accounts whose email address is in `domains`. Default: false.
-        link_by_email / "linkByEmail": bool = false;
+        RecentLogin link_by_email / "linkByEmail": bool = false;
         /// Maps a group to the role that its users get, such as `{"Finance": "finance"}`. Give the group's name or
         /// external ID.
-        group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
+        RecentLogin group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
     }
 }
 
@@ -74,13 +74,13 @@ object! {
     /// A link, `/t/{slug}/setup?token=…`, with which a company's IT sets up its own SAML provider, directory and SCIM source.
     pub struct SetupLink in "camelCase", patch SetupLinkPatch<S> {
         /// The token in the link. Use at least 32 random characters.
-        token: Option<Sealed>
+        RecentLogin token: Option<Sealed>
             [(|name| SecretField::SetupToken(name), "9d27c4e1b85f4a60a3e7d1c58b02f649")] = None, shown "tokenSet";
         /// The company's domains. Anyone with the link can log in as any user of these domains, except administrators.
         /// They can also log in as any user who is linked to the link's identity provider, directory or SCIM source.
         /// Required.
-        domains: Vec<String> [TextRule::Domain("corp.example")] = Vec::new();
+        RecentLogin domains: Vec<String> [TextRule::Domain("corp.example")] = Vec::new();
         /// When the link expires. Default: seven days after its token is set.
-        expires_at / "expiresAt": Option<String> [TextRule::Short("2030-01-31T12:00:00Z")] = None;
+        RecentLogin expires_at / "expiresAt": Option<String> [TextRule::Short("2030-01-31T12:00:00Z")] = None;
     }
 }

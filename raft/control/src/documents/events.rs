@@ -9,15 +9,15 @@ object! {
     /// The settings of the tenant's events.
     pub struct EventSettings in "camelCase", patch EventSettingsPatch {
         /// Whether events are written. A webhook for events overrides false. Default: true once `events` is set.
-        enabled: bool = true, since ACCESS_FORMAT;
+        RecentLogin enabled: bool = true, since ACCESS_FORMAT;
         /// How many days an event can be read. Default: 7.
-        retention_days / "retentionDays": u16 [1..=30] = 7;
+        RecentLogin retention_days / "retentionDays": u16 [1..=30] = 7;
         /// Whether every refresh of a token is an event. Default: false.
-        refreshes: bool = false;
+        RecentLogin refreshes: bool = false;
         /// How many failed logins from one IP address make the event `login.attack`. Default: 50.
-        attack_failures / "attackFailures": u32 [2..=10_000] = 50;
+        RecentLogin attack_failures / "attackFailures": u32 [2..=10_000] = 50;
         /// The time in which those failed logins are counted, in seconds. Default: 300.
-        attack_window_seconds / "attackWindowSeconds": u32 [1..=86_400] = 300;
+        RecentLogin attack_window_seconds / "attackWindowSeconds": u32 [1..=86_400] = 300;
     }
 }
 

@@ -16,11 +16,11 @@ object! {
     /// A group of users. Its name counts as a role of its members.
     pub struct Group in "camelCase", patch GroupPatch {
         /// What the group is for.
-        description: Option<String> [TextRule::Short("Everybody in engineering")] = None;
+        Harmless description: Option<String> [TextRule::Short("Everybody in engineering")] = None;
         /// The roles and other groups that its members get. Roles that begin with `sys:` are not allowed.
-        roles: Vec<String> [TextRule::Short("viewer")] = Vec::new();
+        RecentLogin roles: Vec<String> [TextRule::Short("viewer")] = Vec::new();
         /// Whether every new user joins the group. Default: false.
-        default: bool = false;
+        RecentLogin default: bool = false;
     }
     at most limits::GROUPS_PER_TENANT;
 }
@@ -29,9 +29,9 @@ object! {
     /// Who may use a client.
     pub struct ClientAccess in "snake_case", patch ClientAccessPatch {
         /// A user needs one of these groups or roles. An empty list refuses all users.
-        allow: Vec<String> [TextRule::Short("engineering")] = Vec::new();
+        RecentLogin allow: Vec<String> [TextRule::Short("engineering")] = Vec::new();
         /// Whom a refused user can ask for access, such as an email address.
-        contact: Option<String> [TextRule::Short("it@acme.example")] = None;
+        RecentLogin contact: Option<String> [TextRule::Short("it@acme.example")] = None;
     }
 }
 

@@ -13,17 +13,17 @@ object! {
     /// The tenant's login methods, and the roles that need MFA.
     pub struct LoginRules in "camelCase", patch LoginRulesPatch {
         /// Whether users can log in with a password that is stored in hellojohn. Default: true.
-        password: bool = true;
+        RecentLogin password: bool = true;
         /// Whether users can log in with a code that they receive by email. Default: false.
-        mail_code / "mailCode": bool = false;
+        RecentLogin mail_code / "mailCode": bool = false;
         /// Whether users without a second factor must enter a code from an email after their password. The code does not
         /// count as MFA. Without a mail server these users cannot log in. Default: false.
-        mail_code_after_password / "mailCodeAfterPassword": bool = false, since ACCESS_FORMAT;
+        RecentLogin mail_code_after_password / "mailCodeAfterPassword": bool = false, since ACCESS_FORMAT;
         /// Whether all users need MFA at every application and in the console. A user without a second factor sets one
         /// up during the login. Default: false.
-        require_mfa / "requireMfa": bool = false, since ACCESS_FORMAT;
+        RecentLogin require_mfa / "requireMfa": bool = false, since ACCESS_FORMAT;
         /// The roles whose users need MFA at every application and in the console.
-        two_factor_roles / "twoFactorRoles": Vec<String> [TextRule::Short("finance")] = Vec::new();
+        RecentLogin two_factor_roles / "twoFactorRoles": Vec<String> [TextRule::Short("finance")] = Vec::new();
     }
 }
 
@@ -31,10 +31,10 @@ object! {
     /// Passkeys (WebAuthn).
     pub struct PasskeySettings in "camelCase", patch PasskeySettingsPatch {
         /// Whether users can add and use passkeys. Default: true.
-        enabled: bool = true;
+        RecentLogin enabled: bool = true;
         /// The domain that passkeys are bound to (the WebAuthn relying party ID). It is the host of the public URL or a
         /// parent domain. It cannot change while passkeys exist. Default: the host of the public URL.
-        rp_id / "rpId": Option<String> [TextRule::Short("login.acme.example")] = None;
+        RecentLogin rp_id / "rpId": Option<String> [TextRule::Short("login.acme.example")] = None;
     }
 }
 
@@ -56,32 +56,32 @@ object! {
     /// The gateway for codes by SMS, and the limits on what it may cost.
     pub struct SmsSettings in "camelCase", patch SmsSettingsPatch<S> {
         /// The API of the SMS gateway. Default: `http`.
-        kind: SmsKind = SmsKind::Http;
+        RecentLogin kind: SmsKind = SmsKind::Http;
         /// The URL to which messages are posted. Required for the kind `http`.
-        url: Option<String> [TextRule::WebUrl("https://sms.acme.example/send")] = None;
+        RecentLogin url: Option<String> [TextRule::WebUrl("https://sms.acme.example/send")] = None;
         /// Twilio's account SID, Vonage's API key, or the user name for Basic authentication.
-        account: Option<String> [TextRule::Short("AC0123456789")] = None;
+        RecentLogin account: Option<String> [TextRule::Short("AC0123456789")] = None;
         /// The SID of a Twilio API key. `secret` is then the secret of that key. Other gateways ignore this field.
-        key_sid / "keySid": Option<String> [TextRule::Short("SK0123456789")] = None, since ACCESS_FORMAT;
+        RecentLogin key_sid / "keySid": Option<String> [TextRule::Short("SK0123456789")] = None, since ACCESS_FORMAT;
         /// The auth token, API secret or password. Without `account`, it is sent as a bearer token.
-        secret: Option<Sealed> [(|_| SecretField::SmsSecret, "secret")] = None, shown "secretSet";
+        RecentLogin secret: Option<Sealed> [(|_| SecretField::SmsSecret, "secret")] = None, shown "secretSet";
         /// The sender: a phone number, a name, or a Twilio messaging service.
-        from: Option<String> [TextRule::Short("+15005550006")] = None;
+        RecentLogin from: Option<String> [TextRule::Short("+15005550006")] = None;
         /// The request body for the kind `http`, as JSON or as a form. The placeholders `{to}`, `{from}` and `{text}`
         /// are filled in. Default: JSON with these three fields.
-        body: Option<String> [TextRule::Long("number={to}&message={text}")] = None;
+        RecentLogin body: Option<String> [TextRule::Long("number={to}&message={text}")] = None;
         /// The calling codes of the countries that may receive messages. By default, no country is allowed.
-        countries: Vec<String> [TextRule::Short("+34")] = Vec::new();
+        RecentLogin countries: Vec<String> [TextRule::Short("+34")] = Vec::new();
         /// The maximum number of messages per day to one phone number. Default: 10.
-        per_number / "perNumber": u32 [1..=1_000] = 10;
+        RecentLogin per_number / "perNumber": u32 [1..=1_000] = 10;
         /// The maximum number of messages per day to phone numbers that differ only in the last four digits.
         /// Default: 100.
-        per_prefix / "perPrefix": u32 [1..=1_000_000] = 100;
+        RecentLogin per_prefix / "perPrefix": u32 [1..=1_000_000] = 100;
         /// The maximum number of messages per day for the whole tenant. Default: 1,000.
-        per_day / "perDay": u32 [1..=10_000_000] = 1_000;
+        RecentLogin per_day / "perDay": u32 [1..=10_000_000] = 1_000;
         /// The price of one message, in millionths of your currency. The metrics use it when the gateway reports no
         /// price.
-        price_micros / "priceMicros": u32 [0..=100_000_000] = 0;
+        RecentLogin price_micros / "priceMicros": u32 [0..=100_000_000] = 0;
     }
 }
 

@@ -27,22 +27,22 @@ object! {
     /// Settings of a mail server.
     pub struct TenantSmtp in "camelCase", patch SmtpPatch<S> {
         /// The host name of the mail server. Required for a new server.
-        host: String [TextRule::Short("smtp.acme.example")] = String::new();
+        RecentLogin host: String [TextRule::Short("smtp.acme.example")] = String::new();
         /// The TCP port of the mail server. Default: 587.
-        port: u16 [1..=65_535] = 587;
+        RecentLogin port: u16 [1..=65_535] = 587;
         /// The username, if the mail server requires a login.
-        username: Option<String> [TextRule::Short("acme")] = None;
+        RecentLogin username: Option<String> [TextRule::Short("acme")] = None;
         /// The password for `username`.
-        password: Option<Sealed> [(|_| SecretField::SmtpPassword, "secret")] = None, shown "passwordSet";
+        RecentLogin password: Option<Sealed> [(|_| SecretField::SmtpPassword, "secret")] = None, shown "passwordSet";
         /// The email address of the sender. Required for a new server.
-        from: String [TextRule::Short("no-reply@acme.example")] = String::new();
+        RecentLogin from: String [TextRule::Short("no-reply@acme.example")] = String::new();
         /// How the connection is encrypted. Default: `starttls`.
-        tls: SmtpTls = SmtpTls::Starttls;
+        RecentLogin tls: SmtpTls = SmtpTls::Starttls;
         /// The OAuth client that gets the access token for a login with XOAUTH2. By default, the login uses `password`.
-        oauth: Option<SmtpOAuth> = None, since APPLICATIONS_FORMAT;
+        RecentLogin oauth: Option<SmtpOAuth> = None, since APPLICATIONS_FORMAT;
         /// Whether the server's IP address must be public or in `SERVER_OUTBOUND_NETWORKS`. This becomes true when the
         /// tenant's own administrator chooses the server. Default: false.
-        check_address / "checkAddress": bool = false, since APPLICATIONS_FORMAT;
+        RecentLogin check_address / "checkAddress": bool = false, since APPLICATIONS_FORMAT;
     }
 }
 
@@ -50,16 +50,16 @@ object! {
     /// An OAuth client that may send mail as `username`.
     pub struct SmtpOAuth in "camelCase", patch SmtpOAuthPatch<S> {
         /// The URL of the token endpoint. Required.
-        token_url / "tokenUrl": String [TextRule::WebUrl("https://login.example/token")] = String::new();
+        RecentLogin token_url / "tokenUrl": String [TextRule::WebUrl("https://login.example/token")] = String::new();
         /// The client ID. Required.
-        client_id / "clientId": String [TextRule::Short("mailer")] = String::new();
+        RecentLogin client_id / "clientId": String [TextRule::Short("mailer")] = String::new();
         /// The client secret.
-        client_secret / "clientSecret": Option<Sealed>
+        RecentLogin client_secret / "clientSecret": Option<Sealed>
             [(|_| SecretField::SmtpClientSecret, "secret")] = None, shown "clientSecretSet";
         /// A refresh token of the mailbox's owner. Without it, the grant `client_credentials` is used.
-        refresh_token / "refreshToken": Option<Sealed>
+        RecentLogin refresh_token / "refreshToken": Option<Sealed>
             [(|_| SecretField::SmtpRefreshToken, "secret")] = None, shown "refreshTokenSet";
         /// The scope to request.
-        scope: Option<String> [TextRule::Short("https://outlook.office365.com/.default")] = None;
+        RecentLogin scope: Option<String> [TextRule::Short("https://outlook.office365.com/.default")] = None;
     }
 }

@@ -10,6 +10,7 @@ pub mod client_jwks;
 mod declare;
 mod directory;
 mod events;
+mod field_class;
 mod groups;
 mod logins;
 pub mod mail;
@@ -40,6 +41,7 @@ pub use client::{
 pub use client_jwks::{ClientJwk, ClientJwks};
 pub use directory::{Directory, DirectoryPatch, ScimSource, ScimSourcePatch, SetupLink};
 pub use events::EventSettings;
+pub use field_class::FieldClass;
 pub use groups::{ClientAccess, ClientAccessPatch, Group, GroupPatch};
 pub use logins::{LoginRules, PasskeySettings, PasskeySettingsPatch, SmsKind, SmsSettings};
 pub use mail::{SmtpOAuth, SmtpOAuthPatch, SmtpPatch, SmtpTls, TenantSmtp};

@@ -11,7 +11,7 @@ object! {
     /// The sites that a reverse proxy protects with a client.
     pub struct ClientProxy in "snake_case", patch ClientProxyPatch {
         /// The origins of the protected sites. Each uses https, or http on a loopback host.
-        origins: Vec<String> [TextRule::Origin("https://app.example.com")] = Vec::new();
+        RecentLogin origins: Vec<String> [TextRule::Origin("https://app.example.com")] = Vec::new();
     }
 }
 

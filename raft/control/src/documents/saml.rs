@@ -16,9 +16,9 @@ object! {
     /// its certificate.
     pub struct SamlKey in "camelCase", patch SamlKeyPatch<S> {
         /// The key's certificate, in PEM. If a new key has none, hellojohn generates the key and its certificate.
-        certificate: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
+        RecentLogin certificate: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
         /// The RSA private key of the certificate, in PEM.
-        private_key / "privateKey": Option<Sealed>
+        RecentLogin private_key / "privateKey": Option<Sealed>
             [(|name| SecretField::SamlKey(name), "-----BEGIN PRIVATE KEY-----")] = None, shown "privateKeySet";
     }
 }
@@ -27,9 +27,9 @@ object! {
     /// The tenant's SAML keys.
     pub struct SamlSettings in "camelCase", patch SamlSettingsPatch<S> {
         /// The SAML keys, by name. The metadata lists all of them. `{"next": {}}` generates a key with the name `next`.
-        keys: BTreeMap<String, SamlKey> = BTreeMap::new();
+        RecentLogin keys: BTreeMap<String, SamlKey> = BTreeMap::new();
         /// The name of the key that signs.
-        active_key / "activeKey": Option<String> [TextRule::Short("first")] = None;
+        RecentLogin active_key / "activeKey": Option<String> [TextRule::Short("first")] = None;
     }
 }
 
@@ -38,40 +38,41 @@ object! {
     pub struct SamlProvider in "camelCase", patch SamlProviderPatch {
         /// The identity provider's metadata, as XML. It sets `entityId`, `ssoUrl`, `sloUrl` and `certificate`. The XML
         /// itself is not stored.
-        metadata: Option<String> [TextRule::File("<EntityDescriptor …>")] = None;
+        RecentLogin metadata: Option<String> [TextRule::File("<EntityDescriptor …>")] = None;
         /// The URL of the identity provider's metadata. It is fetched every hour. It supplies `entityId`, `ssoUrl`,
         /// `sloUrl` and `certificate`.
-        metadata_url / "metadataUrl": Option<String> [TextRule::WebUrl("https://idp.example/metadata")] = None;
+        RecentLogin metadata_url / "metadataUrl": Option<String>
+            [TextRule::WebUrl("https://idp.example/metadata")] = None;
         /// The entity ID of the identity provider.
-        entity_id / "entityId": Option<String> [TextRule::Short("https://idp.example")] = None;
+        RecentLogin entity_id / "entityId": Option<String> [TextRule::Short("https://idp.example")] = None;
         /// The identity provider's single sign-on (SSO) URL.
-        sso_url / "ssoUrl": Option<String> [TextRule::WebUrl("https://idp.example/sso")] = None;
+        RecentLogin sso_url / "ssoUrl": Option<String> [TextRule::WebUrl("https://idp.example/sso")] = None;
         /// How login requests reach `ssoUrl`. Metadata supplies it. Default: `redirect`.
-        sso_binding / "ssoBinding": SamlBinding = SamlBinding::Redirect, since ACCESS_FORMAT;
+        RecentLogin sso_binding / "ssoBinding": SamlBinding = SamlBinding::Redirect, since ACCESS_FORMAT;
         /// The identity provider's single logout URL, for the redirect binding.
-        slo_url / "sloUrl": Option<String> [TextRule::WebUrl("https://idp.example/slo")] = None;
+        RecentLogin slo_url / "sloUrl": Option<String> [TextRule::WebUrl("https://idp.example/slo")] = None;
         /// The URL for responses to the identity provider's logout requests. Metadata supplies it. Default: `sloUrl`.
-        slo_response_url / "sloResponseUrl": Option<String>
+        RecentLogin slo_response_url / "sloResponseUrl": Option<String>
             [TextRule::WebUrl("https://idp.example/slo/done")] = None, since ACCESS_FORMAT;
         /// The identity provider's signing certificates, in PEM.
-        certificate: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
+        RecentLogin certificate: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
         /// The attribute that holds the user's permanent ID. Default: the NameID.
-        subject_attribute / "subjectAttribute": Option<String> [TextRule::Short("objectGUID")] = None;
+        RecentLogin subject_attribute / "subjectAttribute": Option<String> [TextRule::Short("objectGUID")] = None;
         /// The attribute that holds the email address. By default, the common attribute names are tried.
-        email_attribute / "emailAttribute": Option<String> [TextRule::Short("mail")] = None;
+        RecentLogin email_attribute / "emailAttribute": Option<String> [TextRule::Short("mail")] = None;
         /// The attribute that holds the given name. By default, the common attribute names are tried.
-        given_name_attribute / "givenNameAttribute": Option<String> [TextRule::Short("givenName")] = None;
+        RecentLogin given_name_attribute / "givenNameAttribute": Option<String> [TextRule::Short("givenName")] = None;
         /// The attribute that holds the family name. By default, the common attribute names are tried.
-        family_name_attribute / "familyNameAttribute": Option<String> [TextRule::Short("sn")] = None;
+        RecentLogin family_name_attribute / "familyNameAttribute": Option<String> [TextRule::Short("sn")] = None;
         /// The attribute that holds the groups. By default, the common attribute names are tried.
-        groups_attribute / "groupsAttribute": Option<String> [TextRule::Short("groups")] = None;
+        RecentLogin groups_attribute / "groupsAttribute": Option<String> [TextRule::Short("groups")] = None;
         /// Maps a group to the role that its users get, such as `{"Finance": "finance"}`.
-        group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
+        RecentLogin group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
         /// The client that the tile in the identity provider's portal opens. Default: the client that lists this
         /// provider, if there is exactly one.
-        portal_client / "portalClient": Option<String> [TextRule::Short("web")] = None, since ACCESS_FORMAT;
+        RecentLogin portal_client / "portalClient": Option<String> [TextRule::Short("web")] = None, since ACCESS_FORMAT;
         /// Whether hellojohn's metadata offers the identity provider a key for encryption. Default: true.
-        offer_encryption / "offerEncryption": bool = true, since ACCESS_FORMAT;
+        RecentLogin offer_encryption / "offerEncryption": bool = true, since ACCESS_FORMAT;
     }
 }
 
@@ -133,47 +134,49 @@ object! {
     pub struct SamlApplication in "snake_case", patch SamlApplicationPatch {
         /// The service provider's metadata, as XML. It sets `entity_id`, `acs_urls`, `slo_url` and `certificate`. The
         /// XML itself is not stored.
-        metadata: Option<String> [TextRule::File("<EntityDescriptor …>")] = None;
+        RecentLogin metadata: Option<String> [TextRule::File("<EntityDescriptor …>")] = None;
         /// The entity ID of the service provider. Required.
-        entity_id / "entityId": String [TextRule::Short("https://app.example.com/saml")] = String::new();
+        RecentLogin entity_id / "entityId": String [TextRule::Short("https://app.example.com/saml")] = String::new();
         /// The URL of the service provider's metadata. It is fetched every hour. It supplies `acs_urls`, `slo_url` and
         /// `certificate`.
-        metadata_url / "metadataUrl": Option<String> [TextRule::WebUrl("https://app.example.com/saml/metadata")] = None;
+        RecentLogin metadata_url / "metadataUrl": Option<String>
+            [TextRule::WebUrl("https://app.example.com/saml/metadata")] = None;
         /// The assertion consumer service (ACS) URLs, to which assertions may be posted. The first is used unless a
         /// request names another.
-        acs_urls / "acsUrls": Vec<String> [TextRule::WebUrl("https://app.example.com/saml/acs")] = Vec::new();
+        RecentLogin acs_urls / "acsUrls": Vec<String>
+            [TextRule::WebUrl("https://app.example.com/saml/acs")] = Vec::new();
         /// Maps the index by which a request names an ACS to one of `acs_urls`. Metadata supplies it.
-        acs_indexes / "acsIndexes": BTreeMap<String, String>
+        RecentLogin acs_indexes / "acsIndexes": BTreeMap<String, String>
             [TextRule::WebUrl("https://app.example.com/saml/acs")] = BTreeMap::new(), since ACCESS_FORMAT;
         /// The service provider's single logout URL, for the redirect binding. It also applies when the metadata has no
         /// such URL.
-        slo_url / "sloUrl": Option<String> [TextRule::WebUrl("https://app.example.com/saml/slo")] = None;
+        RecentLogin slo_url / "sloUrl": Option<String> [TextRule::WebUrl("https://app.example.com/saml/slo")] = None;
         /// The URL for responses to the service provider's logout requests. Metadata supplies it. Default: `slo_url`.
-        slo_response_url / "sloResponseUrl": Option<String>
+        RecentLogin slo_response_url / "sloResponseUrl": Option<String>
             [TextRule::WebUrl("https://app.example.com/saml/slo/done")] = None, since ACCESS_FORMAT;
         /// The service provider's signing certificates, in PEM. If they are set, its logout requests must be signed.
-        certificate: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
+        RecentLogin certificate: Option<String> [TextRule::Long("-----BEGIN CERTIFICATE-----")] = None;
         /// The value that identifies the user in the NameID: `id`, `email`, `username` or `transient`. Default: `id`.
-        name_id / "nameId": SamlValue = SamlValue::Id;
+        RecentLogin name_id / "nameId": SamlValue = SamlValue::Id;
         /// Whether a user's attribute `preferred_username` replaces the username, as in OpenID Connect. New clients get
         /// `true`. A change renames those users at the service provider.
-        use_preferred_username / "usePreferredUsername": bool = false, since ACCESS_FORMAT;
+        RecentLogin use_preferred_username / "usePreferredUsername": bool = false, since ACCESS_FORMAT;
         /// Whether the assertion, the response or both are signed. Default: `both`.
-        sign: SamlSigning = SamlSigning::Both;
+        RecentLogin sign: SamlSigning = SamlSigning::Both;
         /// The attributes that the service provider receives, by name. Default: `email`, `firstName`, `lastName`,
         /// `displayName` and `roles`.
-        attributes: BTreeMap<String, SamlValue> = BTreeMap::new();
+        RecentLogin attributes: BTreeMap<String, SamlValue> = BTreeMap::new();
         /// Whether the default attributes are sent while `attributes` is empty. Default: true.
-        default_attributes / "defaultAttributes": bool = true, since ACCESS_FORMAT;
+        RecentLogin default_attributes / "defaultAttributes": bool = true, since ACCESS_FORMAT;
         /// Attributes with the same value for every user, such as `{"company": "Acme"}`.
-        fixed_attributes / "fixedAttributes": BTreeMap<String, String>
+        RecentLogin fixed_attributes / "fixedAttributes": BTreeMap<String, String>
             [TextRule::Short("Acme")] = BTreeMap::new(), since ACCESS_FORMAT;
         /// Attributes with a value for each group or role of the user, such as `{"level": {"finance": "Approver"}}`.
-        role_attributes / "roleAttributes": BTreeMap<String, BTreeMap<String, String>>
+        RecentLogin role_attributes / "roleAttributes": BTreeMap<String, BTreeMap<String, String>>
             [TextRule::Short("Approver")] = BTreeMap::new(), since ACCESS_FORMAT;
         /// Whether a request for another NameID format or authentication context gets an error status. By default, it
         /// gets the usual assertion.
-        strict_requests / "strictRequests": bool = false, since ACCESS_FORMAT;
+        RecentLogin strict_requests / "strictRequests": bool = false, since ACCESS_FORMAT;
     }
 }
 

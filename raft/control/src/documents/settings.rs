@@ -64,7 +64,7 @@ object! {
     pub struct UserStore in "camelCase", patch UserStorePatch<S> {
         /// The PostgreSQL connection string. A new value is refused with `tenant_db_error` if the database does not
         /// answer. A request with `?force=1` skips this check.
-        dsn: Option<Sealed>
+        SysAdmin dsn: Option<Sealed>
             [(|_| SecretField::UserStoreDsn, "postgres://app:secret@db.acme.example/people")] = None, shown "dsnSet";
     }
 }
@@ -73,9 +73,9 @@ object! {
     /// Lifetimes of tokens that differ from the node's configuration.
     pub struct TokenTtls in "camelCase", patch TokenTtlsPatch {
         /// The lifetime of an access token, in seconds.
-        access_ttl_seconds / "accessTtlSeconds": Option<u32> [1..=limits::ACCESS_TTL_SECONDS] = None;
+        RecentLogin access_ttl_seconds / "accessTtlSeconds": Option<u32> [1..=limits::ACCESS_TTL_SECONDS] = None;
         /// The lifetime of a refresh token family, in seconds.
-        refresh_ttl_seconds / "refreshTtlSeconds": Option<u32> [1..=limits::REFRESH_TTL_SECONDS] = None;
+        RecentLogin refresh_ttl_seconds / "refreshTtlSeconds": Option<u32> [1..=limits::REFRESH_TTL_SECONDS] = None;
     }
 }
 
@@ -83,20 +83,20 @@ object! {
     /// The parts of the password policy that differ from the node's configuration.
     pub struct PasswordRules in "camelCase", patch PasswordRulesPatch {
         /// The minimum number of characters in a password.
-        min_length / "minLength": Option<u16> [8..=128] = None;
+        RecentLogin min_length / "minLength": Option<u16> [8..=128] = None;
         /// The maximum number of characters in a password.
-        max_length / "maxLength": Option<u16> [64..=256] = None;
+        RecentLogin max_length / "maxLength": Option<u16> [64..=256] = None;
         /// Whether a password must contain an upper-case letter.
-        require_upper / "requireUpper": Option<bool> = None;
+        RecentLogin require_upper / "requireUpper": Option<bool> = None;
         /// Whether a password must contain a lower-case letter.
-        require_lower / "requireLower": Option<bool> = None;
+        RecentLogin require_lower / "requireLower": Option<bool> = None;
         /// Whether a password must contain a digit.
-        require_digit / "requireDigit": Option<bool> = None;
+        RecentLogin require_digit / "requireDigit": Option<bool> = None;
         /// Whether a password must contain a symbol.
-        require_symbol / "requireSymbol": Option<bool> = None;
+        RecentLogin require_symbol / "requireSymbol": Option<bool> = None;
         /// Whether sequences, repetitions, and common passwords with digits or symbols appended are refused. Default:
         /// false.
-        refuse_predictable / "refusePredictable": bool = false, since ACCESS_FORMAT;
+        RecentLogin refuse_predictable / "refusePredictable": bool = false, since ACCESS_FORMAT;
     }
 }
 
@@ -104,16 +104,16 @@ object! {
     /// How hosted pages and mails of a tenant look.
     pub struct Branding in "camelCase", patch BrandingPatch {
         /// The name that users see on pages and in emails.
-        display_name / "displayName": Option<String> [TextRule::Short("Acme")] = None;
+        Harmless display_name / "displayName": Option<String> [TextRule::Short("Acme")] = None;
         /// The https URL of the logo.
-        logo_url / "logoUrl": Option<String> [TextRule::WebUrl("https://acme.example/logo.svg")] = None;
+        Harmless logo_url / "logoUrl": Option<String> [TextRule::WebUrl("https://acme.example/logo.svg")] = None;
         /// The https URL of the icon that browsers show in the tab of a page.
-        icon_url / "iconUrl": Option<String>
+        Harmless icon_url / "iconUrl": Option<String>
             [TextRule::WebUrl("https://acme.example/icon.png")] = None, since ACCESS_FORMAT;
         /// The main colour of pages and emails.
-        primary_color / "primaryColor": Option<String> [TextRule::Color("#1a2b3c")] = None;
+        Harmless primary_color / "primaryColor": Option<String> [TextRule::Color("#1a2b3c")] = None;
         /// The URL of your help page. The footer of pages and emails links to it.
-        support_url / "supportUrl": Option<String>
+        Harmless support_url / "supportUrl": Option<String>
             [TextRule::WebUrl("https://acme.example/help")] = None, since APPLICATIONS_FORMAT;
     }
 }
@@ -121,77 +121,84 @@ object! {
 object! {
     /// The settings of a tenant.
     pub struct TenantSettings in "camelCase", patch SettingsPatch<S> {
+        // The global keys would sign whatever the tenant says of its users.
         /// Which issuer signs the tenant's tokens. With `path`, the tenant has its own issuer and keys at `/t/{slug}`.
         /// Default: `global`.
-        issuer_mode / "issuerMode": IssuerMode = IssuerMode::Global;
+        SysAdmin issuer_mode / "issuerMode": IssuerMode = IssuerMode::Global;
         /// An https URL that replaces the issuer of a tenant in path mode.
-        issuer_override / "issuerOverride": Option<String> [TextRule::WebUrl("https://login.acme.example")] = None;
+        SysAdmin issuer_override / "issuerOverride": Option<String>
+            [TextRule::WebUrl("https://login.acme.example")] = None;
         /// The tenant's own domain, as an origin. Its pages, issuer, endpoints, emails, SAML and passkeys use it, and
         /// that host serves no other tenant. Setting it also sets `issuerMode: path` and `discoveryEndpoints: tenant`.
         /// Only `sys:admin` can change it. Default: the URL of the installation.
-        public_url / "publicUrl": Option<String>
+        SysAdmin public_url / "publicUrl": Option<String>
             [TextRule::Origin("https://login.acme.example")] = None, since ACCESS_FORMAT;
+        // With the global endpoints, the names of its clients are closed to other tenants.
         /// Which endpoints the discovery document lists in path mode. With `tenant`, it lists the tenant's own
         /// endpoints. Another tenant can then have a client with the same client ID. Default: `global`.
-        discovery_endpoints / "discoveryEndpoints": DiscoveryEndpoints = DiscoveryEndpoints::Global;
+        SysAdmin discovery_endpoints / "discoveryEndpoints": DiscoveryEndpoints = DiscoveryEndpoints::Global;
         /// The tenant's own user database. Default: the global database.
-        user_store / "userStore": Option<UserStore> = None;
+        SysAdmin user_store / "userStore": Option<UserStore> = None;
         /// The algorithms that may sign the tenant's tokens. At least one is required. Clients use the first for ID
         /// tokens unless they choose another. Default: `[EdDSA]`, but `[RS256, EdDSA]` for a new tenant whose
         /// `clientDefaults` is `compatible`.
-        signing_algs / "signingAlgs": Vec<Alg> = vec![Alg::EdDsa];
+        RecentLogin signing_algs / "signingAlgs": Vec<Alg> = vec![Alg::EdDsa];
         /// The lifetimes of tokens. Default: the node's settings.
-        tokens: Option<TokenTtls> = None;
+        RecentLogin tokens: Option<TokenTtls> = None;
         /// The password policy. Default: the node's settings.
-        password_policy / "passwordPolicy": Option<PasswordRules> = None;
+        RecentLogin password_policy / "passwordPolicy": Option<PasswordRules> = None;
         /// The branding of pages and emails.
-        branding: Option<Branding> = None;
+        Harmless branding: Option<Branding> = None;
         /// The tenant's own mail server. Default: the node's mail server.
-        smtp: Option<TenantSmtp> = None;
+        RecentLogin smtp: Option<TenantSmtp> = None;
         /// The upstream identity providers, by name. A name must not be `password` or another value of `amr` (RFC
         /// 8176). Set an entry to `null` to remove it.
-        social_providers / "socialProviders": BTreeMap<String, SocialProvider> = BTreeMap::new();
+        RecentLogin social_providers / "socialProviders": BTreeMap<String, SocialProvider> = BTreeMap::new();
         /// Whether users can create their own accounts. If this is false, administrators create them. Default: true.
-        self_registration / "selfRegistration": bool = true, since REGISTRATION_FORMAT;
+        RecentLogin self_registration / "selfRegistration": bool = true, since REGISTRATION_FORMAT;
         /// The domains whose email addresses can register, also by a first login at an identity provider. Such a user
         /// must confirm the email address before using any application. Default: any domain, without confirmation.
-        registration_domains / "registrationDomains": Vec<String>
+        RecentLogin registration_domains / "registrationDomains": Vec<String>
             [TextRule::Domain("corp.example")] = Vec::new(), since ACCESS_FORMAT;
         /// The defaults of new clients. With `compatible`, PKCE is optional for a confidential client, and a client
         /// without `scopes` gets the usual scopes. With `strict`, a new client requires PKCE and has no scopes. A new
         /// tenant gets the value of `CLIENT_DEFAULTS`.
-        client_defaults / "clientDefaults": ClientDefaults = ClientDefaults::Strict, since APPLICATIONS_FORMAT;
+        RecentLogin client_defaults / "clientDefaults": ClientDefaults
+            = ClientDefaults::Strict, since APPLICATIONS_FORMAT;
         /// Whether the console warns that the tenant is managed from files. `hellojohn apply` sets it. Default: false.
-        managed_by_files / "managedByFiles": bool = false, since ACCESS_FORMAT;
+        RecentLogin managed_by_files / "managedByFiles": bool = false, since ACCESS_FORMAT;
         /// The tenant's login methods, and the roles that need MFA.
-        logins: Option<LoginRules> = None, since APPLICATIONS_FORMAT;
+        RecentLogin logins: Option<LoginRules> = None, since APPLICATIONS_FORMAT;
         /// The settings for passkeys (WebAuthn). Set `{}` to switch passkeys on. Default: off.
-        passkeys: Option<PasskeySettings> = None, since APPLICATIONS_FORMAT;
+        RecentLogin passkeys: Option<PasskeySettings> = None, since APPLICATIONS_FORMAT;
         /// The settings for SMS codes as a second factor. Default: off.
-        sms: Option<SmsSettings> = None, since APPLICATIONS_FORMAT;
+        RecentLogin sms: Option<SmsSettings> = None, since APPLICATIONS_FORMAT;
         /// The LDAP directories, by name. A directory cannot have the name of an identity provider. Set an entry to
         /// `null` to remove it.
-        directories: BTreeMap<String, Directory> = BTreeMap::new(), since APPLICATIONS_FORMAT;
+        RecentLogin directories: BTreeMap<String, Directory> = BTreeMap::new(), since APPLICATIONS_FORMAT;
         /// The systems that provision users through SCIM, by name. Set an entry to `null` to remove it.
-        scim_sources / "scimSources": BTreeMap<String, ScimSource> = BTreeMap::new(), since APPLICATIONS_FORMAT;
+        RecentLogin scim_sources / "scimSources": BTreeMap<String, ScimSource>
+            = BTreeMap::new(), since APPLICATIONS_FORMAT;
         /// The links with which companies set up their own single sign-on (SSO), by name. The company's identity
         /// provider and SCIM source get the name of the link. Set an entry to `null` to revoke it.
-        setup_links / "setupLinks": BTreeMap<String, SetupLink> = BTreeMap::new(), since APPLICATIONS_FORMAT;
+        RecentLogin setup_links / "setupLinks": BTreeMap<String, SetupLink>
+            = BTreeMap::new(), since APPLICATIONS_FORMAT;
         /// The platforms whose tokens can authenticate a client's `workload`, by name. Set an entry to `null` to remove it.
-        workload_issuers / "workloadIssuers": BTreeMap<String, WorkloadIssuer> = BTreeMap::new(), since ACCESS_FORMAT;
+        RecentLogin workload_issuers / "workloadIssuers": BTreeMap<String, WorkloadIssuer>
+            = BTreeMap::new(), since ACCESS_FORMAT;
         /// The tenant's SAML keys. Set `{}` to generate the first key. Adding a SAML identity provider also generates
         /// it.
-        saml: Option<SamlSettings> = None, since APPLICATIONS_FORMAT;
+        RecentLogin saml: Option<SamlSettings> = None, since APPLICATIONS_FORMAT;
         /// Limits on the shared resources that the tenant may use. Only `sys:admin` can change them.
-        budgets: Option<Budgets> = None, since ACCESS_FORMAT;
+        SysAdmin budgets: Option<Budgets> = None, since ACCESS_FORMAT;
         /// The groups by name. `null` deletes a group, and its members leave it.
-        groups: BTreeMap<String, Group> = BTreeMap::new(), since ACCESS_FORMAT;
+        Harmless groups: BTreeMap<String, Group> = BTreeMap::new(), since ACCESS_FORMAT;
         /// The APIs and MCP servers that accept the tenant's tokens, by name. Set an entry to `null` to remove it.
-        apis: BTreeMap<String, TenantApi> = BTreeMap::new(), since ACCESS_FORMAT;
+        RecentLogin apis: BTreeMap<String, TenantApi> = BTreeMap::new(), since ACCESS_FORMAT;
         /// The settings for events, which programs and browsers can follow. Set `{}` to switch events on. Default: off.
-        events: Option<EventSettings> = None, since ACCESS_FORMAT;
+        RecentLogin events: Option<EventSettings> = None, since ACCESS_FORMAT;
         /// The receivers of events and the log collectors, by name. Set an entry to `null` to remove it.
-        webhooks: BTreeMap<String, Webhook> = BTreeMap::new(), since ACCESS_FORMAT;
+        RecentLogin webhooks: BTreeMap<String, Webhook> = BTreeMap::new(), since ACCESS_FORMAT;
     }
 }
 

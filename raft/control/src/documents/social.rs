@@ -40,79 +40,83 @@ object! {
     /// An upstream identity provider.
     pub struct SocialProvider in "camelCase", patch SocialProviderPatch<S> {
         /// The protocol of the identity provider. Required for a new provider.
-        kind: SocialKind = SocialKind::Google;
+        RecentLogin kind: SocialKind = SocialKind::Google;
         /// Whether users can log in with this provider. Default: true.
-        enabled: bool = true;
+        RecentLogin enabled: bool = true;
         /// The client ID that the provider has issued. For `saml`, this is hellojohn's entity ID, by default the URL of
         /// its metadata.
-        client_id / "clientId": String [TextRule::Short("123.apps.example")] = String::new();
+        RecentLogin client_id / "clientId": String [TextRule::Short("123.apps.example")] = String::new();
         /// The client secret that the provider has issued. For Apple, this is the private key in PEM.
-        client_secret / "clientSecret": Option<Sealed>
+        RecentLogin client_secret / "clientSecret": Option<Sealed>
             [(|name| SecretField::SocialClientSecret(name), "secret")] = None, shown "clientSecretSet";
         /// The issuer URL of an `oidc` provider, or the URL of GitHub Enterprise Server or Cloud.
-        issuer: Option<String> [TextRule::WebUrl("https://login.example")] = None;
+        RecentLogin issuer: Option<String> [TextRule::WebUrl("https://login.example")] = None;
         /// The scopes to request from the provider.
-        scopes: Vec<String> [TextRule::Short("openid")] = Vec::new(), since FIRST_FORMAT;
+        RecentLogin scopes: Vec<String> [TextRule::Short("openid")] = Vec::new(), since FIRST_FORMAT;
         /// The clients that may offer this provider. Default: all.
-        allowed_clients / "allowedClients": Vec<ClientId> = Vec::new(), since OIDC_FORMAT;
+        RecentLogin allowed_clients / "allowedClients": Vec<ClientId> = Vec::new(), since OIDC_FORMAT;
         /// The domains that an account at the provider must belong to. Google reports the domain in `hd`. For other
         /// providers, the domain of the verified email address counts. Default: any domain.
-        hosted_domains / "hostedDomains": Vec<String>
+        RecentLogin hosted_domains / "hostedDomains": Vec<String>
             [TextRule::Domain("acme.example")] = Vec::new(), since OIDC_FORMAT;
         /// Whether a login is linked to an existing account that has the same verified email address. Default: true.
-        link_by_email / "linkByEmail": bool = true, since OIDC_FORMAT;
+        RecentLogin link_by_email / "linkByEmail": bool = true, since OIDC_FORMAT;
         /// The name on the login button and in emails. Default: the provider's name in `socialProviders`.
-        display_name / "displayName": Option<String> [TextRule::Short("Acme Login")] = None, since APPLICATIONS_FORMAT;
+        RecentLogin display_name / "displayName": Option<String>
+            [TextRule::Short("Acme Login")] = None, since APPLICATIONS_FORMAT;
         /// The domains for which you trust this provider. Their email addresses count as verified, whatever
         /// `email_verified` says. If the list has an entry, all other email addresses from this provider count as
         /// unverified.
-        trusted_email_domains / "trustedEmailDomains": Vec<String>
+        RecentLogin trusted_email_domains / "trustedEmailDomains": Vec<String>
             [TextRule::Domain("acme.example")] = Vec::new(), since APPLICATIONS_FORMAT;
         /// The organisations whose users may log in. This applies to an issuer that contains `{tenantid}` (Microsoft
         /// Entra ID). The users' email addresses count as unverified.
-        organizations: Vec<String>
+        RecentLogin organizations: Vec<String>
             [TextRule::Short("9188040d-6c67-4c5b-b112-36a304b66dad")] = Vec::new(), since APPLICATIONS_FORMAT;
         /// Whether each login copies the verified email address, the name and the picture from the provider.
         /// Default: true.
-        sync_profile / "syncProfile": bool = true, since APPLICATIONS_FORMAT;
+        RecentLogin sync_profile / "syncProfile": bool = true, since APPLICATIONS_FORMAT;
         /// Whether an ID token must contain the `nonce` of the request. A wrong nonce is always refused. Default: true.
-        require_nonce / "requireNonce": bool = true, since APPLICATIONS_FORMAT;
+        RecentLogin require_nonce / "requireNonce": bool = true, since APPLICATIONS_FORMAT;
         /// Whether logins at the provider use PKCE. Default: true.
-        pkce: bool = true, since APPLICATIONS_FORMAT;
+        RecentLogin pkce: bool = true, since APPLICATIONS_FORMAT;
         /// The URL at which users log in. Required for `oauth2`. Default: the URL from discovery.
-        authorization_endpoint / "authorizationEndpoint": Option<String>
+        RecentLogin authorization_endpoint / "authorizationEndpoint": Option<String>
             [TextRule::WebUrl("https://login.example/authorize")] = None, since APPLICATIONS_FORMAT;
         /// The URL at which authorization codes are redeemed. Required for `oauth2`. Default: the URL from discovery.
-        token_endpoint / "tokenEndpoint": Option<String>
+        RecentLogin token_endpoint / "tokenEndpoint": Option<String>
             [TextRule::WebUrl("https://login.example/token")] = None, since APPLICATIONS_FORMAT;
         /// The URL that returns the user's profile. Required for `oauth2`. Default: the URL from discovery.
-        userinfo_endpoint / "userinfoEndpoint": Option<String>
+        RecentLogin userinfo_endpoint / "userinfoEndpoint": Option<String>
             [TextRule::WebUrl("https://login.example/me")] = None, since APPLICATIONS_FORMAT;
         /// The field of an `oauth2` provider's userinfo response that holds the user's permanent ID, such as `data.id`.
         /// Default: `id`.
-        subject_member / "subjectMember": Option<String> [TextRule::Short("id")] = None, since APPLICATIONS_FORMAT;
+        RecentLogin subject_member / "subjectMember": Option<String>
+            [TextRule::Short("id")] = None, since APPLICATIONS_FORMAT;
         /// Your Team ID at Apple. With this field and `keyId`, a client secret is generated from the private key for
         /// each login.
-        team_id / "teamId": Option<String> [TextRule::Short("A1B2C3D4E5")] = None, since APPLICATIONS_FORMAT;
+        RecentLogin team_id / "teamId": Option<String>
+            [TextRule::Short("A1B2C3D4E5")] = None, since APPLICATIONS_FORMAT;
         /// The ID of the private key at Apple.
-        key_id / "keyId": Option<String> [TextRule::Short("F6G7H8J9K0")] = None, since APPLICATIONS_FORMAT;
+        RecentLogin key_id / "keyId": Option<String> [TextRule::Short("F6G7H8J9K0")] = None, since APPLICATIONS_FORMAT;
         /// Whether the login page shows a button for this provider. Without a button, users reach the provider by
         /// entering an email address in `hostedDomains` or `trustedEmailDomains`. That works at every client that
         /// accepts `password`. Default: true.
-        button: bool = true, since APPLICATIONS_FORMAT;
+        RecentLogin button: bool = true, since APPLICATIONS_FORMAT;
         /// Whether this provider is the only login method of its users. This applies to all users who are linked to it.
         /// It also applies to users with an email address in `hostedDomains` or `trustedEmailDomains`, except
         /// administrators. Default: false.
-        sso_only / "ssoOnly": bool = false, since ACCESS_FORMAT;
+        RecentLogin sso_only / "ssoOnly": bool = false, since ACCESS_FORMAT;
         /// The claim with the user's groups at an `oidc` or `oauth2` provider. It holds a list or one string.
         /// Default: `groups`.
-        groups_claim / "groupsClaim": Option<String> [TextRule::Short("groups")] = None, since ACCESS_FORMAT;
+        RecentLogin groups_claim / "groupsClaim": Option<String>
+            [TextRule::Short("groups")] = None, since ACCESS_FORMAT;
         /// Maps a group in that claim to the role that its users get, such as `{"Finance": "finance"}`. A `saml` provider
         /// uses `saml.groupRoles` instead.
-        group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new(),
-            since ACCESS_FORMAT;
+        RecentLogin group_roles / "groupRoles": BTreeMap<String, String>
+            [TextRule::Short("staff")] = BTreeMap::new(), since ACCESS_FORMAT;
         /// The settings of a `saml` provider.
-        saml: Option<SamlProvider> = None, since APPLICATIONS_FORMAT;
+        RecentLogin saml: Option<SamlProvider> = None, since APPLICATIONS_FORMAT;
     }
 }
 

@@ -66,11 +66,11 @@ document! {
         }
         members show_members {
             /// The display name of the tenant. Default: the slug.
-            name: String [TextRule::Short("Acme")] = String::new();
+            Harmless name: String [TextRule::Short("Acme")] = String::new();
             /// Whether the tenant's users can log in. Default: `active`.
-            status: TenantStatus = TenantStatus::Active;
+            SysAdmin status: TenantStatus = TenantStatus::Active;
             /// The settings of the tenant.
-            settings: TenantSettings = TenantSettings::default();
+            Harmless settings: TenantSettings = TenantSettings::default();
         }
         stored_last {
             /// Counter of changes, from 1, never reused for the slug; the ETag.

@@ -1,13 +1,14 @@
 //! The values of members: how a merge patch changes them, which ones are valid, how administrators see them, and their
 //! JSON Schema for the API description.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use serde::ser::{SerializeMap, Serializer};
 use serde::{Serialize, de};
 use serde_json::{Value as Json, json};
 
+use super::field_class::{FieldClass, sys_admin_paths_below};
 use super::schema::{SchemaSide, Schemas, nullable};
 use super::{Patch, SecretField};
 use crate::format::FIRST_FORMAT;
@@ -57,6 +58,16 @@ pub trait MemberValue: Clone + PartialEq {
     /// The lowest format that can carry the patch.
     fn patch_format(_patch: &Self::Patch<Sealed>) -> u16 {
         FIRST_FORMAT
+    }
+
+    /// The strictest class of the fields inside the value that a merge patch sets or resets.
+    fn inner_class(_patch: &Json) -> FieldClass {
+        FieldClass::Harmless
+    }
+
+    /// The paths of the changed fields inside the value that need `sys:admin`. A missing object counts as its defaults.
+    fn inner_sys_admin_changes(_old: Option<&Self>, _new: Option<&Self>) -> Vec<String> {
+        Vec::new()
     }
 
     /// Checks the value of the member `field`.
@@ -317,6 +328,14 @@ impl<T: MemberValue> MemberValue for Option<T> {
         T::patch_format(patch)
     }
 
+    fn inner_class(patch: &Json) -> FieldClass {
+        T::inner_class(patch)
+    }
+
+    fn inner_sys_admin_changes(old: Option<&Self>, new: Option<&Self>) -> Vec<String> {
+        T::inner_sys_admin_changes(old.and_then(Option::as_ref), new.and_then(Option::as_ref))
+    }
+
     fn check(&self, rule: T::Rule, field: &str, errors: &mut DocumentErrors) {
         if let Some(value) = self {
             value.check(rule, field, errors);
@@ -392,6 +411,20 @@ impl<T: MemberValue> MemberValue for BTreeMap<String, T> {
 
     fn patch_format(patch: &Self::Patch<Sealed>) -> u16 {
         patch.values().filter_map(Patch::as_set).map(T::patch_format).max().unwrap_or(FIRST_FORMAT)
+    }
+
+    fn inner_class(patch: &Json) -> FieldClass {
+        match patch.as_object() {
+            Some(entries) => FieldClass::strictest(entries.values().map(T::inner_class)),
+            None => T::inner_class(&Json::Null),
+        }
+    }
+
+    fn inner_sys_admin_changes(old: Option<&Self>, new: Option<&Self>) -> Vec<String> {
+        let empty = Self::new();
+        let (old, new) = (old.unwrap_or(&empty), new.unwrap_or(&empty));
+        let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
+        names.into_iter().flat_map(|name| sys_admin_paths_below(name, old.get(name), new.get(name))).collect()
     }
 
     fn check(&self, rule: T::Rule, field: &str, errors: &mut DocumentErrors) {

@@ -32,23 +32,24 @@ object! {
     /// A receiver of events, or a log collector.
     pub struct Webhook in "camelCase", patch WebhookPatch<S> {
         /// The https URL to which messages are posted.
-        url: String [TextRule::WebUrl("https://app.acme.example/hooks")] = String::new();
+        RecentLogin url: String [TextRule::WebUrl("https://app.acme.example/hooks")] = String::new();
         /// What is sent. `audit` sends the tenant's audit as JSON Lines. `installation_audit` sends that of all
         /// tenants, and needs a tenant of `ADMIN_TENANTS`. A change discards the backlog. Default: `events`.
-        kind: WebhookKind = WebhookKind::Events;
+        RecentLogin kind: WebhookKind = WebhookKind::Events;
         /// For the kind `events`: the types of events, or patterns. Default: all but `token.refreshed`, which must be
         /// named.
-        events: Vec<String> [TextRule::Short("user.*")] = Vec::new();
+        RecentLogin events: Vec<String> [TextRule::Short("user.*")] = Vec::new();
         /// The key of the signatures: `whsec_` and 24 to 64 random bytes in Base64. The kind `events` requires it.
-        secret: Option<Sealed> [(|name| SecretField::WebhookSecret(name), EXAMPLE_SECRET)] = None, shown "secretSet";
+        RecentLogin secret: Option<Sealed>
+            [(|name| SecretField::WebhookSecret(name), EXAMPLE_SECRET)] = None, shown "secretSet";
         /// A second key for a rotation. Every message has a signature of each key.
-        next_secret / "nextSecret": Option<Sealed>
+        RecentLogin next_secret / "nextSecret": Option<Sealed>
             [(|name| SecretField::WebhookSecret(name), EXAMPLE_SECRET)] = None, shown "nextSecretSet";
         /// The value of the `Authorization` header, with its scheme.
-        authorization: Option<Sealed>
+        RecentLogin authorization: Option<Sealed>
             [(|name| SecretField::WebhookAuthorization(name), "Bearer secret")] = None, shown "authorizationSet";
         /// How many of the newest events or audit rows are kept for this webhook. Default: 100,000.
-        max_backlog / "maxBacklog": u32 [1_000..=1_000_000] = 100_000;
+        RecentLogin max_backlog / "maxBacklog": u32 [1_000..=1_000_000] = 100_000;
     }
     at most WEBHOOKS_PER_TENANT;
 }

@@ -15,11 +15,11 @@ object! {
     /// A platform whose tokens the tenant trusts.
     pub struct WorkloadIssuer in "camelCase", patch WorkloadIssuerPatch {
         /// The exact `iss` of its tokens.
-        url: String [TextRule::WebUrl("https://gitlab.acme.example")] = String::new();
+        RecentLogin url: String [TextRule::WebUrl("https://gitlab.acme.example")] = String::new();
         /// Its public keys. Default: those that its discovery document names.
-        jwks: Option<ClientJwks> = None;
+        RecentLogin jwks: Option<ClientJwks> = None;
         /// The longest lifetime of an accepted token, in seconds. Default: one hour.
-        max_token_seconds / "maxTokenSeconds": u32 [60..=86_400] = 3_600;
+        RecentLogin max_token_seconds / "maxTokenSeconds": u32 [60..=86_400] = 3_600;
     }
     at most ISSUERS_PER_TENANT;
 }
@@ -28,12 +28,12 @@ object! {
     /// The workload that may authenticate as a client.
     pub struct Workload in "snake_case", patch WorkloadPatch {
         /// The name of one of the tenant's `workloadIssuers`.
-        issuer: String [TextRule::Short("cluster")] = String::new();
+        RecentLogin issuer: String [TextRule::Short("cluster")] = String::new();
         /// The exact `sub` of its tokens.
-        subject: Option<String> [TextRule::Short("system:serviceaccount:shop:orders")] = None;
+        RecentLogin subject: Option<String> [TextRule::Short("system:serviceaccount:shop:orders")] = None;
         /// Claims that its tokens must have, each with its exact value. Without `subject`, one of them must be
         /// `repository_id`, `repository_owner_id`, `project_id` or `namespace_id`.
-        claims: BTreeMap<String, String> [TextRule::Short("4711")] = BTreeMap::new();
+        RecentLogin claims: BTreeMap<String, String> [TextRule::Short("4711")] = BTreeMap::new();
     }
 }
 

@@ -141,3 +141,23 @@ async fn a_form_opens_after_a_recent_login_and_leaves_time_to_fill_it_in() {
     root.send_to(SETTINGS, &form, &change).await.says(403, "needs a fresh login");
     world.end().await;
 }
+
+#[tokio::test]
+async fn an_old_login_changes_only_the_harmless_fields_of_an_application() {
+    let world = World::with_console().await;
+    let client = json!({"redirect_uris": ["https://app.example/back"], "two_factor_roles": ["finance"]});
+    world.put_client("acme", "app", client).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let (form, before) = (root.visit(APP).await, stored(&world, "/clients/app").await);
+    world.clock.advance(Duration::from_secs(31 * 60));
+    for change in [
+        ("client_type", "confidential"),
+        ("two_factor_roles", ""),
+        ("redirect_uris", "https://other.example/back"),
+    ] {
+        root.send_to(APP, &form, &[change]).await.says(403, "needs a fresh login");
+    }
+    assert_eq!(stored(&world, "/clients/app").await, before);
+    root.send_to(APP, &form, &[("name", "Payroll")]).await.says(200, SAVED);
+    world.end().await;
+}

@@ -62,6 +62,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
         "",
         "/domain",
         "/database",
+        "/look",
         "/logins",
         "/providers/{id}",
         "/directories/{id}",
