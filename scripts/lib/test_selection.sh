@@ -13,7 +13,7 @@ ONLY_IN_ALL=(
   account::pictures::a_bucket_ cluster::backups::a_bucket_
   applications::keycloak::
   chart:: cluster::relying_parties:: account::ways::directory:: account::ways::setup_link:: store::poolers::
-  access::matrix::every_login_method access::budgets::a_directory_that access::sessions::the_token_of_a_directory
+  access::matrix::a_directory_ access::budgets::a_directory_that access::sessions::the_token_of_a_directory
   access::lost_access::a_directory_
   # Many users.
   import_round_trip::ten_thousand_

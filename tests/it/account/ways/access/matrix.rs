@@ -145,16 +145,21 @@ struct Matrix {
 }
 
 impl Matrix {
-    async fn new(ldap: &OpenLdap, methods: &[FirstFactor]) -> Self {
+    async fn new(ldap: Option<&OpenLdap>, methods: &[FirstFactor]) -> Self {
         let (mailing, company) = Mailing::with_company(&[
             ("INTROSPECT_BASIC_USER", "gateway"),
             ("INTROSPECT_BASIC_PASS", GATEWAY_PASSWORD),
         ])
         .await;
-        let (world, mut directory, mut owner) = (&mailing.world, ldap.settings(), company.settings());
-        directory["linkByEmail"] = json!(true);
+        let (world, mut owner) = (&mailing.world, company.settings());
+        if let Some(mut directory) = ldap.map(OpenLdap::settings) {
+            directory["linkByEmail"] = json!(true);
+            world.set(json!({"directories": {"ldap": directory}})).await;
+        }
         (owner["ssoOnly"], owner["trustedEmailDomains"]) = (json!(true), json!([]));
-        world.set(json!({"passkeys": {}, "logins": {"mailCode": true}, "directories": {"ldap": directory}, "socialProviders": {"owner": owner}})).await;
+        world
+            .set(json!({"passkeys": {}, "logins": {"mailCode": true}, "socialProviders": {"owner": owner}}))
+            .await;
         world.add_scopes("acme", json!([{"name": "sys:admin"}, {"name": "account"}])).await;
         world
             .put_client(
@@ -498,9 +503,21 @@ impl Matrix {
 
 #[tokio::test]
 async fn every_login_method_meets_every_access_point_with_every_reason_to_refuse() {
+    Box::pin(check_rows(None)).await;
+}
+
+#[tokio::test]
+async fn a_directory_meets_every_access_point_with_every_reason_to_refuse() {
     let Some(ldap) = OpenLdap::start() else { return };
-    let methods = every!(FirstFactor: Password, Provider("corp"), Directory("ldap"), Passkey, MailCode);
-    let matrix = Box::pin(Matrix::new(&ldap, &methods)).await;
+    Box::pin(check_rows(Some(&ldap))).await;
+}
+
+/// Checks the rows of the directory, or without one those of all other login methods.
+async fn check_rows(ldap: Option<&OpenLdap>) {
+    let mut methods =
+        Vec::from(every!(FirstFactor: Password, Provider("corp"), Directory("ldap"), Passkey, MailCode));
+    methods.retain(|method| matches!(method, FirstFactor::Directory(_)) == ldap.is_some());
+    let matrix = Box::pin(Matrix::new(ldap, &methods)).await;
     let mut wrong = Vec::new();
     for reason in [Reason::None, Reason::MfaForAll]
         .into_iter()
