@@ -367,7 +367,9 @@ async fn seed_node(
         rng: Arc::clone(&context.rng),
         admin_password: Some(secrets.password.clone()),
     };
-    sower.seed(&seed::parse("the default seed", seed::EXAMPLE)?).await
+    let mut report = SeedReport::default();
+    sower.seed(&seed::parse("the default seed", seed::EXAMPLE)?, &mut report).await?;
+    Ok(report)
 }
 
 /// The node on a thread of its own, because it makes its own runtimes.

@@ -86,9 +86,13 @@ impl Seed {
             rng: Arc::clone(&context.rng),
             admin_password: variables.get("HELLOJOHN_PASSWORD").map(SecretString::from),
         };
-        let report = sower.seed(&seed).await?;
-        context.terminal.show(&report.to_json(), || report.to_text())?;
-        Ok(ExitKind::Ok)
+        let mut report = SeedReport::default();
+        let result = sower.seed(&seed, &mut report).await;
+        // The next run keeps what a failed one has made, and cannot show its secrets.
+        if result.is_ok() || report.changed() {
+            context.terminal.show(&report.to_json(), || report.to_text())?;
+        }
+        result.map(|()| ExitKind::Ok)
     }
 }
 
@@ -126,9 +130,8 @@ pub struct Seeder<'a> {
 }
 
 impl Seeder<'_> {
-    /// Makes what is missing.
-    pub async fn seed(self, seed: &SeedFile) -> Result<SeedReport, CommandError> {
-        let mut report = SeedReport::default();
+    /// Makes what is missing. `report` has what was made, also after an error.
+    pub async fn seed(self, seed: &SeedFile, report: &mut SeedReport) -> Result<(), CommandError> {
         let global = if seed.tenants.iter().any(|tenant| !tenant.users.is_empty() && tenant.dsn().is_none()) {
             let pools = migrate::global_pool(self.config)?;
             people::check_schema(migrate::global(&pools)?, "run 'hellojohn migrate'").await?;
@@ -136,11 +139,11 @@ impl Seeder<'_> {
         } else {
             None
         };
-        let result = self.seed_people_into(seed, global.as_ref(), &mut report).await;
+        let result = self.seed_people_into(seed, global.as_ref(), report).await;
         if let Some(pools) = global {
             pools.close(CLOSE).await;
         }
-        result.map(|()| report)
+        result
     }
 
     async fn seed_people_into(

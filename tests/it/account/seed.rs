@@ -35,6 +35,20 @@ async fn seed(world: &World, url: &str, admin: &str, users: &str) -> CommandRun 
     ran_with(url, directory.path(), "hellojohn seed DIR/seed.yaml --output json", &env).await
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_seed_that_fails_shows_the_password_that_it_has_generated() {
+    let world = World::new().await;
+    let admin = world.admin().await;
+    let (url, _) = serve(world.router.clone(), &[]).await;
+    let users = "{email: ann@example.com, sys_admin: true}, {email: bob@example.com, password: iloveyou}";
+    let failed = seed(&world, &url, &admin, users).await;
+    assert_eq!(failed.code, 2, "{}", failed.err);
+    let report = failed.json();
+    let password = report["generated_passwords"][0]["password"].as_str().unwrap();
+    assert_eq!(world.try_login("acme", "ann@example.com", password).await.status, 200);
+    world.end().await;
+}
+
 /// After a tenant was deleted, seeding it again creates its people anew.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_tenant_that_is_deleted_and_seeded_again_has_its_people() {
