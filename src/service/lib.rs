@@ -25,6 +25,7 @@ pub mod keycloak;
 pub mod limits;
 pub mod login;
 mod long_work;
+pub mod new_accounts;
 pub mod oauth;
 pub mod own_account;
 pub mod passkey_ceremonies;

@@ -212,6 +212,19 @@ fn the_layers_hold() {
 }
 
 #[test]
+fn one_module_creates_accounts() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let mut creators = Vec::new();
+    for source in workspace().into_iter().filter(|source| !source.path.starts_with("src/store/")) {
+        let text: String = fs::read_to_string(root.join(&source.path)).unwrap().split_whitespace().collect();
+        if [".users().insert", ".imports().insert"].into_iter().any(|call| text.contains(call)) {
+            creators.push(source.path);
+        }
+    }
+    assert_eq!(creators, ["src/service/new_accounts.rs"]);
+}
+
+#[test]
 fn the_control_machine_depends_on_nothing_impure() {
     let manifest = include_str!("../../raft/control/Cargo.toml");
     let section = manifest.split("[dependencies]").nth(1).unwrap();

@@ -11,7 +11,7 @@ use hellojohn_domain::clock::Clock;
 use hellojohn_domain::password_policy::{Blacklist, PasswordContext, PasswordPolicy};
 use hellojohn_domain::rng::{self, Rng};
 use hellojohn_domain::user::{PasswordHash, User, UserId};
-use hellojohn_service::usernames::{AddressSource, give_usernames};
+use hellojohn_service::new_accounts::{AccountOrigin, create_account};
 use hellojohn_store::{self as store, Database, MigrationState, TenantGeneration};
 use tokio::task::spawn_blocking;
 
@@ -79,14 +79,14 @@ pub(super) async fn seed_person(
         None => None,
     };
     let id = user.id.unwrap_or_else(|| UserId(rng::uuid(means.rng.as_ref())));
-    let account = User {
+    let mut account = User {
         given_name: user.given_name.clone(),
         family_name: user.family_name.clone(),
         email_verified: user.email_verified,
         sys_admin: user.sys_admin,
         ..User::new(id, user.email.clone(), hash, means.clock.now())
     };
-    match insert(people, &account, means.rng.as_ref()).await {
+    match insert(people, &mut account, means.rng.as_ref()).await {
         Ok(()) => {}
         // The person registered in this moment.
         Err(store::StoreError::EmailTaken) => {
@@ -136,11 +136,13 @@ fn describe_differences(name: &str, user: &SeedUser, found: &User) -> Vec<String
     notes
 }
 
-async fn insert(people: &TenantPeople<'_>, account: &User, rng: &dyn Rng) -> Result<(), store::StoreError> {
+async fn insert(
+    people: &TenantPeople<'_>,
+    account: &mut User,
+    rng: &dyn Rng,
+) -> Result<(), store::StoreError> {
     let mut work = people.database.begin_in(people.tenant, people.life).await?;
-    work.users().insert(account).await?;
-    work.roles().join_groups(&[account.id], people.default_groups, account.created_at).await?;
-    give_usernames(&mut work, rng, AddressSource::Tenant, &[account]).await?;
+    create_account(&mut work, rng, AccountOrigin::Administrator, people.default_groups, account).await?;
     work.commit().await
 }
 

@@ -19,6 +19,7 @@ use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
 use crate::limits::{LimitedAccount, LimitedAction};
+use crate::new_accounts::{AccountOrigin, create_account};
 use crate::oauth::PresentedClient;
 use crate::sessions::NewSession;
 use crate::sessions::start::needs_no_consent_page;
@@ -127,7 +128,7 @@ impl LoginService {
         let mut user = User { given_name, family_name, must_confirm_email, ..new };
 
         if settings.enumeration_safe {
-            return self.register_without_revealing(requester, input, &tenant_client, &user).await;
+            return self.register_without_revealing(requester, input, &tenant_client, &mut user).await;
         }
         let first = self.first_login_target(&tenant_client, &input.first_session);
         user.last_login_at = first.as_ref().map(|_| now);
@@ -141,12 +142,12 @@ impl LoginService {
             target: Some(user.id.0),
             client_id: Some(input.client_id.as_str()),
         };
-        if let Err(error) = work.users().insert(&user).await {
+        let (origin, groups) = (AccountOrigin::Registration, tenant.default_groups());
+        if let Err(error) = create_account(&mut work, self.0.rng.as_ref(), origin, &groups, &mut user).await {
             work.rollback();
             let event = AccountEvent { actor: None, target: None, ..event };
             return self.0.stores.audit_refusal(&event, Err(error.into())).await;
         }
-        work.roles().join_groups(&[user.id], &tenant.default_groups(), now).await?;
         let to = Recipient::of(Some(&user), &user.email, requester.language);
         let link = self.0.mails.link(tenant, confirmation_mail(&user), &to, Some(&input.client_id), now)?;
         let issued = work.mail_tokens().issue(&link.token, now).await?;
@@ -209,12 +210,12 @@ impl LoginService {
         requester: &Requester,
         input: &Registration,
         tenant_client: &TenantClient,
-        new: &User,
+        new: &mut User,
     ) -> Result<RegistrationOutcome> {
         let (tenant, now) = (&tenant_client.entry.tenant, new.created_at);
         let mut work = self.0.stores.begin(tenant).await?;
-        let made = work.users().insert_unless_taken(new).await?;
-        work.roles().join_groups(&[new.id], &tenant.default_groups(), now).await?;
+        let (origin, groups) = (AccountOrigin::EnumerationSafeRegistration, tenant.default_groups());
+        let made = create_account(&mut work, self.0.rng.as_ref(), origin, &groups, new).await?;
         let user = work.users().find_by_email(&new.email).await?;
         let kind = if made { confirmation_mail(new) } else { MailKind::Registered };
         let to = Recipient::of(user.as_ref(), &new.email, requester.language);

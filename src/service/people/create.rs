@@ -11,7 +11,8 @@ use super::PeopleService;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::login::{hash_pool_error, parse_password};
-use crate::usernames::{AddressSource, give_usernames, reserve_preferred_username};
+use crate::new_accounts::{AccountOrigin, create_account};
+use crate::usernames::reserve_preferred_username;
 use crate::{Error, Result};
 
 /// A new account. No field makes an administrator.
@@ -73,11 +74,8 @@ impl PeopleService {
             ..User::new(id, email, password_hash, self.0.clock.now())
         };
         let mut work = self.0.stores.begin(&entry.tenant).await?;
-        work.users().insert(&user).await?;
-        work.roles().join_groups(&[id], &entry.tenant.default_groups(), user.created_at).await?;
-        work.users().note_known_owner(user.id).await?;
-        let names = give_usernames(&mut work, self.0.rng.as_ref(), AddressSource::Tenant, &[&user]).await?;
-        user.username = names.into_values().next();
+        let (origin, groups) = (AccountOrigin::Administrator, entry.tenant.default_groups());
+        create_account(&mut work, self.0.rng.as_ref(), origin, &groups, &mut user).await?;
         reserve_preferred_username(&mut work, &user).await?;
         let id = user.id.to_string();
         self.0.stores.commit_with_audit(work, &[event.to(&id)]).await?;

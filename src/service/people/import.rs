@@ -24,6 +24,7 @@ use super::import_links::{self, ResolvedLink};
 use super::{ImportedAccess, PeopleService, import_names};
 use crate::account_fields::FieldErrors;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::new_accounts::create_imported_accounts;
 use crate::usernames::USERNAME_TAKEN;
 use crate::{Error, FieldError, Result};
 
@@ -134,7 +135,12 @@ impl PeopleService {
             accepted().flat_map(|line| line.links.iter().map(move |link| (&line.arrival, link))).collect();
         let with_taken_links = Box::pin(import_links::find_taken(&mut work, &links)).await?;
         arrivals.retain(|arrival| !with_taken_links.contains(&arrival.key()));
-        let mut added = work.imports().insert(&arrivals, now).await?;
+        let without_groups: HashSet<_> = accepted()
+            .filter(|line| line.access.skip_default_groups)
+            .map(|line| line.arrival.key())
+            .collect();
+        let groups = entry.tenant.default_groups();
+        let mut added = create_imported_accounts(&mut work, &arrivals, &groups, &without_groups, now).await?;
         links.retain(|(arrival, _)| added.contains(&arrival.key()));
         Box::pin(import_links::store(&mut work, &links, now)).await?;
         // Of two equal lines, only the first counts.

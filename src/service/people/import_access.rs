@@ -126,12 +126,9 @@ impl PeopleService {
         tenant: &Tenant,
         new: &[(UserId, &ImportedAccess)],
     ) -> Result<()> {
-        let (mut grants, mut factors, mut in_default_groups) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut grants, mut factors) = (Vec::new(), Vec::new());
         for &(user, access) in new {
             grants.extend(access.roles.union(&access.groups).map(|role| (user, role.as_str())));
-            if !access.skip_default_groups {
-                in_default_groups.push(user);
-            }
             if let Some(text) = &access.totp_secret {
                 let secret = TotpSecret::from_base32(text).map_err(Error::internal)?;
                 let sealed = self.0.factors.seal_totp(&tenant.slug, user, &secret)?;
@@ -139,7 +136,6 @@ impl PeopleService {
             }
         }
         let now = self.0.clock.now();
-        work.roles().join_groups(&in_default_groups, &tenant.default_groups(), now).await?;
         work.imports().grant(&grants, now).await?;
         work.imports().add_totp(&factors, &self.0.sealing.secretbox_ids(), now).await?;
         let registered: Vec<_> =

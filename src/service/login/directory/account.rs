@@ -18,7 +18,8 @@ use crate::account_linker::EmailClaim;
 use crate::audit::AccountAction;
 use crate::login::login_target::LoginTarget;
 use crate::login::{BUSY_RETRY, LoginService};
-use crate::usernames::{AddressSource, give_usernames};
+use crate::new_accounts::{AccountOrigin, create_account};
+use crate::usernames::AddressSource;
 use crate::{Code, Error, Result};
 
 /// Attempts when a parallel login makes the account.
@@ -113,10 +114,6 @@ impl LoginService {
             address_of(access, person, None).unwrap_or_else(|| (Email::placeholder(name, id.0), false));
         let Some(holder) = work.users().find_by_email(&email).await? else {
             let mut user = User { email_verified: is_vouched, ..User::new(id, email, None, now) };
-            if !work.users().insert_unless_taken(&user).await? {
-                return Ok(None);
-            }
-            work.roles().join_groups(&[id], &entry.tenant.default_groups(), now).await?;
             // An address that its owner could choose freely gets no plain username.
             let is_own = !access.settings.domains.is_empty()
                 || user.email.is_placeholder()
@@ -126,8 +123,9 @@ impl LoginService {
             } else {
                 AddressSource::Anybody
             };
-            user.username = give_usernames(work, self.0.rng.as_ref(), source, &[&user]).await?.remove(&id);
-            return Ok(Some((user, Some(AccountAction::Register))));
+            let (origin, groups) = (AccountOrigin::Directory(source), entry.tenant.default_groups());
+            let is_new = create_account(work, self.0.rng.as_ref(), origin, &groups, &mut user).await?;
+            return Ok(is_new.then_some((user, Some(AccountAction::Register))));
         };
         let holder =
             work.users().find_for_update(holder.id).await?.filter(|holder| holder.email.key() == email.key());

@@ -23,6 +23,7 @@ use crate::delivery::mail::Recipient;
 use crate::limits::LimitedAction;
 use crate::login::LoginService;
 use crate::login::register::is_in_registration_domains;
+use crate::new_accounts::{AccountOrigin, create_account};
 use crate::{Code, Error, Result};
 
 /// Attempts when others change the account at the same time.
@@ -256,13 +257,13 @@ impl LoginService {
         let must_confirm_email = !arrival.entry.tenant.settings.registration_domains.is_empty();
         let mut user = User { email_verified, must_confirm_email, ..User::new(id, email, None, now) };
         describe(&mut user, arrival.identity);
-        if !work.users().insert_unless_taken(&user).await? {
+        let (origin, groups) = (AccountOrigin::Provider, arrival.entry.tenant.default_groups());
+        if !create_account(&mut work, self.0.rng.as_ref(), origin, &groups, &mut user).await? {
             return Ok(None);
         }
         if !arrival.add_link(&mut work, id, now).await? {
             return Ok(None);
         }
-        work.roles().join_groups(&[id], &arrival.entry.tenant.default_groups(), now).await?;
         let mut mail = None;
         if is_doubtful || user.is_registration_unconfirmed() {
             let (tenant, to) = (

@@ -15,8 +15,9 @@ use super::profile::follow_profile;
 use super::{ScimCaller, ScimResource};
 use crate::account_linker::EmailClaim;
 use crate::audit::AdminAction;
+use crate::new_accounts::{AccountOrigin, create_account};
 use crate::people::PeopleService;
-use crate::usernames::{AddressSource, give_usernames};
+use crate::usernames::AddressSource;
 use crate::{Code, Error, Result};
 
 /// How long a deleted person's account stays, disabled.
@@ -199,12 +200,11 @@ impl PeopleService {
         }
         let mut user =
             User { email_verified: address.is_some(), ..User::new(UserId(person.id), email, None, now) };
-        work.users().insert(&user).await?;
-        work.roles().join_groups(&[user.id], &caller.entry.tenant.default_groups(), now).await?;
         // A source for some domains is one company among several, and must not take the plain names.
         let source =
             if caller.settings.domains.is_empty() { AddressSource::Tenant } else { AddressSource::Anybody };
-        user.username = give_usernames(work, self.0.rng.as_ref(), source, &[&user]).await?.remove(&user.id);
+        let (origin, groups) = (AccountOrigin::Scim(source), caller.entry.tenant.default_groups());
+        create_account(work, self.0.rng.as_ref(), origin, &groups, &mut user).await?;
         Ok((user, false))
     }
 

@@ -1,0 +1,91 @@
+//! Creates accounts. No other module inserts a user, so every account gets what its origin calls for.
+
+use std::collections::HashSet;
+
+use hellojohn_control::Timestamp;
+use hellojohn_domain::rng::Rng;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::pg::import::{ImportDigest, ImportedAccount};
+use hellojohn_store::{StoreError, UnitOfWork};
+
+use crate::usernames::{AddressSource, give_usernames};
+
+/// Who makes an account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AccountOrigin {
+    /// The admin API, or a seed file.
+    Administrator,
+    Registration,
+    /// A registration whose response must not reveal that the email address is taken.
+    EnumerationSafeRegistration,
+    Provider,
+    Directory(AddressSource),
+    Scim(AddressSource),
+}
+
+impl AccountOrigin {
+    /// Whether the request goes on when the email address is taken. A login then looks for the account again.
+    fn tolerates_taken_email(self) -> bool {
+        match self {
+            Self::EnumerationSafeRegistration | Self::Provider | Self::Directory(_) => true,
+            Self::Administrator | Self::Registration | Self::Scim(_) => false,
+        }
+    }
+
+    /// `None` if the account gets its username later, when its email address may be confirmed.
+    fn username_source(self) -> Option<AddressSource> {
+        match self {
+            Self::Administrator => Some(AddressSource::Tenant),
+            Self::Directory(source) | Self::Scim(source) => Some(source),
+            Self::Registration | Self::EnumerationSafeRegistration | Self::Provider => None,
+        }
+    }
+}
+
+/// Stores the account with its default groups and its username. False if the email address is taken and the origin
+/// tolerates that.
+///
+/// # Errors
+/// `EmailTaken` for the other origins.
+pub async fn create_account(
+    work: &mut UnitOfWork,
+    rng: &dyn Rng,
+    origin: AccountOrigin,
+    default_groups: &[&str],
+    user: &mut User,
+) -> Result<bool, StoreError> {
+    let is_new = if origin.tolerates_taken_email() {
+        work.users().insert_unless_taken(user).await?
+    } else {
+        work.users().insert(user).await?;
+        true
+    };
+    // This also runs for a taken email address, so that the time reveals nothing.
+    work.roles().join_groups(&[user.id], default_groups, user.created_at).await?;
+    if !is_new {
+        return Ok(false);
+    }
+    if origin == AccountOrigin::Administrator {
+        work.users().note_known_owner(user.id).await?;
+    }
+    if let Some(source) = origin.username_source() {
+        let mut names = Box::pin(give_usernames(work, rng, source, &[&*user])).await?;
+        user.username = names.remove(&user.id);
+    }
+    Ok(true)
+}
+
+/// As [`create_account`], with one statement for a whole batch. The caller reserves the usernames, because an import can
+/// bring its own. Both sets have the [`ImportedAccount::key`]; the result has that of each new account.
+pub(crate) async fn create_imported_accounts(
+    work: &mut UnitOfWork,
+    accounts: &[&ImportedAccount],
+    default_groups: &[&str],
+    without_groups: &HashSet<(UserId, ImportDigest)>,
+    now: Timestamp,
+) -> Result<HashSet<(UserId, ImportDigest)>, StoreError> {
+    let added = work.imports().insert(accounts, now).await?;
+    let members: Vec<UserId> = added.difference(without_groups).map(|(id, _)| *id).collect();
+    work.roles().join_groups(&members, default_groups, now).await?;
+    Ok(added)
+}
