@@ -3,6 +3,9 @@
 # Seeding makes what is missing and never changes what exists, so it may run again at any time. Unknown keys are
 # refused. Tenants, scopes and clients go through the HTTP API of the leader; people go into PostgreSQL
 # (STORAGE_DSN). Run it on the host of a node, with the node's configuration.
+#
+# Passwords must meet the tenant's password policy. Each new user gets the audit row user.create, with the actor
+# _system/seed. Log collectors do not receive that row, because no node writes it.
 
 tenants:
   - slug: local

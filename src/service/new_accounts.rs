@@ -2,17 +2,20 @@
 
 use std::collections::HashSet;
 
-use hellojohn_control::Timestamp;
-use hellojohn_domain::rng::Rng;
+use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::rng::{self, Rng};
 use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::pg::import::{ImportDigest, ImportedAccount};
 use hellojohn_store::{StoreError, UnitOfWork};
 
+use crate::audit::AdminAction;
+use crate::break_glass;
 use crate::usernames::{AddressSource, give_usernames};
 
 /// Who makes an account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AccountOrigin {
+pub(crate) enum AccountOrigin {
     /// The admin API, or a seed file.
     Administrator,
     Registration,
@@ -47,7 +50,7 @@ impl AccountOrigin {
 ///
 /// # Errors
 /// `EmailTaken` for the other origins.
-pub async fn create_account(
+pub(crate) async fn create_account(
     work: &mut UnitOfWork,
     rng: &dyn Rng,
     origin: AccountOrigin,
@@ -73,6 +76,27 @@ pub async fn create_account(
         user.username = names.remove(&user.id);
     }
     Ok(true)
+}
+
+/// Creates the account of a seed file. No node takes part, so this also writes the audit row.
+///
+/// # Errors
+/// `EmailTaken`.
+pub async fn create_seeded_account(
+    work: &mut UnitOfWork,
+    rng: &dyn Rng,
+    tenant: &Slug,
+    default_groups: &[&str],
+    user: &mut User,
+) -> Result<(), StoreError> {
+    create_account(work, rng, AccountOrigin::Administrator, default_groups, user).await?;
+    let (id, action) = (rng::uuid(rng), AdminAction::CreateUser.as_str());
+    let row = AuditRow {
+        actor: Some(format!("{}/seed", break_glass::TENANT)),
+        target: Some(user.id.to_string()),
+        ..AuditRow::new(tenant.as_str(), user.created_at, id, action, id.to_string())
+    };
+    work.audit().insert(&[row]).await
 }
 
 /// As [`create_account`], with one statement for a whole batch. The caller reserves the usernames, because an import can

@@ -1,6 +1,7 @@
 //! Tenants, scopes and clients of a seed, through the HTTP API.
 
 use hellojohn_control::Timestamp;
+use hellojohn_control::documents::PasswordRules;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_store::TenantGeneration;
 use serde::Deserialize;
@@ -15,6 +16,7 @@ use crate::cli::error::{CommandError, ExitKind};
 /// A tenant as the server describes it.
 #[derive(Debug, Deserialize)]
 pub(super) struct SeededTenant {
+    pub(super) name: String,
     created_at: Timestamp,
     revision: u64,
     settings: Value,
@@ -29,6 +31,12 @@ impl SeededTenant {
     pub(super) fn default_groups(&self) -> Vec<&str> {
         let groups = self.settings["groups"].as_object().into_iter().flatten();
         groups.filter(|(_, group)| group["default"] == true).map(|(name, _)| name.as_str()).collect()
+    }
+
+    pub(super) fn password_rules(&self) -> Result<Option<PasswordRules>, CommandError> {
+        serde_json::from_value(self.settings["passwordPolicy"].clone()).map_err(|error| {
+            CommandError::failed(format!("cannot read the tenant's password policy: {error}"))
+        })
     }
 
     /// Tells the tenant from a deleted one of the same name, whose people may still be in the database.

@@ -20,6 +20,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::password_policy::Blacklist;
 use hellojohn_domain::rng::Rng;
+use hellojohn_service::account_fields::password_policy_of;
 use hellojohn_service::login::AccountSettings;
 use hellojohn_store::{Database, Dsn, PoolSettings, Pools, TenantGeneration};
 use people::PeopleSeeder;
@@ -191,15 +192,7 @@ impl Seeder<'_> {
                         let remedy = format!("POST /v1/admin/tenants/{}/user-store/migrate", tenant.slug);
                         people::check_schema(database, &remedy).await?;
                     }
-                    seed_people(
-                        database,
-                        tenant,
-                        &sown.generation(cluster),
-                        &sown.default_groups(),
-                        &mut means,
-                        report,
-                    )
-                    .await
+                    seed_people(database, tenant, &sown.generation(cluster), &sown, &mut means, report).await
                 }
                 None => Ok(()),
             };
@@ -237,11 +230,20 @@ async fn seed_people(
     database: &Database,
     tenant: &file::SeedTenant,
     life: &TenantGeneration,
-    default_groups: &[&str],
+    seeded: &catalogue::SeededTenant,
     means: &mut PeopleSeeder,
     report: &mut SeedReport,
 ) -> Result<(), CommandError> {
-    let place = people::TenantPeople { database, tenant: &tenant.slug, life, default_groups };
+    let default_groups = seeded.default_groups();
+    let policy = password_policy_of(&means.policy, seeded.password_rules()?.as_ref());
+    let place = people::TenantPeople {
+        database,
+        tenant: &tenant.slug,
+        tenant_name: &seeded.name,
+        life,
+        default_groups: &default_groups,
+        policy,
+    };
     for user in &tenant.users {
         people::seed_person(&place, user, means, report).await?;
     }

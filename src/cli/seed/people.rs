@@ -11,7 +11,7 @@ use hellojohn_domain::clock::Clock;
 use hellojohn_domain::password_policy::{Blacklist, PasswordContext, PasswordPolicy};
 use hellojohn_domain::rng::{self, Rng};
 use hellojohn_domain::user::{PasswordHash, User, UserId};
-use hellojohn_service::new_accounts::{AccountOrigin, create_account};
+use hellojohn_service::new_accounts::create_seeded_account;
 use hellojohn_store::{self as store, Database, MigrationState, TenantGeneration};
 use tokio::task::spawn_blocking;
 
@@ -23,6 +23,7 @@ use crate::cli::error::{CommandError, ExitKind};
 #[derive(Debug)]
 pub(super) struct PeopleSeeder {
     pub(super) hasher: Arc<Hasher>,
+    /// The node's policy, which a tenant can change.
     pub(super) policy: PasswordPolicy,
     pub(super) blacklist: Blacklist,
     pub(super) clock: Arc<dyn Clock>,
@@ -36,8 +37,10 @@ pub(super) struct PeopleSeeder {
 pub(super) struct TenantPeople<'a> {
     pub(super) database: &'a Database,
     pub(super) tenant: &'a Slug,
+    pub(super) tenant_name: &'a str,
     pub(super) life: &'a TenantGeneration,
     pub(super) default_groups: &'a [&'a str],
+    pub(super) policy: PasswordPolicy,
 }
 
 /// Refuses a database whose schema is not current; `migrate` is the remedy in the error.
@@ -73,9 +76,9 @@ pub(super) async fn seed_person(
         report.notes.extend(describe_differences(&name, user, &found));
         return Ok(());
     }
-    let (password, generated) = password_of(user, means);
+    let (password, generated) = password_of(user, &people.policy, means);
     let hash = match &password {
-        Some(password) => Some(hash(password, tenant, user, means).await.map_err(failed)?),
+        Some(password) => Some(hash(password, people, user, means).await.map_err(failed)?),
         None => None,
     };
     let id = user.id.unwrap_or_else(|| UserId(rng::uuid(means.rng.as_ref())));
@@ -142,17 +145,21 @@ async fn insert(
     rng: &dyn Rng,
 ) -> Result<(), store::StoreError> {
     let mut work = people.database.begin_in(people.tenant, people.life).await?;
-    create_account(&mut work, rng, AccountOrigin::Administrator, people.default_groups, account).await?;
+    create_seeded_account(&mut work, rng, people.tenant, people.default_groups, account).await?;
     work.commit().await
 }
 
 /// The password, and whether it was made here. Only an administrator gets one that is not in the file.
-fn password_of(user: &SeedUser, means: &mut PeopleSeeder) -> (Option<SecretString>, bool) {
+fn password_of(
+    user: &SeedUser,
+    policy: &PasswordPolicy,
+    means: &mut PeopleSeeder,
+) -> (Option<SecretString>, bool) {
     match (&user.password, user.sys_admin) {
         (Some(given), _) => (Some(given.clone()), false),
         (None, true) => match means.admin_password.take() {
             Some(given) => (Some(given), false),
-            None => (Some(generate_password(means.rng.as_ref())), true),
+            None => (Some(generate_password_for(policy, means.rng.as_ref())), true),
         },
         (None, false) => (None, false),
     }
@@ -163,19 +170,29 @@ pub fn generate_password(rng: &dyn Rng) -> SecretString {
     SecretString::from(format!("{}-Aa1", URL_SAFE_NO_PAD.encode(rng::bytes::<18>(rng))))
 }
 
+/// Joins generated passwords until the result is long enough.
+fn generate_password_for(policy: &PasswordPolicy, rng: &dyn Rng) -> SecretString {
+    let mut password = generate_password(rng).expose().to_owned();
+    while password.len() < policy.min_length {
+        password.push_str(generate_password(rng).expose());
+    }
+    password.truncate(policy.max_length);
+    SecretString::from(password)
+}
+
 async fn hash(
     password: &SecretString,
-    tenant: &Slug,
+    people: &TenantPeople<'_>,
     user: &SeedUser,
     means: &PeopleSeeder,
 ) -> Result<PasswordHash, CommandError> {
     let password = Password::parse(password).map_err(|error| CommandError::usage(error.to_string()))?;
     let context = PasswordContext {
         email: Some(user.email.as_str()),
-        tenant: Some(tenant.as_str()),
-        tenant_name: None,
+        tenant: Some(people.tenant.as_str()),
+        tenant_name: Some(people.tenant_name),
     };
-    if let Err(violations) = means.policy.check(password.expose(), &context, &means.blacklist) {
+    if let Err(violations) = people.policy.check(password.expose(), &context, &means.blacklist) {
         let mut failure = CommandError::usage("its password is not acceptable");
         failure.particulars = violations.iter().map(|violation| format!("it {violation}")).collect();
         return Err(failure.remedy("choose another one in the seed file or in HELLOJOHN_PASSWORD"));
@@ -242,5 +259,8 @@ mod tests {
         let (one, other) = (generate_password(&OsRng), generate_password(&OsRng));
         strict.check(one.expose(), &PasswordContext::default(), &Blacklist::default()).unwrap();
         assert_ne!(one, other);
+        let long = PasswordPolicy { min_length: 64, max_length: 64, ..strict };
+        let password = generate_password_for(&long, &OsRng);
+        long.check(password.expose(), &PasswordContext::default(), &Blacklist::default()).unwrap();
     }
 }

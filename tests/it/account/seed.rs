@@ -104,3 +104,21 @@ async fn a_seed_with_sub_makes_each_account_once_under_that_id() {
     assert!(weak.err.contains("most common passwords") && !weak.err.contains("iloveyou"), "{}", weak.err);
     world.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_seed_follows_the_password_policy_of_the_tenant_and_is_audited() {
+    let world = World::new().await;
+    let admin = world.admin().await;
+    let (url, _) = serve(world.router.clone(), &[]).await;
+    world.put_tenant("acme", json!({"settings": {"passwordPolicy": {"minLength": 40}}})).await;
+    let short =
+        seed(&world, &url, &admin, &format!("{{email: ann@example.com, password: {PASSWORD}}}")).await;
+    assert!(short.code == 2 && short.err.contains("not acceptable"), "{}", short.err);
+
+    let generated = seed(&world, &url, &admin, "{email: ann@example.com, sys_admin: true}").await;
+    assert_eq!(generated.code, 0, "{}", generated.err);
+    let audited = "SELECT count(*) FROM audit_events e JOIN users u ON e.target = u.id::text \
+        WHERE e.action = 'user.create' AND e.actor = '_system/seed' AND u.owner_is_known";
+    assert_eq!(world.count(audited).await, 1);
+    world.end().await;
+}
