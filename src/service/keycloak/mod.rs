@@ -13,6 +13,7 @@ mod settings;
 mod signing_key;
 #[cfg(test)]
 mod tests;
+pub(crate) mod user_login;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};

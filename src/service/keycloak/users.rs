@@ -11,11 +11,9 @@ use super::RealmConversion;
 use super::directories::entry_id;
 use super::export::{compact, entries, find, is_on, is_on_or_absent, list, some_text, text, texts};
 use super::roles::{MFA_ROLE, note_administrator};
+use super::user_login::{KeycloakLogin, KeycloakPassword};
 use crate::account_fields::valid_name;
-use crate::people::import_file::keycloak::{password_hash, totp_secret};
 
-/// Every other kind of credential, also one of an extension, counts as a second factor.
-const FIRST_FACTORS: [&str; 4] = ["password", "password-history", "webauthn-passwordless", "kerberos"];
 /// Attributes that need no claim.
 const OWN_ATTRIBUTES: [&str; 5] =
     ["locale", "LDAP_ID", "LDAP_ENTRY_DN", "createTimestamp", "modifyTimestamp"];
@@ -83,9 +81,8 @@ impl RealmConversion<'_> {
         let mut groups = self.roles.named(&exported["realmRoles"], &exported["clientRoles"]);
         groups.extend(texts(&exported["groups"]).filter_map(|path| self.roles.of_group(path)));
         let mut user = RealmUser { name, exported, line, groups };
-        self.convert_credentials(&mut user);
+        self.convert_login(&mut user);
         self.convert_links(&mut user);
-        self.convert_required_actions(&mut user);
         self.convert_attributes(&mut user);
         user.line["groups"] = json!(user.groups);
         self.result.users.push(compact(user.line));
@@ -99,29 +96,48 @@ impl RealmConversion<'_> {
         }
     }
 
-    fn convert_credentials(&mut self, user: &mut RealmUser<'_>) {
-        let credentials = &user.exported["credentials"];
-        match password_hash(credentials) {
-            Ok(hash) if hash.as_deref().is_none_or(|hash| check_stored(hash).is_ok()) => {
-                user.line["password_hash"] = json!(hash);
+    fn convert_password(&mut self, user: &mut RealmUser<'_>, password: KeycloakPassword) {
+        const REMEDY: &str = "These users reset their password.";
+        match password {
+            KeycloakPassword::Missing => {}
+            KeycloakPassword::Hash(hash) if check_stored(&hash).is_ok() => {
+                user.line["password_hash"] = Value::String(hash);
             }
-            _ => self.note(
-                user.name,
-                "Passwords are left out, because they are no PBKDF2 or Argon2 hashes.",
-                "These users reset their password.",
-            ),
+            KeycloakPassword::Hash(_) | KeycloakPassword::Unreadable => {
+                self.note(
+                    user.name,
+                    "Passwords are left out, because they are no PBKDF2 or Argon2 hashes.",
+                    REMEDY,
+                );
+            }
+            KeycloakPassword::Temporary => self.note(user.name, "Temporary passwords are left out.", REMEDY),
         }
-        let secret = totp_secret(credentials).ok().flatten();
-        let factors = list(credentials).filter(|one| !FIRST_FACTORS.contains(&text(&one["type"]))).count();
-        if secret.is_none() && (factors > 0 || is_on(&user.exported["totp"])) {
+    }
+
+    fn convert_login(&mut self, user: &mut RealmUser<'_>) {
+        let exported = user.exported;
+        let KeycloakLogin {
+            password,
+            totp_secret,
+            loses_mfa,
+            has_more_credentials,
+            must_set_up_mfa,
+            must_confirm_email,
+            must_update_profile,
+            unknown_actions,
+        } = KeycloakLogin::read(&exported["credentials"], &exported["requiredActions"], &exported["totp"]);
+        self.convert_password(user, password);
+        if loses_mfa || must_set_up_mfa {
+            user.groups.insert(MFA_ROLE.to_owned());
+        }
+        if loses_mfa {
             // Otherwise the password alone would be enough to set up a new factor.
             self.disable(
                 user,
                 "their second factor is not TOTP with SHA-1, 6 digits and 30 seconds",
                 "Enable each user when they are ready to log in and set up a new factor.",
             );
-            user.groups.insert(MFA_ROLE.to_owned());
-        } else if factors > 1 || find(credentials, "type", "webauthn-passwordless").is_some() {
+        } else if has_more_credentials {
             self.note(
                 user.name,
                 "Passkeys, recovery codes and further authenticators are left out.",
@@ -129,11 +145,28 @@ impl RealmConversion<'_> {
             );
         }
         // The mark lets a password reset remove the TOTP secret.
-        let may_mark = secret.is_none() || is_on(&self.realm["resetPasswordAllowed"]);
+        let may_mark = totp_secret.is_none() || is_on(&self.realm["resetPasswordAllowed"]);
         if may_mark && is_on(&self.realm["registrationAllowed"]) && !is_on(&user.exported["emailVerified"]) {
             user.line["self_registered"] = json!(true);
         }
-        user.line["totp_secret"] = json!(secret);
+        user.line["totp_secret"] = json!(totp_secret);
+        if must_confirm_email {
+            user.line["must_confirm_email"] = json!(true);
+        }
+        if must_update_profile {
+            self.note(
+                user.name,
+                "Users are not asked to update their profile.",
+                "Ask them to open their account page.",
+            );
+        }
+        for action in unknown_actions {
+            self.disable(
+                user,
+                &format!("they have the required action {action}"),
+                "Settle it in another way, and enable them.",
+            );
+        }
     }
 
     fn convert_links(&mut self, user: &mut RealmUser<'_>) {
@@ -193,37 +226,6 @@ impl RealmConversion<'_> {
             .flat_map(|(_, provider)| texts(&provider["hostedDomains"]))
             .any(|domain| domain.eq_ignore_ascii_case(own));
         is_claimed && !sso_only().any(|(name, _)| links.iter().any(|link| link["source"] == name))
-    }
-
-    fn convert_required_actions(&mut self, user: &mut RealmUser<'_>) {
-        for action in texts(&user.exported["requiredActions"]) {
-            match action {
-                "VERIFY_EMAIL" => user.line["must_confirm_email"] = json!(true),
-                "CONFIGURE_TOTP" | "webauthn-register" => {
-                    user.groups.insert(MFA_ROLE.to_owned());
-                }
-                "UPDATE_PASSWORD" => {
-                    user.line["password_hash"] = Value::Null;
-                    self.note(
-                        user.name,
-                        "Temporary passwords are left out.",
-                        "These users reset their password.",
-                    );
-                }
-                "UPDATE_PROFILE" | "VERIFY_PROFILE" | "update_user_locale" => {
-                    self.note(
-                        user.name,
-                        "Users are not asked to update their profile.",
-                        "Ask them to open their account page.",
-                    );
-                }
-                _ => self.disable(
-                    user,
-                    &format!("they have the required action {action}"),
-                    "Settle it in another way, and enable them.",
-                ),
-            }
-        }
     }
 
     fn convert_attributes(&mut self, user: &mut RealmUser<'_>) {

@@ -170,7 +170,7 @@ impl Columns {
         derive_members(&mut cells, &mut account);
         closed::derive_status(&mut cells, &mut account, self.is_chosen("status"), self.now);
         if !self.is_left_out("totp_secret")
-            && let Some(secret) = totp_secret_of(&mut cells)?
+            && let Some(secret) = totp_secret_of(&mut cells)
         {
             account.insert("totp_secret".to_owned(), secret);
         }
@@ -179,6 +179,7 @@ impl Columns {
         {
             account.insert("password_hash".to_owned(), hash.into());
         }
+        keycloak::convert_login(&mut cells, &mut account, |member| self.is_left_out(member))?;
         if !custom.is_empty() {
             let given = account.remove("custom").unwrap_or_else(|| Map::new().into());
             let given = given.as_str().and_then(|text| serde_json::from_str(text).ok()).unwrap_or(given);
@@ -204,9 +205,6 @@ impl Columns {
             field: "password_hash".to_owned(),
             ..LineProblem::of_line("invalid_hash", message)
         };
-        if let Some(credentials) = cells.take(&["credentials"]) {
-            return keycloak::password_hash(&credentials).map_err(unusable);
-        }
         let hash = account.get("password_hash").and_then(Value::as_str);
         let Some(hash) = hash.filter(|_| is_firebase || self.firebase.is_some()) else { return Ok(None) };
         let project =
@@ -219,18 +217,15 @@ impl Columns {
     }
 }
 
-/// The secret among Keycloak's `credentials` or Auth0's `mfa_factors`.
-fn totp_secret_of(cells: &mut Cells) -> Result<Option<Value>, LineProblem> {
-    if let Some(credentials) = cells.get("credentials") {
-        return Ok(keycloak::totp_secret(credentials)?.map(Value::from));
-    }
-    let Some(factors) = cells.get("mfafactors").and_then(Value::as_array) else { return Ok(None) };
+/// The secret among Auth0's `mfa_factors`.
+fn totp_secret_of(cells: &mut Cells) -> Option<Value> {
+    let factors = cells.get("mfafactors")?.as_array()?;
     let secret = factors.iter().find_map(|factor| factor.pointer("/totp/secret")).cloned();
     // With other factors in it, the column is named as left out.
     if secret.is_some() && factors.len() == 1 {
         cells.take(&["mfafactors"]);
     }
-    Ok(secret)
+    secret
 }
 
 /// Members that other systems say in another way.
@@ -289,6 +284,31 @@ mod tests {
         assert_eq!(account(&[], json!({"user_login": "ann", "user_status": "0"})).get("status"), None);
         let kept = account(&["custom.was=enabled"], json!({"enabled": "no"}));
         assert_eq!((&kept["status"], &kept["custom"]["was"]), (&json!("disabled"), &json!("no")));
+    }
+
+    #[test]
+    fn a_password_alone_opens_no_account_that_needed_more_in_keycloak() {
+        let password = json!({"type": "password", "secretData": r#"{"value":"aGFzaA==","salt":"c2FsdA=="}"#,
+            "credentialData": r#"{"hashIterations":27500,"algorithm":"pbkdf2-sha256"}"#});
+        let with_action = |action: &str| json!({"credentials": [password], "requiredActions": [action]});
+        let hash = "$pbkdf2-sha256$i=27500$c2FsdA$aGFzaA";
+        assert_eq!(
+            account(&[], with_action("UPDATE_PROFILE")),
+            json!({"email": "ann@example.com", "password_hash": hash})
+        );
+        assert_eq!(account(&[], with_action("UPDATE_PASSWORD")), json!({"email": "ann@example.com"}));
+        assert_eq!(account(&[], with_action("VERIFY_EMAIL"))["must_confirm_email"], json!(true));
+        assert_eq!(account(&[], with_action("TERMS_AND_CONDITIONS"))["status"], "disabled");
+        for user in [
+            with_action("CONFIGURE_TOTP"),
+            json!({"credentials": [password, {"type": "webauthn"}]}),
+            json!({"credentials": [password], "totp": true}),
+        ] {
+            let refused =
+                Columns::new(Vec::new(), None, Timestamp::default()).account_of(user.clone(), false);
+            assert_eq!(refused.unwrap_err().field, "totp_secret");
+            assert_eq!(account(&["totp_secret="], user)["password_hash"], hash);
+        }
     }
 
     #[test]

@@ -1,10 +1,14 @@
 //! The password, TOTP secret, roles and groups of a user in a realm export of Keycloak.
 
-use data_encoding::BASE32_NOPAD;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::LineProblem;
 use super::cells::Cells;
+use crate::keycloak::user_login::{KeycloakLogin, KeycloakPassword};
+
+const NEEDS_MFA: &str = "must be TOTP with SHA-1, 6 digits and 30 seconds, because the user needs MFA in Keycloak; \
+    --map totp_secret= imports without MFA";
+const UNREADABLE: &str = "is neither PBKDF2 nor Argon2 as Keycloak exports them";
 
 /// Brings roles and groups into our form.
 ///
@@ -28,73 +32,74 @@ pub(super) fn translate(Cells(record): &mut Cells) -> Result<(), LineProblem> {
             *group = path;
         }
     }
-    let credentials = record.get("credentials").and_then(Value::as_array);
-    if credentials.is_some_and(|all| all.iter().any(|one| one["type"] != "password" && one["type"] != "otp"))
-    {
-        // No field takes this cell, so the summary names it as left out.
-        record.insert("credentials other than password and otp".to_owned(), true.into());
-    }
     Ok(())
 }
 
-/// The secret of the user's first authenticator, in Base32.
+/// Gives the account the password, the TOTP secret and the restrictions of its login. `is_left_out` says which fields
+/// the administrator does without.
 ///
 /// # Errors
-/// Its codes would differ from ours. Without it, the password alone would open the account.
-pub(crate) fn totp_secret(credentials: &Value) -> Result<Option<String>, LineProblem> {
-    const WHY: &str =
-        "must be TOTP with SHA-1, 6 digits and 30 seconds; --map totp_secret= imports without MFA";
-    let otp = credentials.as_array().into_iter().flatten().find(|credential| credential["type"] == "otp");
-    let unusable = || LineProblem { field: "totp_secret".to_owned(), ..LineProblem::of_line("invalid", WHY) };
-    otp.map(|otp| base32(otp).ok_or_else(unusable)).transpose()
-}
-
-fn base32(otp: &Value) -> Option<String> {
-    let (secret, data) = secret_and_data(otp)?;
-    let is_usual = data["subType"] == "totp"
-        && data["algorithm"] == "HmacSHA1"
-        && data["digits"] == 6
-        && data["period"] == 30;
-    let secret = secret["value"].as_str().filter(|_| is_usual)?;
-    match data["secretEncoding"].as_str() {
-        None => Some(BASE32_NOPAD.encode(secret.as_bytes())),
-        Some(encoding) => encoding.eq_ignore_ascii_case("base32").then(|| secret.to_owned()),
+/// The password cannot be read, or it alone would open an account that needed MFA. This import changes no settings, so
+/// it cannot require MFA of the user.
+pub(super) fn convert_login(
+    cells: &mut Cells,
+    account: &mut Map<String, Value>,
+    is_left_out: impl Fn(&str) -> bool,
+) -> Result<(), LineProblem> {
+    if !["credentials", "requiredactions"]
+        .into_iter()
+        .any(|name| cells.get(name).is_some_and(Value::is_array))
+    {
+        return Ok(());
     }
-}
-
-/// Both are JSON inside a string.
-fn secret_and_data(credential: &Value) -> Option<(Value, Value)> {
-    let inner = |name: &str| serde_json::from_str::<Value>(credential.get(name)?.as_str()?).ok();
-    inner("secretData").zip(inner("credentialData"))
-}
-
-/// `None` for somebody without a password.
-///
-/// # Errors
-/// Why the password cannot be taken over.
-pub(crate) fn password_hash(credentials: &Value) -> Result<Option<String>, &'static str> {
-    let mut credentials = credentials.as_array().into_iter().flatten();
-    let password = credentials.find(|credential| credential["type"] == "password");
-    password
-        .map(|password| phc(password).ok_or("is neither PBKDF2 nor Argon2 as Keycloak exports them"))
-        .transpose()
-}
-
-fn phc(password: &Value) -> Option<String> {
-    let (secret, data) = secret_and_data(password)?;
-    let unpadded = |name: &str| Some(secret.get(name)?.as_str()?.trim_end_matches('='));
-    let (salt, output, rounds) =
-        (unpadded("salt")?, unpadded("value")?, data.get("hashIterations")?.as_u64()?);
-    let parameter = |name: &str| data.get("additionalParameters")?.get(name)?.get(0)?.as_str();
-    match data.get("algorithm")?.as_str()? {
-        "argon2" => {
-            let version = if parameter("version") == Some("1.0") { 16 } else { 19 };
-            let (kind, memory, lanes) = (parameter("type")?, parameter("memory")?, parameter("parallelism")?);
-            Some(format!("$argon2{kind}$v={version}$m={memory},t={rounds},p={lanes}${salt}${output}"))
+    let [credentials, actions, totp] =
+        ["credentials", "requiredactions", "totp"].map(|name| cells.take(&[name]).unwrap_or_default());
+    let KeycloakLogin {
+        password,
+        totp_secret,
+        loses_mfa,
+        has_more_credentials,
+        must_set_up_mfa,
+        must_confirm_email,
+        must_update_profile,
+        unknown_actions,
+    } = KeycloakLogin::read(&credentials, &actions, &totp);
+    let mut losses = Vec::new();
+    if !is_left_out("totp_secret") {
+        if let Some(secret) = totp_secret {
+            account.insert("totp_secret".to_owned(), Value::String(secret));
+        } else if loses_mfa || must_set_up_mfa {
+            return Err(problem("totp_secret", "invalid", NEEDS_MFA));
         }
-        kind @ ("pbkdf2" | "pbkdf2-sha256" | "pbkdf2-sha512") => {
-            Some(format!("${kind}$i={rounds}${salt}${output}"))
-        }
-        _ => None,
     }
+    if !is_left_out("password_hash") {
+        match password {
+            KeycloakPassword::Missing => {}
+            KeycloakPassword::Hash(hash) => {
+                account.insert("password_hash".to_owned(), Value::String(hash));
+            }
+            KeycloakPassword::Temporary => losses.push("temporary passwords".to_owned()),
+            KeycloakPassword::Unreadable => return Err(problem("password_hash", "invalid_hash", UNREADABLE)),
+        }
+    }
+    if must_confirm_email && !is_left_out("must_confirm_email") {
+        account.insert("must_confirm_email".to_owned(), Value::Bool(true));
+    }
+    for action in unknown_actions {
+        account.insert("status".to_owned(), Value::from("disabled"));
+        losses.push(format!("required action {action} (its users are disabled)"));
+    }
+    if loses_mfa || has_more_credentials {
+        losses.push("credentials other than password and otp".to_owned());
+    }
+    if must_update_profile {
+        losses.push("required updates of the profile".to_owned());
+    }
+    // No field takes these cells, so the summary names them as left out.
+    cells.0.extend(losses.into_iter().map(|loss| (loss, Value::Bool(true))));
+    Ok(())
+}
+
+fn problem(field: &str, code: &str, message: &str) -> LineProblem {
+    LineProblem { field: field.to_owned(), ..LineProblem::of_line(code, message) }
 }

@@ -8,7 +8,7 @@ mod columns;
 mod csv_header;
 mod dry_run;
 mod json_records;
-pub(crate) mod keycloak;
+mod keycloak;
 mod lines;
 mod records;
 

@@ -1,0 +1,108 @@
+//! What a user of Keycloak needed to log in. `import keycloak` and `users import` both read it here, so that neither opens
+//! an account with less.
+
+use data_encoding::BASE32_NOPAD;
+use serde_json::Value;
+
+use super::export::{find, is_on, list, text, texts};
+
+/// Every other kind of credential, also one of an extension, counts as a second factor.
+const FIRST_FACTORS: [&str; 4] = ["password", "password-history", "webauthn-passwordless", "kerberos"];
+
+pub(crate) enum KeycloakPassword {
+    Missing,
+    Hash(String),
+    /// It only allowed the user to choose another one.
+    Temporary,
+    /// Neither PBKDF2 nor Argon2.
+    Unreadable,
+}
+
+/// Take it apart without `..`, so that no command overlooks a new field.
+pub(crate) struct KeycloakLogin {
+    pub(crate) password: KeycloakPassword,
+    /// The secret of the first authenticator in Base32, if its codes equal ours.
+    pub(crate) totp_secret: Option<String>,
+    /// Whether the user has second factors, and none comes along.
+    pub(crate) loses_mfa: bool,
+    /// Whether the user has further second factors or passkeys, which are left out.
+    pub(crate) has_more_credentials: bool,
+    pub(crate) must_set_up_mfa: bool,
+    pub(crate) must_confirm_email: bool,
+    pub(crate) must_update_profile: bool,
+    /// Required actions that nothing here can stand in for. They disable the user.
+    pub(crate) unknown_actions: Vec<String>,
+}
+
+impl KeycloakLogin {
+    /// Reads the user's fields `credentials`, `requiredActions` and `totp`.
+    pub(crate) fn read(credentials: &Value, required_actions: &Value, totp: &Value) -> Self {
+        let totp_secret = find(credentials, "type", "otp").and_then(base32);
+        let factors = list(credentials).filter(|one| !FIRST_FACTORS.contains(&text(&one["type"]))).count();
+        let loses_mfa = totp_secret.is_none() && (factors > 0 || is_on(totp));
+        let password = match find(credentials, "type", "password") {
+            Some(password) => phc(password).map_or(KeycloakPassword::Unreadable, KeycloakPassword::Hash),
+            None => KeycloakPassword::Missing,
+        };
+        let mut login = Self {
+            password,
+            totp_secret,
+            loses_mfa,
+            has_more_credentials: factors > 1 || find(credentials, "type", "webauthn-passwordless").is_some(),
+            must_set_up_mfa: false,
+            must_confirm_email: false,
+            must_update_profile: false,
+            unknown_actions: Vec::new(),
+        };
+        for action in texts(required_actions) {
+            match action {
+                "VERIFY_EMAIL" => login.must_confirm_email = true,
+                "CONFIGURE_TOTP" | "webauthn-register" => login.must_set_up_mfa = true,
+                "UPDATE_PASSWORD" => login.password = KeycloakPassword::Temporary,
+                "UPDATE_PROFILE" | "VERIFY_PROFILE" | "update_user_locale" => {
+                    login.must_update_profile = true;
+                }
+                _ => login.unknown_actions.push(action.to_owned()),
+            }
+        }
+        login
+    }
+}
+
+fn base32(otp: &Value) -> Option<String> {
+    let (secret, data) = secret_and_data(otp)?;
+    let is_usual = data["subType"] == "totp"
+        && data["algorithm"] == "HmacSHA1"
+        && data["digits"] == 6
+        && data["period"] == 30;
+    let secret = secret["value"].as_str().filter(|_| is_usual)?;
+    match data["secretEncoding"].as_str() {
+        None => Some(BASE32_NOPAD.encode(secret.as_bytes())),
+        Some(encoding) => encoding.eq_ignore_ascii_case("base32").then(|| secret.to_owned()),
+    }
+}
+
+/// Both are JSON inside a string.
+fn secret_and_data(credential: &Value) -> Option<(Value, Value)> {
+    let inner = |name: &str| serde_json::from_str::<Value>(credential.get(name)?.as_str()?).ok();
+    inner("secretData").zip(inner("credentialData"))
+}
+
+fn phc(password: &Value) -> Option<String> {
+    let (secret, data) = secret_and_data(password)?;
+    let unpadded = |name: &str| Some(secret.get(name)?.as_str()?.trim_end_matches('='));
+    let (salt, output, rounds) =
+        (unpadded("salt")?, unpadded("value")?, data.get("hashIterations")?.as_u64()?);
+    let parameter = |name: &str| data.get("additionalParameters")?.get(name)?.get(0)?.as_str();
+    match data.get("algorithm")?.as_str()? {
+        "argon2" => {
+            let version = if parameter("version") == Some("1.0") { 16 } else { 19 };
+            let (kind, memory, lanes) = (parameter("type")?, parameter("memory")?, parameter("parallelism")?);
+            Some(format!("$argon2{kind}$v={version}$m={memory},t={rounds},p={lanes}${salt}${output}"))
+        }
+        kind @ ("pbkdf2" | "pbkdf2-sha256" | "pbkdf2-sha512") => {
+            Some(format!("${kind}$i={rounds}${salt}${output}"))
+        }
+        _ => None,
+    }
+}
