@@ -147,7 +147,10 @@ pub(crate) struct FactorAccount<'a> {
 }
 
 macro_rules! kinds {
-    ($($kind:ty),+) => {
+    ($($kind:ty => $table:expr),+) => {
+        #[cfg(test)]
+        const TABLES: &[Option<&str>] = &[$($table),+];
+
         impl FactorAccount<'_> {
             /// The names of the account's second factors; empty if it has none.
             pub(crate) async fn methods(&mut self) -> Result<Vec<&'static str>> {
@@ -180,8 +183,13 @@ macro_rules! kinds {
         }
     };
 }
-// A kind with a table of its own must also join `Totp::find_with_others`, or logins skip it.
-kinds!(PasskeyKind, TotpKind, SmsCodeKind, RecoveryCodeKind);
+// Each kind with the table whose rows make a login ask for a second factor.
+kinds!(
+    PasskeyKind => Some("passkeys"),
+    TotpKind => Some("totp_factors"),
+    SmsCodeKind => Some("phone_numbers"),
+    RecoveryCodeKind => None
+);
 
 impl FactorAccount<'_> {
     /// Whether the account has a factor that recovery codes stand in for. An administrator's number is one, and so is a
@@ -313,4 +321,19 @@ pub(crate) fn events_with_factor<'a>(
 ) -> Vec<AccountEvent<'a>> {
     let used = used.and_then(|used| used.action).map(|action| AccountEvent { action, ..*event });
     std::iter::once(*event).chain(used).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use hellojohn_store::pg::totp::FIND_WITH_OTHERS;
+
+    use super::TABLES;
+
+    #[test]
+    fn a_login_looks_for_every_kind_of_second_factor() {
+        for table in TABLES.iter().flatten() {
+            let is_read = FIND_WITH_OTHERS.contains(&format!("FROM {table} "));
+            assert!(is_read, "add {table} to src/store/pg/factor_tables.rs");
+        }
+    }
 }

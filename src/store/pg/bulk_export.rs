@@ -6,6 +6,7 @@ use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use uuid::Uuid;
 
+use super::factor_tables::other_factors;
 use super::rows::{DomainRow, read_row};
 use super::users::{Users, user_columns};
 use crate::error::StoreError;
@@ -23,11 +24,13 @@ const PAGE: &str = concat!(
     FROM (SELECT * FROM users WHERE tenant = $1 AND id > $2 ORDER BY id LIMIT $3) u ORDER BY id"
 );
 
-const SECRETS: &str = "SELECT id, password_hash, directory IS NOT NULL AS is_of_directory, \
+const SECRETS: &str = concat!(
+    "SELECT id, password_hash, directory IS NOT NULL AS is_of_directory, \
     (SELECT secret FROM totp_factors WHERE tenant = $1 AND user_id = u.id) AS totp, \
-    EXISTS (SELECT 1 FROM passkeys WHERE tenant = $1 AND user_id = u.id \
-        UNION ALL SELECT 1 FROM phone_numbers WHERE tenant = $1 AND user_id = u.id) AS has_other_factor \
-    FROM users u WHERE tenant = $1 AND id = ANY($2)";
+    EXISTS (",
+    other_factors!("1", "WHERE tenant = $1 AND user_id = u.id"),
+    ") AS has_other_factor FROM users u WHERE tenant = $1 AND id = ANY($2)"
+);
 
 /// A user, with the roles and groups that an import can give.
 #[derive(Debug)]

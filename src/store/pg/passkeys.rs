@@ -6,6 +6,7 @@ use hellojohn_domain::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
 
+use super::factor_tables::other_factors;
 use super::rows::{moment, optional_moment, to_db};
 use super::statement::statement;
 use super::unproven::no_unproven_factor;
@@ -38,8 +39,8 @@ const INSERT: &str = concat!(
 );
 const NOTE_OPENED: &str =
     "UPDATE passkeys SET opened_alone = true WHERE tenant = $1 AND id = $2 AND NOT opened_alone";
-const HAS_KEY_OR_NUMBER: &str = "SELECT EXISTS (SELECT 1 FROM passkeys WHERE tenant = $1 AND user_id = $2) \
-    OR EXISTS (SELECT 1 FROM phone_numbers WHERE tenant = $1 AND user_id = $2)";
+const HAS_KEY_OR_NUMBER: &str =
+    concat!("SELECT EXISTS (", other_factors!("1", "WHERE tenant = $1 AND user_id = $2"), ")");
 const OPENS_ALONE: &str =
     "SELECT EXISTS (SELECT 1 FROM passkeys WHERE tenant = $1 AND user_id = $2 AND opened_alone)";
 const NOTE_USE: &str = "UPDATE passkeys SET sign_count = $3, last_used_at = $4 WHERE tenant = $1 AND id = $2";

@@ -12,6 +12,7 @@ use serde_json::Value;
 use sqlx::types::Json;
 use sqlx::{FromRow, query, query_as, query_scalar};
 
+use super::factor_tables::all_factors;
 use super::rows::to_db;
 use super::statement::statement;
 use crate::error::StoreError;
@@ -26,10 +27,13 @@ const EXCEEDS: &str = "SELECT EXISTS (SELECT FROM users WHERE tenant = $1 ORDER 
     OR EXISTS (SELECT FROM unnest($2::text[]) AS name, LATERAL (SELECT FROM audit_events \
         WHERE tenant = $1 AND (action, at) >= (name, $3) AND action <= name ORDER BY action, at LIMIT $4 + 1) found OFFSET $4)";
 
-const COUNT_USERS: &str = "SELECT count(*), (SELECT count(*) FROM (SELECT user_id FROM totp_factors WHERE tenant = $1 \
-        UNION SELECT user_id FROM passkeys WHERE tenant = $1 UNION SELECT user_id FROM phone_numbers WHERE tenant = $1) factors), \
+const COUNT_USERS: &str = concat!(
+    "SELECT count(*), (SELECT count(*) FROM (SELECT DISTINCT user_id FROM (",
+    all_factors!("user_id", "WHERE tenant = $1"),
+    ") factors) holders), \
     count(*) FILTER (WHERE last_login_at >= $2), count(*) FILTER (WHERE last_login_at >= $3), \
-    count(*) FILTER (WHERE last_login_at >= $4) FROM users WHERE tenant = $1";
+    count(*) FILTER (WHERE last_login_at >= $4) FROM users WHERE tenant = $1"
+);
 
 const COUNT_LOGINS: &str = "SELECT ((at AT TIME ZONE 'UTC')::date - date '1970-01-01')::bigint AS day, client_id, reason, \
     count(*) FILTER (WHERE outcome = 'ok' AND action = 'user.login') AS logins, \

@@ -10,6 +10,7 @@ use hellojohn_domain::user::UserId;
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 
+use super::factor_tables::other_factors;
 use super::master_keys::is_sealed_with_another_key;
 use super::rows::{DomainRow, moment, read_row, to_db};
 use super::unproven::no_unproven_factor;
@@ -24,12 +25,15 @@ const FIND: &str = "SELECT id, secret, last_step, created_at, \
     (SELECT count(*) FROM recovery_codes r WHERE r.tenant = $1 AND r.user_id = $2) AS recovery_codes \
     FROM totp_factors WHERE tenant = $1 AND user_id = $2";
 
-const FIND_WITH_OTHERS: &str = "SELECT f.*, f.id IS NOT NULL AS has_totp, \
-        EXISTS (SELECT 1 FROM passkeys WHERE tenant = $1 AND user_id = $2) \
-        OR EXISTS (SELECT 1 FROM phone_numbers WHERE tenant = $1 AND user_id = $2) AS has_others \
+/// What a login knows of an account's second factors. Public so that a test can look for every kind in it.
+pub const FIND_WITH_OTHERS: &str = concat!(
+    "SELECT f.*, f.id IS NOT NULL AS has_totp, EXISTS (",
+    other_factors!("1", "WHERE tenant = $1 AND user_id = $2"),
+    ") AS has_others \
     FROM (SELECT) AS one LEFT JOIN (SELECT id, secret, last_step, created_at, \
         (SELECT count(*) FROM recovery_codes r WHERE r.tenant = $1 AND r.user_id = $2) AS recovery_codes \
-        FROM totp_factors WHERE tenant = $1 AND user_id = $2) AS f ON true";
+        FROM totp_factors WHERE tenant = $1 AND user_id = $2) AS f ON true"
+);
 
 // A factor that replaces another keeps its `address_verified`, because the person has shown the old factor.
 const ACTIVATE: &str = concat!(
@@ -95,7 +99,7 @@ impl Totp<'_> {
         call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
-    /// As [`Self::find`], and whether the account has a passkey or a phone number.
+    /// As [`Self::find`], and whether the account has a second factor of another kind.
     pub async fn find_with_others(&mut self, user: UserId) -> Result<(Option<TotpFactor>, bool), StoreError> {
         let (connection, tenant, call) = self.0.call("totp.find_with_others")?;
         let query = sqlx::query(FIND_WITH_OTHERS).bind(tenant.as_str()).bind(user.0).try_map(|row: PgRow| {

@@ -3,9 +3,14 @@
 /// A condition: the account `$2` of the tenant `$1` has no such factor. One that is added beside it is in doubt, too.
 macro_rules! no_unproven_factor {
     () => {
-        "NOT EXISTS (SELECT 1 FROM totp_factors WHERE tenant = $1 AND user_id = $2 AND NOT address_verified \
-            UNION ALL SELECT 1 FROM passkeys WHERE tenant = $1 AND user_id = $2 AND NOT address_verified \
-            UNION ALL SELECT 1 FROM phone_numbers WHERE tenant = $1 AND user_id = $2 AND NOT address_verified)"
+        concat!(
+            "NOT EXISTS (",
+            $crate::pg::factor_tables::all_factors!(
+                "1",
+                "WHERE tenant = $1 AND user_id = $2 AND NOT address_verified"
+            ),
+            ")"
+        )
     };
 }
 pub(super) use no_unproven_factor;

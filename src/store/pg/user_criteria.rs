@@ -11,6 +11,7 @@ use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::QueryAs;
 use sqlx::{AssertSqlSafe, FromRow, Postgres};
 
+use super::factor_tables::all_factors;
 use super::rows::to_db;
 use super::user_reach::{QUICK_ROWS, SearchReach};
 
@@ -58,8 +59,11 @@ macro_rules! is_invited {
 }
 macro_rules! has_factor {
     () => {
-        "EXISTS (SELECT 1 FROM (SELECT tenant, user_id FROM totp_factors UNION ALL SELECT tenant, user_id FROM passkeys \
-         UNION ALL SELECT tenant, user_id FROM phone_numbers) f WHERE f.tenant = $1 AND f.user_id = u.id~)"
+        concat!(
+            "EXISTS (SELECT 1 FROM (",
+            all_factors!("tenant, user_id", ""),
+            ") f WHERE f.tenant = $1 AND f.user_id = u.id~)"
+        )
     };
 }
 

@@ -5,6 +5,7 @@ use hellojohn_domain::held_roles::roles_that_give;
 use sqlx::query_scalar;
 use uuid::Uuid;
 
+use super::factor_tables::all_factors;
 use super::statement::statement;
 use super::user_criteria::UserCriterion;
 use super::user_search::{UserQuery, UserSearch};
@@ -28,8 +29,7 @@ const HOLDERS: &str = "SELECT user_id FROM unnest($2::text[]) wanted, LATERAL (S
 const LINKED: &str = "(SELECT user_id FROM identities WHERE tenant = $1 AND provider BETWEEN $2[1] AND $2[1] ORDER BY provider LIMIT $3) \
     UNION ALL (SELECT id FROM users WHERE tenant = $1 AND directory BETWEEN $2[2] AND $2[2] ORDER BY directory LIMIT $3) \
     UNION ALL (SELECT user_id FROM scim_users WHERE tenant = $1 AND source BETWEEN $2[3] AND $2[3] ORDER BY source LIMIT $3) LIMIT $3";
-const WITH_FACTOR: &str = "SELECT user_id FROM totp_factors WHERE tenant = $1 UNION ALL SELECT user_id FROM passkeys WHERE tenant = $1 \
-    UNION ALL SELECT user_id FROM phone_numbers WHERE tenant = $1 LIMIT $3";
+const WITH_FACTOR: &str = concat!(all_factors!("user_id", "WHERE tenant = $1"), " LIMIT $3");
 const WITH_LINK: &str = "SELECT user_id FROM mail_tokens WHERE tenant = $1 AND purpose = 'reset' LIMIT $3";
 
 impl UserSearch<'_> {
