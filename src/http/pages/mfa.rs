@@ -151,7 +151,7 @@ fn proof(form_page: &FormPage, params: &Params) -> Option<SecondFactorProof> {
         return Some(SecondFactorProof::Mailed(SecretString::from(code)));
     }
     match params.get("code") {
-        Some(code) => code.parse().ok().map(SecondFactorProof::Totp),
+        Some(code) => code.parse().ok().map(SecondFactorProof::Digits),
         None => params.get("recovery_code")?.parse().ok().map(SecondFactorProof::Recovery),
     }
 }

@@ -73,7 +73,7 @@ pub struct SecondFactors(Arc<FactorParts>);
 #[derive(Debug, Clone)]
 pub enum SecondFactorProof {
     /// A code of six digits, from an authenticator or an SMS.
-    Totp(TotpCode),
+    Digits(TotpCode),
     /// A recovery code.
     Recovery(RecoveryCode),
     /// The answer of a passkey.

@@ -51,7 +51,7 @@ impl SecondFactor for SmsCodeKind {
         account: &mut FactorAccount<'_>,
         proof: &SecondFactorProof,
     ) -> Result<Option<FactorVerdict>> {
-        let (SecondFactorProof::Totp(code), Some(pending)) = (proof, account.pending) else {
+        let (SecondFactorProof::Digits(code), Some(pending)) = (proof, account.pending) else {
             return Ok(None);
         };
         let Some(number) = account.number_for_codes().await? else { return Ok(None) };

@@ -67,7 +67,7 @@ impl SecondFactor for TotpKind {
         proof: &SecondFactorProof,
     ) -> Result<Option<FactorVerdict>> {
         let FactorAccount { parts, work, tenant, user, totp, .. } = account;
-        let (SecondFactorProof::Totp(code), Some(factor)) = (proof, totp) else { return Ok(None) };
+        let (SecondFactorProof::Digits(code), Some(factor)) = (proof, totp) else { return Ok(None) };
         let secret =
             parts.sealer.open_totp(&tenant.slug, user.id, &factor.secret).map_err(Error::internal)?;
         let Some(step) = secret.matching_step(code, parts.clock.now()) else {

@@ -18,7 +18,7 @@ pub(crate) fn proof_of(
         (Some(_), Some(_)) => {
             Err(Error::invalid_field("recovery_code", "conflict", "send a code or a recovery code, not both"))
         }
-        (Some(code), None) => Ok(Some(SecondFactorProof::Totp(code))),
+        (Some(code), None) => Ok(Some(SecondFactorProof::Digits(code))),
         (None, Some(code)) => Ok(Some(SecondFactorProof::Recovery(code))),
         (None, None) => Ok(None),
     }

@@ -198,8 +198,10 @@ pub(super) async fn asks_for_code(account: &OwnAccountService, page: &AccountPag
 /// `invalid_mfa_code` if it is neither.
 pub(super) fn parse_proof(params: &Params) -> Result<Option<SecondFactorProof>> {
     let Some(text) = params.get("code") else { return Ok(None) };
-    let proof =
-        text.parse().map(SecondFactorProof::Totp).or_else(|_| text.parse().map(SecondFactorProof::Recovery));
+    let proof = text
+        .parse()
+        .map(SecondFactorProof::Digits)
+        .or_else(|_| text.parse().map(SecondFactorProof::Recovery));
     proof.map(Some).map_err(|_: InvalidRecoveryCode| Code::InvalidMfaCode.into())
 }
 
