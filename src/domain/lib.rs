@@ -35,6 +35,8 @@ pub mod saml_subject;
 pub mod scim;
 pub mod sender;
 pub mod sent_code;
+pub mod shared_cache;
+pub mod shared_limit;
 mod stable_names;
 pub mod start_url;
 pub mod stats;
