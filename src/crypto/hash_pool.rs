@@ -5,7 +5,7 @@
 //! - Memory: `workers × ARGON2_MEMORY_KIB`, plus one imported hash that needs more (up to 1 GiB). A second such hash at the
 //!   same time is answered [`HashPoolError::Busy`].
 //! - Waiting: at most `queue` jobs. One more is answered [`HashPoolError::Busy`], which callers turn into 503 with
-//!   `Retry-After`. Tenants with few waiting logins have as many places again, and tenants take turns.
+//!   `Retry-After`. Tenants with few waiting jobs have as many places again, and tenants take turns.
 //! - If a caller goes away, its waiting job is dropped. A running hash is finished.
 //!
 //! Metrics: `hellojohn_hash_queue_waiting`, `hellojohn_hash_inflight`. Must never hash on a caller's thread.
@@ -30,8 +30,6 @@ use super::password::{HashError, HashParams, Hasher, Password, PasswordCheck, re
 /// Default number of jobs that may wait.
 pub const DEFAULT_QUEUE: usize = 64;
 const MAX_WORKERS: usize = 256;
-/// Jobs other than logins take their turns together, under this name.
-const NO_TENANT: &str = "";
 /// How long a thread without work keeps the memory of its hashes.
 const KEEPS_MEMORY: Duration = Duration::from_secs(30);
 
@@ -287,8 +285,8 @@ impl HashPool {
     }
 
     /// Hashes `password` with the current parameters: a PHC string.
-    pub async fn hash(&self, password: Password) -> Result<String, HashPoolError> {
-        self.ask(NO_TENANT, |reply| HashJob::Hash { password, reply }).await
+    pub async fn hash(&self, tenant: &str, password: Password) -> Result<String, HashPoolError> {
+        self.ask(tenant, |reply| HashJob::Hash { password, reply }).await
     }
 
     /// Admits a login if its job would be accepted now. Call it before other work: under a flood of logins, that work would

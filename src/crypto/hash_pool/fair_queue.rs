@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use hellojohn_control::TenantShares;
+
 struct QueuedJob<T> {
     round: u64,
     tenant: String,
@@ -12,13 +14,14 @@ struct QueuedJob<T> {
 pub(super) struct FairQueue<T> {
     /// Sorted by round.
     jobs: VecDeque<QueuedJob<T>>,
+    shares: TenantShares,
     /// The round of the job that left last.
     round: u64,
 }
 
 impl<T> Default for FairQueue<T> {
     fn default() -> Self {
-        Self { jobs: VecDeque::new(), round: 0 }
+        Self { jobs: VecDeque::new(), shares: TenantShares::default(), round: 0 }
     }
 }
 
@@ -29,16 +32,24 @@ impl<T> FairQueue<T> {
         // First in its round, because a storm has a job in every round already. A round that has begun takes no more jobs.
         let place = self.jobs.partition_point(|queued| queued.round < round);
         self.jobs.insert(place, QueuedJob { round, tenant: tenant.to_owned(), job });
+        self.shares.add(tenant, 1);
     }
 
     pub(super) fn pop(&mut self) -> Option<T> {
         let next = self.jobs.pop_front()?;
         self.round = next.round;
+        self.shares.remove(&next.tenant, 1);
         Some(next.job)
     }
 
     pub(super) fn retain(&mut self, keep: impl Fn(&T) -> bool) {
-        self.jobs.retain(|queued| keep(&queued.job));
+        self.jobs.retain(|queued| {
+            let is_kept = keep(&queued.job);
+            if !is_kept {
+                self.shares.remove(&queued.tenant, 1);
+            }
+            is_kept
+        });
     }
 
     pub(super) fn len(&self) -> usize {
@@ -47,8 +58,7 @@ impl<T> FairQueue<T> {
 
     /// Beyond `room` there is as much again for tenants with less than an eighth of it.
     pub(super) fn is_full_for(&self, tenant: &str, room: usize) -> bool {
-        let own = self.jobs.iter().filter(|queued| queued.tenant == tenant);
-        self.len() >= room && (self.len() - room >= room || own.count() >= room / 8)
+        !self.shares.has_room(tenant, room, room)
     }
 }
 

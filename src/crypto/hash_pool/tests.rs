@@ -77,7 +77,7 @@ async fn spawn_hash(
 ) -> tokio::task::JoinHandle<Result<String, HashPoolError>> {
     let task = tokio::spawn({
         let pool = Arc::clone(pool);
-        async move { pool.hash(password("secret")).await }
+        async move { pool.hash("acme", password("secret")).await }
     });
     let load = HashPoolLoad { waiting: load.0, inflight: load.1 };
     until(&format!("{load:?}"), || pool.load() == load).await;
@@ -87,7 +87,7 @@ async fn spawn_hash(
 #[tokio::test]
 async fn hashes_and_verifies() {
     let (pool, _) = start(2, 4);
-    let phc = pool.hash(password("secret")).await.unwrap();
+    let phc = pool.hash("acme", password("secret")).await.unwrap();
     let verdict = pool.verify(password("secret"), Some(phc.clone())).await.unwrap();
     assert_eq!(verdict, PasswordCheck { ok: true, needs_rehash: false });
     assert!(!pool.verify(password("wrong"), Some(phc)).await.unwrap().ok);
@@ -113,14 +113,31 @@ async fn one_more_than_the_queue_holds_is_busy_and_there_is_room_again_afterward
     gate.set(GateState::Closed);
     let running = spawn_hash(&pool, (0, 1)).await;
     let waiting = spawn_hash(&pool, (1, 1)).await;
-    assert_eq!(pool.hash(password("x")).await.unwrap_err(), HashPoolError::Busy);
+    assert_eq!(pool.hash("acme", password("x")).await.unwrap_err(), HashPoolError::Busy);
     assert_eq!(pool.verify(password("x"), None).await.unwrap_err(), HashPoolError::Busy);
     assert_eq!(pool.admit("acme").map(drop), Err(HashPoolError::Busy));
     gate.set(GateState::Open);
     running.await.unwrap().unwrap();
     waiting.await.unwrap().unwrap();
     assert_eq!(pool.admit("acme").map(drop), Ok(()));
-    pool.hash(password("x")).await.unwrap();
+    pool.hash("acme", password("x")).await.unwrap();
+}
+
+#[tokio::test]
+async fn one_tenant_fills_the_queue_with_new_passwords_and_another_gets_its_hash() {
+    let (pool, gate) = start(1, 1);
+    gate.set(GateState::Closed);
+    let storm = [spawn_hash(&pool, (0, 1)).await, spawn_hash(&pool, (1, 1)).await];
+    assert_eq!(pool.hash("acme", password("x")).await.unwrap_err(), HashPoolError::Busy);
+    let calm = tokio::spawn({
+        let pool = Arc::clone(&pool);
+        async move { pool.hash("calm", password("x")).await }
+    });
+    until("the other tenant's job waits", || pool.load().waiting == 2).await;
+    gate.set(GateState::Open);
+    for task in storm.into_iter().chain([calm]) {
+        task.await.unwrap().unwrap();
+    }
 }
 
 #[tokio::test]
@@ -146,10 +163,10 @@ async fn a_caller_that_goes_away_gives_its_place_in_the_queue_back() {
     let gone = spawn_hash(&pool, (1, 1)).await;
     gone.abort();
     assert!(gone.await.unwrap_err().is_cancelled());
-    let mut next = Box::pin(pool.hash(password("next")));
+    let mut next = Box::pin(pool.hash("acme", password("next")));
     assert!(futures::poll!(next.as_mut()).is_pending(), "the abandoned place was not given back");
     // The place is taken again, this time by somebody who still waits.
-    assert_eq!(pool.hash(password("x")).await.unwrap_err(), HashPoolError::Busy);
+    assert_eq!(pool.hash("acme", password("x")).await.unwrap_err(), HashPoolError::Busy);
     gate.set(GateState::Open);
     running.await.unwrap().unwrap();
     next.await.unwrap();
@@ -170,7 +187,7 @@ async fn shutdown_refuses_what_waits_finishes_what_runs_and_joins() {
     gate.set(GateState::Open);
     tokio::time::timeout(Duration::from_secs(20), stopping).await.unwrap().unwrap();
     running.await.unwrap().unwrap();
-    assert_eq!(pool.hash(password("x")).await.unwrap_err(), HashPoolError::ShuttingDown);
+    assert_eq!(pool.hash("acme", password("x")).await.unwrap_err(), HashPoolError::ShuttingDown);
     assert_eq!(Arc::strong_count(&pool.shared), 1, "a thread still holds the pool");
     pool.shutdown().await;
 }
@@ -188,9 +205,9 @@ async fn dropping_the_pool_joins_its_threads() {
 async fn a_panic_in_a_job_is_an_error_for_its_caller_and_costs_no_thread() {
     let (pool, gate) = start(1, 1);
     gate.set(GateState::Panics);
-    assert!(matches!(pool.hash(password("x")).await, Err(HashPoolError::Hash(HashError::Failed(_)))));
+    assert!(matches!(pool.hash("acme", password("x")).await, Err(HashPoolError::Hash(HashError::Failed(_)))));
     gate.set(GateState::Open);
-    pool.hash(password("x")).await.unwrap();
+    pool.hash("acme", password("x")).await.unwrap();
     until("nothing in flight", || pool.load().inflight == 0).await;
 }
 

@@ -173,7 +173,7 @@ impl LoginService {
         verified: PasswordCheck,
     ) -> AuditedResult<LoginOutcome> {
         check_status(user)?;
-        let renewed = if verified.needs_rehash { self.rehash(user, typed).await } else { None };
+        let renewed = if verified.needs_rehash { self.rehash(target, user, typed).await } else { None };
         let mut work = self.0.stores.begin(&target.entry().tenant).await?;
         work.read_roles_with_lock(target.is_restricted());
         // This lock keeps the account, its password and its second factor as they are until the commit.
@@ -197,8 +197,8 @@ impl LoginService {
     }
 
     /// Hashes the password with the current parameters. An error does not fail the login; the next login tries again.
-    async fn rehash(&self, user: &User, typed: Password) -> Option<PasswordHash> {
-        match self.0.hashes.hash(typed).await {
+    async fn rehash(&self, target: &LoginTarget, user: &User, typed: Password) -> Option<PasswordHash> {
+        match self.0.hashes.hash(target.entry().tenant.slug.as_str(), typed).await {
             Ok(hash) => Some(PasswordHash::new(hash)),
             Err(error) => {
                 tracing::warn!(user = %user.id, %error, "a password hash could not be replaced");

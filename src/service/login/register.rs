@@ -120,7 +120,7 @@ impl LoginService {
             let account = LimitedAccount::Email(&input.tenant, &email);
             self.0.limits.count_action(LimitedAction::Forgot, requester.ip, Some(account)).await?;
         }
-        let hash = self.0.hashes.hash(password).await?;
+        let hash = self.0.hashes.hash(tenant.slug.as_str(), password).await?;
         let now = self.0.clock.now();
         let id = UserId(rng::uuid(self.0.rng.as_ref()));
         let new = User::new(id, email, Some(PasswordHash::new(hash)), now);

@@ -108,7 +108,7 @@ impl LoginService {
         let mut findings = FieldErrors::default();
         findings.new_password(NEW, &typed, found.email.as_str(), tenant, &policy, &self.0.settings);
         findings.into_result()?;
-        let hash = self.0.hashes.hash(typed).await?;
+        let hash = self.0.hashes.hash(tenant.slug.as_str(), typed).await?;
         let event = event(requester, presented, AccountAction::ResetPassword, Some(found.user));
         let (client, hash) = (client.as_ref(), PasswordHash::new(hash));
         let login = self.store_reset_password(&event, presented, client, &found, &hash).await?;

@@ -140,7 +140,8 @@ impl OwnAccountService {
         }
         findings.new_password(NEW, &new, user.email.as_str(), tenant, &policy, &self.0.settings);
         findings.into_result()?;
-        let hash = self.0.hashes.hash(new).await.map_err(|error| hash_pool_error(&error))?;
+        let hash =
+            self.0.hashes.hash(tenant.slug.as_str(), new).await.map_err(|error| hash_pool_error(&error))?;
         let proof = change.proof.as_ref();
         let kept = Box::pin(self.store_changed_password(event, owner, &user, proof, PasswordHash::new(hash)));
         match proof {
