@@ -17,6 +17,7 @@ use hellojohn_connectors::outbound::{S3Bucket, S3Error};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::ACCESS_FORMAT;
+use hellojohn_domain::shared_limit::SharedLimit;
 use hellojohn_store::pg::pictures::StoredPicture;
 use tokio::sync::Semaphore;
 use uuid::Uuid;
@@ -34,8 +35,10 @@ const UPLOADS: u32 = 20;
 const WINDOW: Duration = Duration::from_secs(60 * 60);
 /// Files that a node holds in memory.
 const UPLOADS_AT_ONCE: usize = 8;
+const UPLOADS_IN_RESERVE: usize = 4;
 /// A bucket that hangs must not use up the requests that a node accepts.
 const DOWNLOADS_AT_ONCE: usize = 128;
+const DOWNLOADS_IN_RESERVE: usize = 64;
 const BUSY_RETRY: Duration = Duration::from_secs(2);
 
 /// Takes and serves pictures. Cheap to clone.
@@ -47,8 +50,8 @@ struct PictureParts {
     config: Arc<Config>,
     stores: UserStores,
     bucket: Option<S3Bucket>,
-    uploads: Semaphore,
-    downloads: Semaphore,
+    uploads: SharedLimit,
+    downloads: SharedLimit,
     /// One at a time, because the pixels of a photo take 150 MB.
     decoder: Arc<Semaphore>,
 }
@@ -71,8 +74,8 @@ impl PictureService {
             bucket: S3Bucket::for_pictures(&config.pictures)?,
             config,
             stores,
-            uploads: Semaphore::new(UPLOADS_AT_ONCE),
-            downloads: Semaphore::new(DOWNLOADS_AT_ONCE),
+            uploads: SharedLimit::new(UPLOADS_AT_ONCE, UPLOADS_IN_RESERVE),
+            downloads: SharedLimit::new(DOWNLOADS_AT_ONCE, DOWNLOADS_IN_RESERVE),
             decoder: Arc::new(Semaphore::new(1)),
         })))
     }
@@ -96,7 +99,7 @@ impl PictureService {
         if content.is_none()
             && let Some(bucket) = self.bucket()
         {
-            let _turn = self.0.downloads.try_acquire().map_err(|_| Error::busy(BUSY_RETRY))?;
+            let _turn = self.0.downloads.try_acquire(slug).ok_or_else(|| Error::busy(BUSY_RETRY))?;
             content = bucket.get(&object_key(slug.as_str(), id)).await.map_err(bucket_failed)?;
         }
         Ok(content.map(|content| PictureFile { media_type, content }))
@@ -124,7 +127,7 @@ impl PictureService {
             let detail = "older nodes cannot serve pictures; upload it when the upgrade is complete";
             return Err(Error::new(Code::UpgradePending).detail(detail));
         }
-        let _turn = uploads.try_acquire().map_err(|_| Error::busy(BUSY_RETRY))?;
+        let _turn = uploads.try_acquire(&tenant.slug).ok_or_else(|| Error::busy(BUSY_RETRY))?;
         self.count_upload(tenant, uploader).await?;
         let content = self.reencode_in_turn(file.await?, shape).await?;
         let (id, media_type) = (stores.random_id(), shape.media_type().to_owned());

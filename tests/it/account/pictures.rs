@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::import_cli::{ran, serve};
 use super::world::{Choice, ISSUER, TestAnswer, World, call, send, slug, text_of};
 use crate::harness::minio::{S3_SECRET, start_minio};
+use crate::harness::node::until;
 use crate::harness::programs::MINIO;
 
 pub(super) const PHOTO: &[u8] = include_bytes!("../../../src/service/pictures/testdata/turned.jpg");
@@ -92,6 +93,26 @@ async fn uploads_are_limited_in_size_and_number() {
         assert_eq!(upload(&world.router, MINE, &ann, b"<svg/>").await.errors(), ["file: unsupported_format"]);
     }
     assert_eq!(upload(&world.router, MINE, &ann, PHOTO).await.status, 429);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn one_tenant_fills_the_places_for_uploads_and_another_uploads() {
+    const COUNTED: &str = "SELECT coalesce(sum(messages), 0)::bigint FROM sms_counters";
+    let world = world_with(in_postgres()).await;
+    let ann = world.session("acme", "ann@example.com").await.access;
+    let bob = world.session("local", "bob@example.com").await.access;
+    let mut stalled = tokio::task::JoinSet::new();
+    for count in 1..=8 {
+        let body = Body::from_stream(futures::stream::pending::<std::io::Result<Vec<u8>>>());
+        let (router, request) = (world.router.clone(), call("PUT", MINE, Some(&ann), "").map(|_| body));
+        stalled.spawn(tower::ServiceExt::oneshot(router, request));
+        // An upload is counted once it has its place.
+        until("the upload to begin", || async { world.count(COUNTED).await == count }).await;
+    }
+    assert_eq!(upload(&world.router, MINE, &ann, PHOTO).await.status, 503);
+    upload_photo(&world, &bob).await;
+    stalled.shutdown().await;
     world.end().await;
 }
 
