@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use hellojohn_control::Slug;
-use tokio::sync::Semaphore;
+use hellojohn_domain::shared_limit::SharedLimit;
 use tokio_util::sync::CancellationToken;
 
 use super::fan_out::TenantFanOut;
@@ -26,7 +26,7 @@ pub struct ListenerHub {
     pub(super) feed: EventFeed,
     pub(super) authenticator: Authenticator,
     pub(super) leaving: CancellationToken,
-    pub(super) places: Arc<Semaphore>,
+    pub(super) places: SharedLimit,
     pub(super) places_of_user: usize,
     /// The network of each waiting socket.
     waiting: Mutex<Vec<[u8; 9]>>,
@@ -49,11 +49,13 @@ impl ListenerHub {
         leaving: CancellationToken,
     ) -> Self {
         metrics::gauge!("hellojohn_event_listeners_limit").set(places as f64);
+        // The reserve is a part of `places`, because the limit on open files may allow no more.
+        let reserve = places / 10;
         Self {
             feed,
             authenticator,
             leaving,
-            places: Arc::new(Semaphore::new(places)),
+            places: SharedLimit::new(places - reserve, reserve),
             places_of_user: LISTENERS_OF_USER.min(places.div_ceil(2)),
             waiting: Mutex::default(),
             tenants: Mutex::default(),

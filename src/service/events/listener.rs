@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::event::{EventType, TenantEvent};
+use hellojohn_domain::shared_limit::SharedPermit;
 use serde_json::{Map, Value, json};
-use tokio::sync::OwnedSemaphorePermit;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::time::{sleep, timeout};
@@ -50,7 +50,7 @@ pub struct SessionListener {
     session: LiveTokenSession,
     fan_out: Arc<TenantFanOut>,
     signals: Receiver<ListenerSignal>,
-    _place: OwnedSemaphorePermit,
+    _place: SharedPermit,
 }
 
 impl SessionListener {
@@ -64,8 +64,7 @@ impl SessionListener {
             // This node may lag behind the one that issued the token.
             TokenSessionState::Refused => return Err(ListenerEnd::InvalidToken),
         };
-        let place =
-            Arc::clone(&hub.places).try_acquire_owned().map_err(|_| ListenerEnd::Retry("node_limit"))?;
+        let place = hub.places.try_acquire(&session.person.tenant).ok_or(ListenerEnd::Retry("node_limit"))?;
         let fan_out = Box::pin(hub.fan_out(&session.person.tenant)).await?;
         let signals = fan_out
             .subscribe(session.person.user.0, hub.places_of_user)

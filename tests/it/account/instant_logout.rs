@@ -247,6 +247,25 @@ async fn listeners_have_limits_of_their_own() {
 }
 
 #[tokio::test]
+async fn one_tenant_fills_the_places_for_listeners_and_another_listens() {
+    let world =
+        World::with(Choice { env: vec![("EVENTS_MAX_LISTENERS", "10".to_owned())], ..Choice::default() })
+            .await;
+    let server = SocketServer::start(&world).await;
+    world.put_tenant("local", json!({"settings": {"events": {}}})).await;
+    let (ann, bob) = (world.session("acme", ANN).await, world.session("acme", "bob@example.com").await);
+    let other = world.session("local", ANN).await;
+    let mut sockets = Vec::new();
+    for user in [&ann, &bob].into_iter().cycle().take(9) {
+        sockets.push(server.listen(&user.access).await);
+    }
+    assert_eq!(server.first_answer(&bob.access).await, closed(1013, "node_limit"));
+    server.listen(&other.access).await;
+    drop(sockets);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn the_domain_of_a_tenant_takes_no_token_of_another() {
     let world = World::new().await;
     let server = SocketServer::start(&world).await;
