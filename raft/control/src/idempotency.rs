@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::envelope::Idempotency;
-use crate::limits;
 use crate::outcome::{Outcome, Reject};
 use crate::sealed::Sealed;
 use crate::timestamp::Timestamp;
+use crate::{Slug, TenantShares, limits};
 
 /// How long an outcome is kept, by the time in the commands.
 const KEPT: Duration = Duration::from_secs(24 * 60 * 60);
@@ -32,6 +32,15 @@ pub struct RememberedRequest {
     /// The secret that the answer showed, sealed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<Sealed>,
+    /// The tenant that the request changed, from format 7 on. Earlier requests all count for one share.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tenant: Option<Slug>,
+}
+
+impl RememberedRequest {
+    fn share(&self) -> &str {
+        TenantShares::name_of(self.tenant.as_ref())
+    }
 }
 
 /// The remembered requests, oldest first.
@@ -41,8 +50,10 @@ pub(crate) struct RememberedRequests {
     entries: OrdMap<u64, Arc<RememberedRequest>>,
     /// Place in that order by id.
     places: OrdMap<String, u64>,
-    /// Bytes of all outcomes, as an image holds them.
-    bytes: usize,
+    /// The number of requests.
+    keys: TenantShares,
+    /// Bytes of their outcomes, as an image holds them.
+    bytes: TenantShares,
 }
 
 impl RememberedRequests {
@@ -53,8 +64,7 @@ impl RememberedRequests {
             if ledger.places.insert(entry.id.clone(), place).is_some() {
                 return None;
             }
-            ledger.bytes = ledger.bytes.saturating_add(size(&entry));
-            ledger.entries.insert(place, entry);
+            ledger.insert(place, entry);
         }
         Some(ledger)
     }
@@ -87,42 +97,72 @@ impl RememberedRequests {
     }
 
     /// Remembers an outcome, and forgets those that are too old or too many.
-    pub(crate) fn remember(&mut self, actor: &str, asked: &Idempotency, at: Timestamp, outcome: &Outcome) {
+    pub(crate) fn remember(
+        &mut self,
+        tenant: Option<&Slug>,
+        actor: &str,
+        asked: &Idempotency,
+        at: Timestamp,
+        outcome: &Outcome,
+    ) {
         let id = id(actor, asked);
         let next = self.entries.get_max().map_or(0, |(place, _)| place + 1);
         if let Some(expired) = self.places.insert(id.clone(), next) {
             self.forget(expired);
         }
         let (body_hash, secret) = (asked.body_hash.clone(), asked.secret.clone());
-        let entry = RememberedRequest { id, body_hash, at, outcome: outcome.clone(), secret };
-        self.bytes = self.bytes.saturating_add(size(&entry));
-        self.entries.insert(next, Arc::new(entry));
-        while let Some((place, oldest)) = self.entries.get_min() {
-            let fits =
-                self.entries.len() <= limits::IDEMPOTENCY_KEYS && self.bytes <= limits::IDEMPOTENCY_BYTES;
-            if fits && at.since(oldest.at) < KEPT {
-                break;
+        let entry = RememberedRequest {
+            id,
+            body_hash,
+            at,
+            outcome: outcome.clone(),
+            secret,
+            tenant: tenant.cloned(),
+        };
+        self.insert(next, Arc::new(entry));
+        while let Some(place) = self.next_to_forget(at) {
+            if let Some(entry) = self.forget(place) {
+                self.places.remove(&entry.id);
             }
-            let (place, id) = (*place, oldest.id.clone());
-            self.places.remove(&id);
-            self.forget(place);
         }
+    }
+
+    /// The oldest request if it has expired. Beyond a limit, the oldest request of the tenant that uses most of it.
+    fn next_to_forget(&self, at: Timestamp) -> Option<u64> {
+        let (place, oldest) = self.entries.get_min()?;
+        if at.since(oldest.at) >= KEPT {
+            return Some(*place);
+        }
+        let (shares, _) = [(&self.bytes, limits::IDEMPOTENCY_BYTES), (&self.keys, limits::IDEMPOTENCY_KEYS)]
+            .into_iter()
+            .find(|(shares, limit)| shares.total() > *limit)?;
+        let largest = shares.largest();
+        self.entries
+            .iter()
+            .find(|(_, entry)| shares.used_by(entry.share()) == largest)
+            .map(|(place, _)| *place)
     }
 
     /// Lets `change` edit each request, except its id.
     pub(crate) fn change_all(&mut self, mut change: impl FnMut(&mut RememberedRequest)) {
         for (place, mut entry) in self.entries.clone() {
-            self.bytes = self.bytes.saturating_sub(size(&entry));
+            self.forget(place);
             change(Arc::make_mut(&mut entry));
-            self.bytes = self.bytes.saturating_add(size(&entry));
-            self.entries.insert(place, entry);
+            self.insert(place, entry);
         }
     }
 
-    fn forget(&mut self, place: u64) {
-        if let Some(entry) = self.entries.remove(&place) {
-            self.bytes = self.bytes.saturating_sub(size(&entry));
-        }
+    fn insert(&mut self, place: u64, entry: Arc<RememberedRequest>) {
+        self.keys.add(entry.share(), 1);
+        self.bytes.add(entry.share(), size(&entry));
+        self.entries.insert(place, entry);
+    }
+
+    fn forget(&mut self, place: u64) -> Option<Arc<RememberedRequest>> {
+        let entry = self.entries.remove(&place)?;
+        self.keys.remove(entry.share(), 1);
+        self.bytes.remove(entry.share(), size(&entry));
+        Some(entry)
     }
 }
 
@@ -165,7 +205,7 @@ mod tests {
     #[test]
     fn a_repeated_request_is_recognized_and_another_body_is_refused() {
         let mut ledger = RememberedRequests::default();
-        ledger.remember("a", &asked("k", "1"), at(0), &DONE);
+        ledger.remember(None, "a", &asked("k", "1"), at(0), &DONE);
         let again = Outcome::Replayed { outcome: Box::new(DONE), secret: None };
         assert_eq!(ledger.find("a", &asked("k", "1"), at(1)), Ok(Some(again)));
         assert_eq!(ledger.find("a", &asked("k", "2"), at(1)), Err(Reject::IdempotencyKeyReused));
@@ -184,9 +224,9 @@ mod tests {
     #[test]
     fn a_key_is_free_again_after_a_day() {
         let mut ledger = RememberedRequests::default();
-        ledger.remember("a", &asked("k", "1"), at(0), &DONE);
+        ledger.remember(None, "a", &asked("k", "1"), at(0), &DONE);
         assert_eq!(ledger.find("a", &asked("k", "2"), at(86_400)), Ok(None));
-        ledger.remember("a", &asked("k", "2"), at(86_400), &DONE);
+        ledger.remember(None, "a", &asked("k", "2"), at(86_400), &DONE);
         assert_eq!(ledger.entries().count(), 1);
         assert!(ledger.find("a", &asked("k", "2"), at(86_401)).is_ok_and(|found| found.is_some()));
     }
@@ -195,12 +235,12 @@ mod tests {
     fn large_answers_are_bounded_by_their_bytes() {
         let wordy = Outcome::NodeAdmitted { raft_id: u64::MAX, incarnation: u64::MAX };
         let mut ledger = RememberedRequests::default();
-        ledger.remember("a", &asked("0", "1"), at(0), &wordy);
-        let each = ledger.bytes;
-        ledger.bytes = limits::IDEMPOTENCY_BYTES - each;
-        ledger.remember("a", &asked("1", "1"), at(0), &wordy);
+        ledger.remember(None, "a", &asked("0", "1"), at(0), &wordy);
+        let each = ledger.bytes.total();
+        ledger.bytes.add(TenantShares::name_of(None), limits::IDEMPOTENCY_BYTES - 2 * each);
+        ledger.remember(None, "a", &asked("1", "1"), at(0), &wordy);
         assert_eq!(ledger.entries().count(), 2, "they just fit");
-        ledger.remember("a", &asked("2", "1"), at(0), &wordy);
+        ledger.remember(None, "a", &asked("2", "1"), at(0), &wordy);
         assert_eq!(ledger.find("a", &asked("0", "1"), at(1)), Ok(None), "the oldest made room");
         assert_eq!(ledger.entries().count(), 2);
     }
@@ -209,12 +249,28 @@ mod tests {
     fn the_oldest_goes_first() {
         let mut ledger = RememberedRequests::default();
         for number in 0..=limits::IDEMPOTENCY_KEYS {
-            ledger.remember("a", &asked(&number.to_string(), "1"), at(0), &DONE);
+            ledger.remember(None, "a", &asked(&number.to_string(), "1"), at(0), &DONE);
         }
         assert_eq!(ledger.entries().count(), limits::IDEMPOTENCY_KEYS);
         assert_eq!(ledger.find("a", &asked("0", "1"), at(1)), Ok(None));
         assert!(ledger.find("a", &asked("1", "1"), at(1)).is_ok_and(|found| found.is_some()));
         let again = RememberedRequests::new(ledger.entries().cloned().collect()).unwrap();
         assert_eq!(again.entries().collect::<Vec<_>>(), ledger.entries().collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn one_tenant_fills_the_keys_or_their_bytes_and_another_keeps_its_key() {
+        let [storm, calm] = ["storm", "calm"].map(|name| Slug::parse(name).unwrap());
+        for (keys, bytes) in [(limits::IDEMPOTENCY_KEYS, 0), (100, limits::IDEMPOTENCY_BYTES - 200)] {
+            let mut ledger = RememberedRequests::default();
+            ledger.remember(Some(&calm), "a", &asked("calm", "1"), at(0), &DONE);
+            ledger.bytes.add(storm.as_str(), bytes);
+            for number in 1..=keys {
+                ledger.remember(Some(&storm), "a", &asked(&number.to_string(), "1"), at(0), &DONE);
+            }
+            let is_known = |key: &str| ledger.find("a", &asked(key, "1"), at(1)).unwrap().is_some();
+            assert!(is_known("calm") && is_known(&keys.to_string()));
+            assert!(!is_known("1"));
+        }
     }
 }

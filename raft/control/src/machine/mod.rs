@@ -18,7 +18,7 @@ use crate::audit::{self, AUDIT_FORMAT, Difference};
 use crate::command::Command;
 use crate::documents::KeySet;
 use crate::envelope::{Batch, Envelope, Precondition};
-use crate::format::{APPLICATIONS_FORMAT, UnknownVersion, check_version};
+use crate::format::{APPLICATIONS_FORMAT, DATABASES_FORMAT, UnknownVersion, check_version};
 use crate::image::{Image, ImageError};
 use crate::keyring::KeyRing;
 use crate::outcome::{Outcome, Reject};
@@ -116,7 +116,8 @@ impl Machine {
             return Ok(replayed);
         }
         let outcome = self.apply_or_undo(envelope)?;
-        self.state.requests.remember(actor, asked, at, &outcome);
+        let tenant = envelope.command.tenant().filter(|_| self.state.format() >= DATABASES_FORMAT);
+        self.state.requests.remember(tenant, actor, asked, at, &outcome);
         Ok(outcome)
     }
 
