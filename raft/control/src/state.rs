@@ -119,6 +119,8 @@ pub struct TenantEntry {
     pub keys: KeyRing,
     // Private, so that only the functions below make an entry, and this always fits the documents.
     discovery: Option<Bytes>,
+    /// [`json_bytes`] of the tenant document, so that each step of an apply does not serialize it again.
+    tenant_bytes: usize,
     /// The sum of [`json_bytes`] of the clients.
     client_bytes: usize,
     /// [`json_bytes`] of the scopes. Every node checks the budget at every write.
@@ -136,8 +138,8 @@ impl TenantEntry {
     ) -> Self {
         let discovery = discovery::tenant(issuer, &tenant, &scopes, &keys);
         let client_bytes = clients.values().map(json_bytes).sum();
-        let scope_bytes = json_bytes(&scopes);
-        Self { tenant, clients, scopes, keys, discovery, client_bytes, scope_bytes }
+        let (tenant_bytes, scope_bytes) = (json_bytes(&tenant), json_bytes(&scopes));
+        Self { tenant, clients, scopes, keys, discovery, tenant_bytes, client_bytes, scope_bytes }
     }
 
     /// The same with this client, or without the one of this name. Discovery does not depend on clients.
@@ -152,7 +154,7 @@ impl TenantEntry {
 
     /// The same with another tenant document and other keys.
     pub(crate) fn with_tenant(&self, issuer: &Issuer, tenant: Arc<Tenant>, keys: KeyRing) -> Self {
-        Self { tenant, keys, ..self.clone() }.rendered(issuer)
+        Self { tenant_bytes: json_bytes(&tenant), tenant, keys, ..self.clone() }.rendered(issuer)
     }
 
     /// The same with other scopes.
@@ -171,7 +173,7 @@ impl TenantEntry {
 
     /// The bytes that count against `budgets.stateBytes`.
     pub fn state_bytes(&self) -> usize {
-        json_bytes(&self.tenant) + self.scope_bytes + self.client_bytes
+        self.tenant_bytes + self.scope_bytes + self.client_bytes
     }
 
     /// The discovery document, rendered when the tenant, its scopes or its keys last changed; `None` while the

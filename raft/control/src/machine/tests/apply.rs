@@ -1,10 +1,12 @@
 //! Several writes as one command.
 
+use std::sync::Arc;
+
 use serde_json::json;
 
 use super::support::{ACME, TestMachine, WEB, finding, findings, put_client, put_tenant, raised, slug};
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
-use crate::{Command, Reject};
+use crate::{Command, Reject, TenantEntry};
 
 fn planned(machine: &TestMachine, steps: Vec<Command>) -> Command {
     let version = machine.view().tenant(&slug(ACME)).map(|entry| entry.version());
@@ -38,4 +40,16 @@ fn a_write_to_a_client_or_an_empty_apply_outdates_a_plan() {
         machine.run(faster).unwrap();
         assert!(matches!(machine.run(slower), Err(Reject::PreconditionFailed { .. })));
     }
+}
+
+#[test]
+fn the_budget_of_a_step_is_checked_without_reading_the_tenant_document() {
+    let mut machine = raised(&[ACCESS_FORMAT]);
+    let mut entry = TenantEntry::clone(machine.view().tenant(&slug(ACME)).unwrap());
+    let bytes = entry.state_bytes();
+    Arc::make_mut(&mut entry.tenant).name = "x".repeat(100);
+    assert_eq!(entry.state_bytes(), bytes);
+
+    machine.tenant(ACME, json!({"name": "x".repeat(100)}));
+    assert!(machine.view().tenant(&slug(ACME)).unwrap().state_bytes() > bytes, "a write measures it anew");
 }
