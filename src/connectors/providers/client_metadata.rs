@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_control::Slug;
 use hellojohn_control::validate::DocumentErrors;
 use hellojohn_domain::clock::Clock;
 use serde::Deserialize;
@@ -43,16 +44,19 @@ impl ClientMetadataCache {
     }
 
     /// The acceptable redirect URIs of the document. `url` must come from the configuration.
-    pub async fn redirect_uris(&self, url: &str) -> ProviderResult<Arc<Vec<String>>> {
-        self.documents.place(url).get(WHAT, self.clock.as_ref(), None, self.fetch(url)).await
+    pub async fn redirect_uris(&self, tenant: &Slug, url: &str) -> ProviderResult<Arc<Vec<String>>> {
+        self.documents
+            .place(Some(tenant), url)
+            .get(WHAT, self.clock.as_ref(), None, self.fetch(tenant, url))
+            .await
     }
 
     /// What serves in place of [`Self::redirect_uris`] during an outage.
-    pub fn last_redirect_uris(&self, url: &str) -> Option<Arc<Vec<String>>> {
-        self.documents.place(url).fetched_within(MAX_AGE_IN_OUTAGE, self.clock.now())
+    pub fn last_redirect_uris(&self, tenant: &Slug, url: &str) -> Option<Arc<Vec<String>>> {
+        self.documents.place(Some(tenant), url).fetched_within(MAX_AGE_IN_OUTAGE, self.clock.now())
     }
 
-    async fn fetch(&self, url: &str) -> ProviderResult<Vec<String>> {
+    async fn fetch(&self, tenant: &Slug, url: &str) -> ProviderResult<Vec<String>> {
         let failed = |error| ProviderError::Call { what: WHAT, error };
         let call = self.outbound.get(url).map_err(failed)?;
         let answer = call.accept("application/json").send().await.map_err(failed)?;
@@ -63,7 +67,7 @@ impl ClientMetadataCache {
         };
         read.map_err(|why| {
             // This is no outage: the owner has withdrawn the last document.
-            self.documents.place(url).forget();
+            self.documents.place(Some(tenant), url).forget();
             ProviderError::invalid_answer(WHAT, why)
         })
     }

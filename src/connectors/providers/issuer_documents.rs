@@ -4,13 +4,13 @@
 //! may wait for a provider that does not answer, and a failed fetch is not repeated at once: otherwise strangers could fill the
 //! node with waiting requests.
 
-use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use hellojohn_control::Timestamp;
+use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::jwt::IssuerKeys;
 use hellojohn_domain::clock::Clock;
+use hellojohn_domain::shared_cache::SharedCache;
 use serde::Deserialize;
 use tokio::sync::Semaphore;
 use url::Url;
@@ -95,7 +95,7 @@ pub(super) struct IssuerDocuments {
 
 /// One kind of document, by where it is.
 #[derive(Debug)]
-pub(super) struct DocumentCache<T>(Mutex<HashMap<String, Arc<CachedIssuer<T>>>>);
+pub(super) struct DocumentCache<T>(Mutex<SharedCache<String, Arc<CachedIssuer<T>>, MOST>>);
 
 /// The cached document of one issuer.
 #[derive(Debug)]
@@ -122,18 +122,17 @@ impl<T> Default for DocumentCache<T> {
 }
 
 impl<T> DocumentCache<T> {
-    pub(super) fn place(&self, issuer: &str) -> Arc<CachedIssuer<T>> {
+    /// A new place counts for `tenant`.
+    pub(super) fn place(&self, tenant: Option<&Slug>, url: &str) -> Arc<CachedIssuer<T>> {
+        let url = url.to_owned();
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(place) = kept.get(issuer) {
+        if let Some(place) = kept.get(&url) {
             return Arc::clone(place);
         }
-        // Only configured issuers are cached, so this many means that most are out of use.
-        if kept.len() >= MOST {
-            kept.clear();
-        }
         let known = Mutex::new(CachedDocument { document: None, failure: None, forced: None });
-        let place = CachedIssuer { known, turn: Semaphore::new(1), room: Semaphore::new(WAITING) };
-        Arc::clone(kept.entry(issuer.to_owned()).or_insert_with(|| Arc::new(place)))
+        let place = Arc::new(CachedIssuer { known, turn: Semaphore::new(1), room: Semaphore::new(WAITING) });
+        kept.insert(tenant, url, Arc::clone(&place));
+        place
     }
 }
 
@@ -235,8 +234,8 @@ impl ProviderClient {
             }
             Ok(metadata)
         };
-        let metadata =
-            self.documents.metadata.place(issuer).get(WHAT, self.clock.as_ref(), None, fetch).await?;
+        let place = self.documents.metadata.place(provider.tenant.as_ref(), issuer);
+        let metadata = place.get(WHAT, self.clock.as_ref(), None, fetch).await?;
         if metadata.issuers(provider).is_empty() {
             let why = "the issuer serves several organisations; list those that may log in as organizations";
             return Err(ProviderError::invalid_answer(WHAT, why));
@@ -247,6 +246,7 @@ impl ProviderClient {
     /// The issuer's keys. `useless` are those that the caller has tried.
     pub(super) async fn keys(
         &self,
+        provider: &Provider,
         metadata: &IssuerMetadata,
         useless: Option<&Arc<IssuerKeys>>,
     ) -> ProviderResult<Arc<IssuerKeys>> {
@@ -255,12 +255,14 @@ impl ProviderClient {
             IssuerKeys::parse(&self.fetch(WHAT, &metadata.jwks_uri).await?)
                 .ok_or_else(|| ProviderError::invalid_answer(WHAT, "no JWK set"))
         };
-        self.documents.keys.place(&metadata.jwks_uri).get(WHAT, self.clock.as_ref(), useless, fetch).await
+        let place = self.documents.keys.place(provider.tenant.as_ref(), &metadata.jwks_uri);
+        place.get(WHAT, self.clock.as_ref(), useless, fetch).await
     }
 
     /// The keys of a platform that issues tokens to workloads. `useless` are those that the caller has tried.
     pub async fn workload_keys(
         &self,
+        tenant: &Slug,
         issuer: &str,
         useless: Option<&Arc<IssuerKeys>>,
     ) -> ProviderResult<Arc<IssuerKeys>> {
@@ -281,7 +283,8 @@ impl ProviderClient {
                 .await?;
             IssuerKeys::parse(&set).ok_or_else(|| ProviderError::invalid_answer("keys", "no JWK set"))
         };
-        self.documents.workload_keys.place(issuer).get("keys", self.clock.as_ref(), useless, fetch).await
+        let place = self.documents.workload_keys.place(Some(tenant), issuer);
+        place.get("keys", self.clock.as_ref(), useless, fetch).await
     }
 
     async fn fetch(&self, what: &'static str, url: &str) -> ProviderResult<Vec<u8>> {
@@ -301,5 +304,22 @@ impl ProviderClient {
             200 => Ok(answer.body),
             _ => Err(ProviderError::refused(what, &answer)),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_tenant_fills_the_documents_and_another_keeps_its_own() {
+        let [storm, calm] = ["storm", "calm"].map(|name| Slug::parse(name).unwrap());
+        let cache = DocumentCache::<()>::default();
+        let (kept, evicted) = (cache.place(Some(&calm), "calm"), cache.place(Some(&storm), "first"));
+        for number in 0..MOST {
+            cache.place(Some(&storm), &number.to_string());
+        }
+        assert!(Arc::ptr_eq(&kept, &cache.place(Some(&calm), "calm")));
+        assert!(!Arc::ptr_eq(&evicted, &cache.place(Some(&storm), "first")));
     }
 }

@@ -85,7 +85,8 @@ impl ProviderClient {
             nonce: response.nonce,
             require_nonce: settings.require_nonce,
         };
-        let mut claims = self.claims(&metadata, &expect, &tokens.id_token.ok_or_else(no_id_token)?).await?;
+        let mut claims =
+            self.claims(provider, &metadata, &expect, &tokens.id_token.ok_or_else(no_id_token)?).await?;
         let userinfo = settings.userinfo_endpoint.as_ref().or(metadata.userinfo_endpoint.as_ref());
         if let Some((endpoint, token)) = userinfo.zip(tokens.access_token.as_ref()) {
             self.complete(provider, &mut claims, endpoint, token).await?;
@@ -97,14 +98,15 @@ impl ProviderClient {
     /// without giving it a new `kid`.
     async fn claims(
         &self,
+        provider: &Provider,
         metadata: &IssuerMetadata,
         expect: &ExpectedIdToken<'_>,
         token: &SecretString,
     ) -> ProviderResult<Claims> {
-        let keys = self.keys(metadata, None).await?;
+        let keys = self.keys(provider, metadata, None).await?;
         let read = match verify_external_id_token(token.expose(), &keys, expect, self.clock.now()) {
             Err(ExternalTokenError::UnknownKey | ExternalTokenError::Signature) => {
-                let keys = self.keys(metadata, Some(&keys)).await?;
+                let keys = self.keys(provider, metadata, Some(&keys)).await?;
                 verify_external_id_token(token.expose(), &keys, expect, self.clock.now())
             }
             read => read,

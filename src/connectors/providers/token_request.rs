@@ -3,10 +3,10 @@
 //! A client is registered for one way of sending its secret, and no document tells which. So a refusal of the client
 //! is followed by the other way, and the way that worked is remembered.
 
-use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::shared_cache::SharedCache;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -33,10 +33,10 @@ pub(super) enum SecretPlace {
 
 /// The ways that were found by trying, by token endpoint and client id.
 #[derive(Debug, Default)]
-pub(super) struct SecretPlaces(Mutex<HashMap<(String, String), SecretPlace>>);
+pub(super) struct SecretPlaces(Mutex<SharedCache<(String, String), SecretPlace, MOST>>);
 
 impl SecretPlaces {
-    fn lock(&self) -> MutexGuard<'_, HashMap<(String, String), SecretPlace>> {
+    fn lock(&self) -> MutexGuard<'_, SharedCache<(String, String), SecretPlace, MOST>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -56,11 +56,7 @@ impl ProviderClient {
             let other = if first == SecretPlace::Header { SecretPlace::Form } else { SecretPlace::Header };
             let again = self.post_code(provider, endpoint, other, response).await?;
             if !refuses_the_client(&again) {
-                let mut places = self.secret_places.lock();
-                if places.len() >= MOST {
-                    places.clear();
-                }
-                places.insert(client, other);
+                self.secret_places.lock().insert(provider.tenant.as_ref(), client, other);
                 // A server that used the code up has told the true reason the first time.
                 answer = if again.status == 200 { again } else { answer };
             }

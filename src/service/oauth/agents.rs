@@ -57,11 +57,11 @@ impl OAuthService {
     pub(super) async fn with_published_redirect_uris(&self, mut agent: TenantClient) -> Result<TenantClient> {
         let Some(url) = agent.client.metadata_url.as_deref() else { return Ok(agent) };
         let documents = &self.0.client_metadata;
-        let published = match documents.redirect_uris(url).await {
+        let published = match documents.redirect_uris(&agent.entry.tenant.slug, url).await {
             Ok(published) => published,
             Err(error) => {
                 metrics::counter!("hellojohn_client_metadata_failures_total").increment(1);
-                documents.last_redirect_uris(url).ok_or_else(|| {
+                documents.last_redirect_uris(&agent.entry.tenant.slug, url).ok_or_else(|| {
                     Error::new(Code::ProviderFailed)
                         .detail("the document at the client's metadata_url cannot be used: try again, or add the agent's redirect URI to the client's redirect_uris here")
                         .context(error)

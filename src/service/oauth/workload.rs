@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use hellojohn_control::Slug;
 use hellojohn_control::documents::{Workload, WorkloadIssuer};
 use hellojohn_crypto::jwt::{ExpectedWorkload, ExternalTokenError, IssuerKeys, WorkloadError};
 
@@ -23,10 +24,10 @@ impl OAuthService {
         let issuer = entry.tenant.settings.workload_issuers.get(&workload.issuer);
         let issuer = issuer.ok_or_else(|| invalid_client("the issuer of its workload is gone"))?;
         let expected = ExpectedWorkload { issuer, workload, audience: &view.issuer_of(entry) };
-        let keys = self.keys_of_platform(issuer, None).await?;
+        let keys = self.keys_of_platform(&entry.tenant.slug, issuer, None).await?;
         let verified = match expected.verify(token, &keys, self.0.clock.now()) {
             Err(WorkloadError::Unverified(ExternalTokenError::UnknownKey)) => {
-                let rotated = self.keys_of_platform(issuer, Some(&keys)).await?;
+                let rotated = self.keys_of_platform(&entry.tenant.slug, issuer, Some(&keys)).await?;
                 expected.verify(token, &rotated, self.0.clock.now())
             }
             other => other,
@@ -39,6 +40,7 @@ impl OAuthService {
 
     async fn keys_of_platform(
         &self,
+        tenant: &Slug,
         issuer: &WorkloadIssuer,
         useless: Option<&Arc<IssuerKeys>>,
     ) -> Result<Arc<IssuerKeys>> {
@@ -46,7 +48,7 @@ impl OAuthService {
             return Ok(Arc::new(IssuerKeys::pasted(pasted)));
         }
         let fetched =
-            Box::pin(self.0.login_service.0.social.client.workload_keys(&issuer.url, useless)).await;
+            Box::pin(self.0.login_service.0.social.client.workload_keys(tenant, &issuer.url, useless)).await;
         let detail =
             "the keys of the workload's issuer cannot be fetched: check its url, or paste its keys as jwks";
         fetched.map_err(|error| Error::new(Code::ProviderFailed).detail(detail).context(error))
