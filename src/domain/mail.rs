@@ -113,6 +113,31 @@ impl MailKind {
         }
     }
 
+    /// Whether a stranger can have it sent, without a credential of its recipient.
+    pub const fn is_open_to_strangers(self) -> bool {
+        match self {
+            // Any user can name another's email address as their new one.
+            Self::AddressCode
+            | Self::Verify
+            | Self::VerifyCode
+            | Self::Reset
+            | Self::Registered
+            | Self::LoginCode => true,
+            Self::NewDevice
+            | Self::Linked
+            | Self::Reclaimed
+            | Self::PasswordChanged
+            | Self::MfaOn
+            | Self::MfaOff
+            | Self::RecoveryCodeUsed
+            | Self::Invite
+            | Self::SetupLink
+            | Self::PasswordCode
+            | Self::FactorAdded
+            | Self::FactorRemoved => false,
+        }
+    }
+
     /// The purpose of the token in its link; `None` for a mail without a token.
     pub const fn purpose(self) -> Option<TokenPurpose> {
         match self {

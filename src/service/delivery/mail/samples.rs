@@ -85,7 +85,7 @@ impl MailSamples {
         let Administrator { rights, requester, .. } = by;
         rights.check_task(AdminTask::Manage)?;
         let tenant = rights.tenant(&self.stores.view(), slug)?.tenant.clone();
-        if !self.outbox.sender().spend_budget(&self.stores, &tenant, to).await? {
+        if !self.outbox.sender().spend_budget(&self.stores, &tenant, to, None).await? {
             return Ok(Err("the tenant's mail budget for today is used up".to_owned()));
         }
         let look = MailBranding::new(&tenant.name, tenant.settings.branding.as_ref());

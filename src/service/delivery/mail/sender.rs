@@ -15,6 +15,7 @@ use hellojohn_control::{Sealed, Slug, Timestamp, View};
 use hellojohn_crypto::sealed::OpenError;
 use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::email::Email;
+use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::sender::{HeaderLine, Sender};
 use hellojohn_store::Database;
 use hellojohn_store::pg::outbox::{QueuedMail, Taken};
@@ -122,7 +123,7 @@ impl MessageSender for MailSender {
             Failure::Unusable(format!("a template: {} in line {}", error.kind(), error.line().unwrap_or(0)))
         })?;
         if mail.attempts == 1 && view.format() >= ACCESS_FORMAT {
-            let is_paid = self.spend_budget(stores, tenant, &content.to).await;
+            let is_paid = self.spend_budget(stores, tenant, &content.to, Some(kind)).await;
             if !is_paid.map_err(|error| {
                 Failure::Unusable(format!("its budget cannot be counted: {}", error.code().as_str()))
             })? {
@@ -195,11 +196,13 @@ pub(super) fn sender_of(tenant: &Tenant, server: &MailServer) -> Sender {
 
 impl MailSender {
     /// Counts a mail. False if the tenant's budget for the recipient or for the installation's server is used up.
+    /// `kind` is `None` for a mail from the console.
     pub(super) async fn spend_budget(
         &self,
         stores: &UserStores,
         tenant: &Tenant,
         to: &Email,
+        kind: Option<MailKind>,
     ) -> Result<bool> {
         let budgets = tenant.settings.budgets();
         let per_day = budgets.mails_per_day.unwrap_or(Budgets::MAILS_PER_DAY);
@@ -209,6 +212,9 @@ impl MailSender {
             .into_iter()
             .chain(of_installation)
         {
+            // The other half stays for the codes after a password, and for security notices.
+            let limit =
+                if kind.is_some_and(MailKind::is_open_to_strangers) { limit.div_ceil(2) } else { limit };
             let counter = self.keyed.hash(&[name.as_bytes(), recipient.as_bytes()]);
             if work.count_message(&counter, DAY, stores.now()).await?.0 > i64::from(limit) {
                 return Ok(false);

@@ -44,7 +44,7 @@ async fn only_the_installation_widens_what_a_tenant_may_spend() {
 
 #[tokio::test]
 async fn mails_beyond_the_budget_of_a_recipient_or_a_day_are_not_sent() {
-    let mailing = Mailing::with_ways(json!({"budgets": {"mailsPerRecipient": 2, "mailsPerDay": 3}})).await;
+    let mailing = Mailing::with_ways(json!({"budgets": {"mailsPerRecipient": 4, "mailsPerDay": 6}})).await;
     let world = &mailing.world;
     world.make_user("bob@example.com", true).await;
     for (name, hours, total) in
@@ -56,6 +56,24 @@ async fn mails_beyond_the_budget_of_a_recipient_or_a_day_are_not_sent() {
         assert_eq!(mailing.sink.mails().len(), total, "{name}");
     }
     mailing.end().await;
+}
+
+#[tokio::test]
+async fn a_stranger_leaves_half_of_each_budget_for_login_codes() {
+    for budgets in [json!({"mailsPerRecipient": 2}), json!({"mailsPerDay": 2})] {
+        let mailing = Mailing::with_ways(json!({"budgets": budgets})).await;
+        let world = &mailing.world;
+        world.set(json!({"logins": {"mailCodeAfterPassword": true}})).await;
+        for _ in 0..2 {
+            world.clock.advance(Duration::from_secs(3600));
+            mailing.forgot("ann@example.com").await;
+            mailing.tending("the outbox to be empty", async || mailing.waiting().await == 0).await;
+            assert_eq!(mailing.sink.mails().len(), 1, "{budgets}");
+        }
+        assert!(world.try_login("acme", "ann@example.com", PASSWORD).await.json()["mfa_token"].is_string());
+        mailing.delivered(2).await;
+        mailing.end().await;
+    }
 }
 
 #[tokio::test]
