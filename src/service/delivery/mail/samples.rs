@@ -16,7 +16,7 @@ use hellojohn_store::RequestScope;
 use hellojohn_texts::{Language, fill};
 
 use super::MailOutbox;
-use super::sender::sender_of;
+use super::sender::{BudgetReceipt, sender_of};
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::limits::{LimitedAccount, LimitedAction, RateLimiter};
 use crate::sessions::BrowserUser;
@@ -25,6 +25,7 @@ use crate::{AdminRights, AdminTask, Error, Result};
 
 /// Time for a test mail. Shorter than that of a request, so that the page can tell what went wrong.
 const PATIENCE: Duration = Duration::from_secs(15);
+const BUDGET_USED_UP: &str = "the tenant's mail budget for today is used up";
 
 /// Renders and sends samples. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -57,17 +58,24 @@ impl MailSamples {
     /// says why the mail was not accepted.
     ///
     /// # Errors
-    /// `forbidden`, `tenant_not_found`, `too_many_requests`.
+    /// `forbidden`, `tenant_not_found`, `too_many_requests`, `storage_unavailable`.
     pub async fn send_test(
         &self,
         (rights, login, requester): (&AdminRights, &BrowserUser, &Requester),
         tenant: &Slug,
         kind: MailKind,
     ) -> Result<std::result::Result<(), String>> {
+        rights.check_task(AdminTask::Manage)?;
         let mut content = self.render(rights, tenant, kind, requester.language)?;
         content.subject =
             HeaderLine::new(&fill(requester.language, "test_mail", &[("subject", content.subject.as_str())]));
-        self.send_now((rights, login, requester), tenant, &login.user.email, &content).await
+        let tenant = rights.tenant(&self.stores.view(), tenant)?.tenant.clone();
+        let Some(receipt) =
+            self.outbox.sender().spend_budget(&self.stores, &tenant, &login.user.email, None).await?
+        else {
+            return Ok(Err(BUDGET_USED_UP.to_owned()));
+        };
+        self.send_now((rights, login, requester), receipt, &content).await
     }
 
     /// Sends a setup link to a company, in the administrator's language.
@@ -85,9 +93,9 @@ impl MailSamples {
         let Administrator { rights, requester, .. } = by;
         rights.check_task(AdminTask::Manage)?;
         let tenant = rights.tenant(&self.stores.view(), slug)?.tenant.clone();
-        if !self.outbox.sender().spend_budget(&self.stores, &tenant, to, None).await? {
-            return Ok(Err("the tenant's mail budget for today is used up".to_owned()));
-        }
+        let Some(receipt) = self.outbox.sender().spend_budget(&self.stores, &tenant, to, None).await? else {
+            return Ok(Err(BUDGET_USED_UP.to_owned()));
+        };
         let look = MailBranding::new(&tenant.name, tenant.settings.branding.as_ref());
         let values =
             MailValues { language: requester.language, link: Some(link.to_owned()), ..MailValues::default() };
@@ -101,24 +109,21 @@ impl MailSamples {
         self.stores
             .record_event(&AdminEvent::of_tenant(by, AdminAction::MailSetupLink, slug).to(to.as_str()))
             .await;
-        self.send_now((rights, login, requester), slug, to, &content).await
+        self.send_now((rights, login, requester), receipt, &content).await
     }
 
     async fn send_now(
         &self,
         (rights, login, requester): (&AdminRights, &BrowserUser, &Requester),
-        tenant: &Slug,
-        to: &Email,
+        receipt: BudgetReceipt<'_>,
         content: &RenderedMail,
     ) -> Result<std::result::Result<(), String>> {
-        rights.check_task(AdminTask::Manage)?;
-        let (tenant, sender) =
-            (rights.tenant(&self.stores.view(), tenant)?.tenant.clone(), self.outbox.sender());
+        let ((tenant, to), sender) = (receipt.into_parts(), self.outbox.sender());
         let account = LimitedAccount::User(&login.session.tenant, login.user.id);
         self.limits.count_action(LimitedAction::Verify, requester.ip, Some(account)).await?;
         let server = match &sender.writer.0.settings.server {
             Some(shared) if tenant.settings.smtp.is_none() => Ok(shared.clone()),
-            _ => sender.server_of(&tenant),
+            _ => sender.server_of(tenant),
         };
         let server = match server {
             Ok(server) => server,
@@ -127,7 +132,7 @@ impl MailSamples {
         let message = Message {
             id: rng::uuid(sender.writer.0.rng.as_ref()),
             written: self.stores.now(),
-            from: &sender_of(&tenant, &server),
+            from: &sender_of(tenant, &server),
             to,
             content,
         };

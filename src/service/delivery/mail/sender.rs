@@ -123,10 +123,11 @@ impl MessageSender for MailSender {
             Failure::Unusable(format!("a template: {} in line {}", error.kind(), error.line().unwrap_or(0)))
         })?;
         if mail.attempts == 1 && view.format() >= ACCESS_FORMAT {
-            let is_paid = self.spend_budget(stores, tenant, &content.to, Some(kind)).await;
-            if !is_paid.map_err(|error| {
-                Failure::Unusable(format!("its budget cannot be counted: {}", error.code().as_str()))
-            })? {
+            let receipt =
+                self.spend_budget(stores, tenant, &content.to, Some(kind)).await.map_err(|error| {
+                    Failure::Unusable(format!("its budget cannot be counted: {}", error.code().as_str()))
+                })?;
+            if receipt.is_none() {
                 return Err(Failure::Obsolete(OVER_BUDGET));
             }
         }
@@ -194,16 +195,28 @@ pub(super) fn sender_of(tenant: &Tenant, server: &MailServer) -> Sender {
     }
 }
 
+/// Proves that one mail was counted in its tenant's budgets. A mail that skips the outbox needs one.
+pub(super) struct BudgetReceipt<'a> {
+    tenant: &'a Tenant,
+    to: &'a Email,
+}
+
+impl<'a> BudgetReceipt<'a> {
+    pub(super) fn into_parts(self) -> (&'a Tenant, &'a Email) {
+        (self.tenant, self.to)
+    }
+}
+
 impl MailSender {
-    /// Counts a mail. False if the tenant's budget for the recipient or for the installation's server is used up.
+    /// Counts a mail. `None` if the tenant's budget for the recipient or for the installation's server is used up.
     /// `kind` is `None` for a mail from the console.
-    pub(super) async fn spend_budget(
+    pub(super) async fn spend_budget<'a>(
         &self,
         stores: &UserStores,
-        tenant: &Tenant,
-        to: &Email,
+        tenant: &'a Tenant,
+        to: &'a Email,
         kind: Option<MailKind>,
-    ) -> Result<bool> {
+    ) -> Result<Option<BudgetReceipt<'a>>> {
         let budgets = tenant.settings.budgets();
         let per_day = budgets.mails_per_day.unwrap_or(Budgets::MAILS_PER_DAY);
         let of_installation = tenant.settings.smtp.is_none().then_some(("mails_per_day", "", per_day));
@@ -217,11 +230,11 @@ impl MailSender {
                 if kind.is_some_and(MailKind::is_open_to_strangers) { limit.div_ceil(2) } else { limit };
             let counter = self.keyed.hash(&[name.as_bytes(), recipient.as_bytes()]);
             if work.count_message(&counter, DAY, stores.now()).await?.0 > i64::from(limit) {
-                return Ok(false);
+                return Ok(None);
             }
         }
         work.commit().await?;
-        Ok(true)
+        Ok(Some(BudgetReceipt { tenant, to }))
     }
 
     /// The tenant's own server.

@@ -91,6 +91,21 @@ async fn the_saved_mail_server_database_and_provider_are_tested() {
 }
 
 #[tokio::test]
+async fn a_test_mail_counts_in_the_budgets() {
+    let (world, sink) = (World::with_console().await, SmtpSink::start().await);
+    let smtp =
+        json!({"host": "127.0.0.1", "port": sink.addr.port(), "tls": "none", "from": "id@acme.example"});
+    world.put_tenant("acme", json!({"settings": {"smtp": smtp, "budgets": {"mailsPerRecipient": 1}}})).await;
+    let (mut browser, _) = world.in_console("local", ROOT).await;
+    let page = browser.visit("/tenants/acme").await;
+    for words in ["has accepted a mail", "budget for today is used up"] {
+        browser.send_to("/tenants/acme/test/mail", &page, &[]).await.says(200, words);
+    }
+    assert_eq!(sink.mails().len(), 1);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn the_branding_shows_in_previews_that_only_the_console_frames() {
     let world = World::with_console().await;
     let (mut browser, _) = world.in_console("local", ROOT).await;
