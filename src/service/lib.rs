@@ -14,6 +14,7 @@ pub mod catalogue;
 pub mod code;
 pub mod console;
 pub mod correlation;
+mod database_visits;
 pub mod delivery;
 pub mod error;
 pub mod events;

@@ -7,8 +7,8 @@ use hellojohn_control::{Slug, TenantEntry};
 use uuid::Uuid;
 
 use super::CatalogueService;
-use super::parallel::run_on_each;
 use crate::Result;
+use crate::database_visits::run_on_each;
 use crate::user_store::UserStores;
 
 /// The revision of a tenant, and those of its clients with `access`.

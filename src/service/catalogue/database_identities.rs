@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::CatalogueService;
-use super::parallel::run_on_each;
 use super::sweep::own_databases;
+use crate::database_visits::run_on_each;
 use crate::user_store::{UserStores, failed, missing};
 use crate::{Result, WriteContext};
 

@@ -24,7 +24,6 @@ mod members;
 mod move_job;
 mod moves;
 pub(super) mod new_documents;
-mod parallel;
 mod pasted_settings;
 mod picture_cleanup;
 mod public_url;

@@ -1,9 +1,9 @@
 //! Removes deleted pictures from the bucket.
 
 use super::CatalogueService;
-use super::parallel::run_on_each;
 use super::sweep::own_databases;
 use crate::Result;
+use crate::database_visits::run_on_each;
 use crate::pictures::{PictureService, delete_unused_objects};
 use crate::user_store::UserStores;
 

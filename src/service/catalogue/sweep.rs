@@ -10,8 +10,8 @@ use hellojohn_store::pg::expired_rows::Sweep;
 use hellojohn_store::pg::jobs::JobTurn;
 
 use super::CatalogueService;
-use super::parallel::run_on_each;
 use crate::Result;
+use crate::database_visits::run_on_each;
 use crate::user_store::UserStores;
 
 /// Most batches of one kind in one run. The next run continues.

@@ -14,9 +14,9 @@ use hellojohn_store::pg::refresh_tokens::RevokedSessions;
 use uuid::Uuid;
 
 use super::CatalogueService;
-use super::parallel::run_on_each;
 use super::sweep::own_databases;
 use crate::correlation;
+use crate::database_visits::run_on_each;
 use crate::events::{close_unused_streams, has_events};
 use crate::user_store::UserStores;
 use crate::{Error, Result};

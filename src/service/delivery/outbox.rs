@@ -21,10 +21,13 @@ use tokio::sync::Notify;
 use tokio_util::task::TaskTracker;
 
 use crate::Result;
+use crate::database_visits::BackgroundVisits;
 use crate::user_store::UserStores;
 
 /// How long a stop waits for messages that are being sent.
 const STOP: Duration = Duration::from_secs(5);
+/// How often the tenants' own databases are visited while a run waits for the global one.
+const OWN_DATABASES_EVERY: Duration = Duration::from_secs(1);
 /// How often the metrics of waiting messages are updated.
 const FIGURES_EVERY: Duration = Duration::from_secs(30);
 
@@ -179,20 +182,6 @@ impl OutboxSignal {
         self.wake.notify_one();
     }
 
-    /// The databases that may have messages: the global one, and those of some tenants.
-    fn databases(&self, stores: &UserStores, view: &View) -> Vec<(Option<Slug>, Result<Database>)> {
-        let global = stores.pools().global().map(|database| (None, Ok(database.clone())));
-        let own = self.own_databases().clone();
-        let own = own.into_iter().filter_map(|slug| {
-            let entry = view.tenant(&slug).filter(|entry| entry.tenant.settings.user_store.is_some());
-            if entry.is_none() {
-                self.own_databases().remove(&slug);
-            }
-            Some((Some(slug), stores.database(&entry?.tenant)))
-        });
-        global.into_iter().chain(own).collect()
-    }
-
     fn own_databases(&self) -> MutexGuard<'_, BTreeSet<Slug>> {
         lock(&self.own_databases)
     }
@@ -210,6 +199,7 @@ struct OutboxParts<S> {
     sender: S,
     stores: UserStores,
     tasks: TaskTracker,
+    visits: Arc<BackgroundVisits>,
     /// Lanes with a batch under way.
     busy: Mutex<HashSet<LaneId>>,
     /// The last problem of each lane, so that it is logged once.
@@ -239,10 +229,12 @@ impl<S> Drop for BusyLane<S> {
 impl<S: MessageSender> Outbox<S> {
     /// The outboxes in `stores`, emptied by `sender`.
     pub fn new(stores: UserStores, sender: S) -> Self {
+        let tasks = TaskTracker::new();
         Self(Arc::new(OutboxParts {
             sender,
             stores,
-            tasks: TaskTracker::new(),
+            visits: Arc::new(BackgroundVisits::new(tasks.clone())),
+            tasks,
             busy: Mutex::default(),
             problems: Mutex::default(),
             figures_at: Mutex::default(),
@@ -265,18 +257,37 @@ impl<S: MessageSender> Outbox<S> {
     /// Takes what is due in every free lane and sends it in the background.
     ///
     /// # Errors
-    /// The first error of a database, after all were asked.
+    /// The error of the global database. The tenants' own databases are visited in the background.
     pub async fn tend(&self) -> Result<()> {
+        self.visit_own_databases();
+        let Some(global) = self.0.stores.pools().global() else { return Ok(()) };
         let view = self.0.stores.view();
-        let mut result = Ok(());
-        for (owner, database) in self.signal().databases(&self.0.stores, &view) {
-            let tended = match database {
-                Ok(database) => self.tend_database(&view, owner.as_ref(), &database).await,
-                Err(error) => Err(error),
-            };
-            result = result.and(tended);
+        let mut tending = Box::pin(self.tend_database(&view, None, global));
+        loop {
+            if let Ok(result) = tokio::time::timeout(OWN_DATABASES_EVERY, &mut tending).await {
+                return result;
+            }
+            self.visit_own_databases();
         }
-        result
+    }
+
+    fn visit_own_databases(&self) {
+        let owners = self.signal().own_databases().clone();
+        for owner in owners {
+            let outbox = self.clone();
+            self.0
+                .visits
+                .start(owner.clone(), move || Box::pin(outbox.clone().tend_own_database(owner.clone())));
+        }
+    }
+
+    async fn tend_own_database(self, owner: Slug) -> Result<()> {
+        let Some(database) = self.0.stores.own_database(&owner)? else {
+            self.signal().own_databases().remove(&owner);
+            return Ok(());
+        };
+        let view = self.0.stores.view();
+        self.tend_database(&view, Some(&owner), &database).await
     }
 
     /// If this node leads, makes the next [`Self::tend`] look into the databases of all tenants, for messages that another
@@ -316,8 +327,11 @@ impl<S: MessageSender> Outbox<S> {
             self.0.tasks.spawn(async move {
                 let outbox = busy.outbox.clone();
                 let more = outbox.send_batch(&view, &database, &lane, &busy.id, taken).await;
+                let owner = busy.id.0.clone();
                 drop(busy);
                 if more {
+                    // A visit takes the database off the list while it counts the backlog.
+                    outbox.signal().own_databases().extend(owner);
                     outbox.wake().notify_one();
                 }
             });

@@ -13,6 +13,7 @@ use hellojohn_store::Database;
 use serde_json::json;
 
 use super::{EventFeed, close_unused_streams, has_events, lock};
+use crate::database_visits::visit_database;
 use crate::{Error, Result};
 
 /// Tenants of the global database that are served at once. Logins need the other connections.
@@ -103,8 +104,10 @@ impl EventFeed {
         let waits_in_global = std::mem::take(&mut state.waits_in_global);
         let (feed, tenant) = (self.clone(), Arc::clone(tenant));
         database.finish_in_background(async move {
-            let numbering = feed.number_tenant(&tenant, is_open, waits_in_global);
-            if let Some(result) = feed.0.stop.run_until_cancelled(Box::pin(numbering)).await {
+            let turns = tenant.settings.user_store.is_none().then_some(&feed.0.global_turns);
+            let numbering =
+                visit_database(turns, Box::pin(feed.number_tenant(&tenant, is_open, waits_in_global)));
+            if let Some(result) = feed.0.stop.run_until_cancelled(numbering).await {
                 lock(&feed.0.numbering).entry(tenant.slug.clone()).or_default().finish(&tenant, result.err());
             }
         });
@@ -113,7 +116,6 @@ impl EventFeed {
     async fn number_tenant(&self, tenant: &Tenant, is_open: bool, waits_in_global: bool) -> Result<()> {
         let stores = &self.0.stores;
         let own = tenant.settings.user_store.as_ref().map(|_| stores.database(tenant)).transpose()?;
-        let _turn = if own.is_none() { Some(self.0.global_turns.acquire().await) } else { None };
         if !is_open {
             self.open_stream(tenant).await?;
         }

@@ -21,6 +21,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::{OWN_DATABASES, WebhookService, find_webhook, queue_messages, queue_of, tenants_with_webhooks};
 use crate::Result;
 use crate::audit::AuditItem;
+use crate::database_visits::visit_database;
 use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;
 
@@ -152,8 +153,7 @@ impl AuditRoute {
     async fn move_all(self, stores: UserStores, turns: Arc<Semaphore>) {
         let mut has_more = Ok(true);
         while matches!(has_more, Ok(true)) {
-            let _turn = turns.acquire().await;
-            has_more = Box::pin(self.move_portion(&stores)).await;
+            has_more = visit_database(Some(turns.as_ref()), Box::pin(self.move_portion(&stores))).await;
         }
         if let Err(error) = has_more {
             let tenant = self.source.as_ref().unwrap_or(&self.queue.tenant);

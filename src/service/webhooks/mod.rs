@@ -8,10 +8,10 @@ mod collecting;
 mod sender;
 
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::StreamExt as _;
 use hellojohn_cluster::Sealing;
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_control::documents::{Tenant, Webhook, WebhookKind, source_name};
@@ -26,6 +26,7 @@ use tokio::time::Instant;
 pub use self::administration::{WebhookAction, WebhookStatus, complete_secret};
 use self::collecting::CollectingTasks;
 use self::sender::WebhookSender;
+use crate::database_visits::run_on_each;
 use crate::delivery::outbox::{MessageSender as _, Outbox, OutboxSignal};
 use crate::user_store::UserStores;
 use crate::{Error, Result};
@@ -68,7 +69,7 @@ impl WebhookService {
     /// Sends what is due, in the background. It asks no database while no tenant has a webhook.
     ///
     /// # Errors
-    /// The first error of a database.
+    /// The error of the global database.
     pub async fn send_due(&self) -> Result<()> {
         if tenants_with_webhooks(&self.stores.view()).is_empty() {
             for name in WebhookSender::FIGURES {
@@ -92,21 +93,29 @@ impl WebhookService {
     /// The first error of a database, after all were asked.
     pub async fn inspect(&self) -> Result<()> {
         let mut tenants = tenants_with_webhooks(&self.stores.view());
-        let mut counts = Vec::new();
+        let disabled = AtomicU32::new(0);
+        let mut result = Ok(());
         if !tenants.is_empty() && self.stores.plane().node().check_writable().is_ok() {
-            if let Some(global) = self.stores.pools().global() {
-                counts.push(self.inspect_database(global).await);
-            }
             tenants.retain(|tenant| tenant.settings.user_store.is_some());
-            let own: Vec<_> = tenants.iter().map(|tenant| self.inspect_own_database(tenant)).collect();
-            let own: Vec<_> = futures::stream::iter(own).buffer_unordered(OWN_DATABASES).collect().await;
-            counts.extend(own);
+            let owners: Vec<_> = std::iter::once(None).chain(tenants.into_iter().map(Some)).collect();
+            let disabled = &disabled;
+            result = run_on_each(owners, |owner| async move {
+                let count = self.inspect_database_of(owner.as_deref()).await?;
+                disabled.fetch_add(count, Ordering::Relaxed);
+                Ok(())
+            })
+            .await;
         }
-        metrics::gauge!("hellojohn_webhooks_disabled").set(counts.iter().flatten().sum::<u32>());
-        counts.into_iter().try_for_each(|count| count.map(drop))
+        metrics::gauge!("hellojohn_webhooks_disabled").set(disabled.into_inner());
+        result
     }
 
-    async fn inspect_own_database(&self, tenant: &Tenant) -> Result<u32> {
+    /// `owner` is `None` for the global database.
+    async fn inspect_database_of(&self, owner: Option<&Tenant>) -> Result<u32> {
+        let Some(tenant) = owner else {
+            let Some(global) = self.stores.pools().global() else { return Ok(0) };
+            return self.inspect_database(global).await;
+        };
         let database = self.stores.database(tenant)?;
         let disabled = self.inspect_database(&database).await?;
         self.stores.webhook_signals().outbox.ring(tenant);

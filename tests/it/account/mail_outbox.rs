@@ -299,8 +299,10 @@ async fn mails_of_a_tenant_with_its_own_database_wait_there() {
     assert_eq!(waiting_in(&own).await, 1);
     mailing.delivered(1).await;
     until("its outbox to be empty", || async { waiting_in(&own).await == 0 }).await;
-    // The next run finds nothing and forgets the database.
+    // The next run finds nothing and forgets the database. `shutdown` waits for the work in the background.
+    mailing.world.services.mails.shutdown().await;
     mailing.world.services.mails.tend().await.unwrap();
+    mailing.world.services.mails.shutdown().await;
 
     // The leader looks into all databases from time to time and finds what another node has left.
     let (twin, router) = mailing.world.twin(&Choice { env: plain(&mailing.sink), ..Choice::default() });
@@ -309,10 +311,29 @@ async fn mails_of_a_tenant_with_its_own_database_wait_there() {
     assert_eq!(super::world::send(&router, request).await.status, 202);
     drop(twin);
     mailing.world.services.mails.tend().await.unwrap();
+    mailing.world.services.mails.shutdown().await;
     assert_eq!((waiting_in(&own).await, mailing.sink.connections()), (1, 1), "not looked into");
     mailing.world.services.mails.look_everywhere();
     mailing.delivered(2).await;
     mailing.world.state.stores.pools().close(Duration::from_secs(5)).await;
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn a_database_that_hangs_holds_up_no_mail_of_another_tenant() {
+    let mailing = Mailing::new().await;
+    let (world, own) = (&mailing.world, TestDb::new().await);
+    world.put_tenant("acme", json!({"settings": {"userStore": {"dsn": own.dsn()}}})).await;
+    world.register("acme", "ann@example.com").await;
+    let mut blocker = own.connection().await;
+    sqlx::raw_sql("BEGIN; LOCK TABLE mail_outbox").execute(&mut blocker).await.unwrap();
+    for (count, email) in [(1, "bob@example.com"), (2, "eve@example.com")] {
+        world.register("local", email).await;
+        mailing.delivered(count).await;
+    }
+    sqlx::raw_sql("ROLLBACK").execute(&mut blocker).await.unwrap();
+    mailing.delivered(3).await;
+    world.state.stores.pools().close(Duration::from_secs(5)).await;
     mailing.end().await;
 }
 
