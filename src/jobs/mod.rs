@@ -119,6 +119,8 @@ pub const JOBS: &[Job] = jobs! {
     "cleanup", secs(30), minutes(10), None, |node| node.catalogue.revoke_orphans(&node.stores);
     // Revokes the tokens that a change of `access` or of a group has left over. The leader's duty.
     "access", secs(30), minutes(10), None, |node| node.catalogue.revoke_lost_access(&node.stores);
+    // Removes the members that the deletion of a group has left over. The leader's duty.
+    "groups", secs(15), minutes(10), None, |node| node.catalogue.finish_group_deletions(&node.stores);
     // Delete expired rows. The interval is short because a sealed successor must not stay long after its overlap; most
     // rows are due less often. The last of them opens the database of every tenant where this node leads, so it is rare.
     "sweep", secs(5), secs(60), None, |node| node.catalogue.sweep_global(&node.stores);

@@ -87,7 +87,7 @@ fn with_fields_of_group(error: Error, name: &Role) -> Error {
     Error::invalid(errors)
 }
 
-/// After the write that has turned `before` into `after`. Rows that a failure leaves count for nothing.
+/// After the write that has turned `before` into `after`. A job removes the members that a failure leaves.
 pub(super) async fn empty_deleted_groups(stores: &UserStores, before: &Tenant, after: &Tenant) -> Result<()> {
     for name in after.deleted_groups.difference(&before.deleted_groups) {
         empty_group(stores, after, name).await?;

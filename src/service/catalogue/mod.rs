@@ -15,6 +15,7 @@ mod errors;
 mod files;
 mod format;
 mod gate;
+mod group_cleanup;
 mod groups;
 mod key_import;
 mod keys;
@@ -42,6 +43,7 @@ mod tenants;
 mod token_revocation;
 mod webhook_settings;
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
@@ -108,6 +110,8 @@ pub struct CatalogueService {
     minting: Arc<Semaphore>,
     spare_keys: SpareKeys,
     cleaned: CleanedTenants,
+    /// The revision of each tenant at which this node has emptied its deleted groups.
+    groups_emptied_at: Arc<Mutex<BTreeMap<Slug, u64>>>,
     /// Until when a new tenant waits for the format of a new cluster.
     settled_by: Arc<OnceLock<Instant>>,
     // Permits for reads that wait for an index.
@@ -141,6 +145,7 @@ impl CatalogueService {
             minting: Arc::new(Semaphore::new(1)),
             spare_keys: SpareKeys::default(),
             cleaned: CleanedTenants::default(),
+            groups_emptied_at: Arc::default(),
             settled_by: Arc::default(),
             waiting: Arc::new(Semaphore::new(MAX_WAITING_READS)),
             archives: Arc::new(Semaphore::new(1)),

@@ -48,6 +48,8 @@ const COUNTS: &str = "WITH RECURSIVE held AS ( \
 const GRANT: &str = "INSERT INTO user_roles (tenant, user_id, role, granted_at) \
     SELECT $1, id, role, $4 FROM users, unnest($3::text[]) AS role WHERE tenant = $1 AND id = ANY($2) ON CONFLICT DO NOTHING";
 
+const WITH_HOLDERS: &str = "SELECT name FROM unnest($2::text[]) AS name \
+    CROSS JOIN LATERAL (SELECT 1 FROM user_roles WHERE tenant = $1 AND role = name LIMIT 1) AS held";
 const LOCK_SOME: &str = "SELECT id FROM users WHERE tenant = $1 \
     AND id = ANY(ARRAY(SELECT user_id FROM user_roles WHERE tenant = $1 AND role = $2 LIMIT 1000)) ORDER BY id FOR NO KEY UPDATE";
 const ERASE: &str = "WITH unmapped AS (DELETE FROM mapped_roles WHERE tenant = $1 AND role = $2 AND user_id = ANY($3)), \
@@ -97,6 +99,11 @@ impl Roles<'_> {
         let ids: Vec<_> = users.iter().map(|id| id.0).collect();
         statement!(self.0, "roles.join_groups", query(GRANT), [ids, groups, to_db(now)], execute)?;
         self.note_change([])
+    }
+
+    /// Those of `roles` that a user holds.
+    pub async fn with_holders(&mut self, roles: &[String]) -> Result<Vec<String>, StoreError> {
+        statement!(self.0, "roles.with_holders", query_scalar(WITH_HOLDERS), [roles], fetch_all)
     }
 
     /// Removes the permissions and some holders of a role. False if it had no holder left.

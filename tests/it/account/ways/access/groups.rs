@@ -221,6 +221,22 @@ async fn a_new_group_inherits_nothing_from_a_deleted_one() {
 }
 
 #[tokio::test]
+async fn a_job_removes_and_reports_the_members_that_an_interrupted_deletion_has_left() {
+    let world = World::new().await;
+    let id = with_staff(&world).await;
+    put_group(&world, "kept", json!({})).await;
+    change_members(&world, "kept", json!({"add": [id]})).await;
+    world.put_tenant("acme", json!({"settings": {"events": {}}})).await;
+    write_without_cleanup(&world, json!({"staff": null})).await;
+    Box::pin(world.state.catalogue.finish_group_deletions(&world.state.stores)).await.unwrap();
+    assert_eq!(world.count("SELECT count(*) FROM user_roles WHERE role = 'staff'").await, 0);
+    assert_eq!(members(&world, "kept", "id").await, json!([id]));
+    // It becomes `group.member_removed` when it is numbered.
+    assert_eq!(world.count("SELECT count(*) FROM pending_events WHERE type = 'role.revoked'").await, 1);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_role_can_be_removed_from_a_user_with_more_than_64_mapped_roles() {
     let world = World::new().await;
     let source = Source::new(&world, "acme", "hr").await;
