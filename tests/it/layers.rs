@@ -211,6 +211,29 @@ fn the_layers_hold() {
     assert!(found.is_empty(), "\n{}\n", found.join("\n"));
 }
 
+/// A plain semaphore lets one tenant take every place. These files of `src/service/` have a reason for one.
+const PLAIN_SEMAPHORES: &[(&str, &str)] = &[
+    ("catalogue/mod.rs", "keys are made in turn; archives and waits for an index have no tenant"),
+    ("database_visits.rs", "a tenant has one visit at a time"),
+    ("events/fan_out.rs", "each tenant has its own"),
+    ("events/mod.rs", "a tenant gets one turn and an eighth of the long polls"),
+    ("health.rs", "it serves no tenant"),
+    ("long_work.rs", "it orders work on the processor and refuses none"),
+    ("pictures/mod.rs", "only uploads with a place wait for the decoder"),
+    ("user_store.rs", "a count without a permit starts at a later request"),
+    ("webhooks/collecting.rs", "a turn lasts for one portion"),
+    ("webhooks/sender.rs", "it limits only receivers that do not respond"),
+];
+
+#[test]
+fn a_limit_in_a_service_has_a_share_for_each_tenant() {
+    for source in workspace().iter().filter(|source| source.uses("tokio::sync::Semaphore")) {
+        let Some(file) = source.path.strip_prefix("src/service/") else { continue };
+        let has_reason = PLAIN_SEMAPHORES.iter().any(|(listed, _)| *listed == file);
+        assert!(has_reason, "{}: use SharedLimit, or list the file with a reason", source.path);
+    }
+}
+
 #[test]
 fn one_module_creates_accounts() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
