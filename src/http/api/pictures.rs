@@ -20,7 +20,7 @@ const CACHE: &str = "public, max-age=86400, immutable";
 /// The routes.
 pub fn surface() -> Surface<AppState> {
     const LOGOS: &str = "/v1/admin/tenants/{slug}/user-store/logos";
-    Surface::new().route(Verb::Get, "/t/{slug}/pictures/{id}", Plane::User, Auth::Public, serve).route(
+    Surface::new().route(Verb::Get, "/t/{slug}/pictures/{id}", Plane::User, Auth::ANONYMOUS, serve).route(
         Verb::Post,
         LOGOS,
         Plane::User,

@@ -77,7 +77,7 @@ use self::api::ApiProblem;
 use self::visit::{Audience, RecentLogin, Visit, VisitParts};
 use crate::server::same_origin::OwnOrigins;
 use crate::server::state::AppState;
-use crate::{Auth, Plane, Surface, Verb};
+use crate::{Auth, Credential, CredentialFlow, Plane, Surface, Verb};
 
 /// The state of the console's routes. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -111,15 +111,16 @@ type Shown = Result<Response, ApiProblem>;
 /// The routes.
 pub fn surface() -> Surface<ConsoleState> {
     use Audience::{Administrator, Anybody, Operator};
+    use Credential::{ConsoleCookie, ConsoleLink, OneTimeCode};
     use RecentLogin::{Never, ToEdit, ToOpen, ToWrite};
     use Verb::{Get, Post};
     const EVERY_WRITE: RecentLogin = ToEdit(|_, _| true);
     Surface::new()
         .page(Get, "/", Operator, login::home)
-        .page(Get, "/login", Anybody, login::begin)
-        .page(Get, "/callback", Anybody, login::finish)
-        .page(Get, "/link", Anybody, login::show_link)
-        .page(Post, "/link", Anybody, login::use_link)
+        .page(Get, "/login", Anybody(CredentialFlow::NONE), login::begin)
+        .page(Get, "/callback", Anybody(CredentialFlow::new(&[OneTimeCode], &[ConsoleCookie])), login::finish)
+        .page(Get, "/link", Anybody(CredentialFlow::NONE), login::show_link)
+        .page(Post, "/link", Anybody(CredentialFlow::new(&[ConsoleLink], &[ConsoleCookie])), login::use_link)
         .page(Post, "/logout", Operator, login::log_out)
         .page(Get, "/cluster", Operator, cluster::show)
         .page(Get, "/cluster/live", Operator, cluster::live)
@@ -182,7 +183,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/import", Never, import::import)
         .form("/tenants/{slug}/do/{id}", ToOpen(steps::is_destructive), steps::take)
         .or_missing(|State(state): State<ConsoleState>, request: Request| {
-            visit::answer(state, request, (Anybody, Never), &|_| {
+            visit::answer(state, request, (Anybody(CredentialFlow::NONE), Never), &|_| {
                 async { Err(Error::new(Code::RouteNotFound).into()) }.boxed()
             })
         })
@@ -220,7 +221,7 @@ impl Surface<ConsoleState> {
             visit::answer(state, request, guard, &move |visit| handler(visit).boxed()).await
         };
         let auth = match guard {
-            (Audience::Anybody, _) => Auth::Public,
+            (Audience::Anybody(credentials), _) => Auth::Public(credentials),
             (_, recent_login) => {
                 Auth::Console { needs_recent_login: !matches!(recent_login, RecentLogin::Never) }
             }

@@ -22,6 +22,7 @@ use url::form_urlencoded;
 use super::api::ApiProblem;
 use super::people::FILTERS;
 use super::{ConsoleState, Shown, form};
+use crate::CredentialFlow;
 use crate::pages::language::console_language;
 use crate::server::cookies::value_of;
 use crate::server::extract::{ClientInfo, Extracted};
@@ -41,7 +42,7 @@ const PAGE_PARAMETERS: [&str; 7] = ["cursor", "kind", "link", "new", "of", "only
 /// Who may open a page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Audience {
-    Anybody,
+    Anybody(CredentialFlow),
     /// A person who is logged in. The API decides what they may do.
     Administrator,
     /// The same, or the user of a console link.
@@ -189,7 +190,7 @@ impl VisitParts {
         if self.is_post() {
             self.state.0.origins.check_form(&self.parts.headers)?;
         }
-        if audience == Audience::Anybody {
+        if matches!(audience, Audience::Anybody(_)) {
             return Ok(());
         }
         let user = self.find_user(audience).await?;

@@ -37,7 +37,7 @@ use crate::server::middleware::observe::Observed;
 use crate::server::middleware::{failover, panic, render};
 use crate::server::response_cache::ListenerService;
 use crate::server::route::READYZ;
-use crate::{ApiError, ApiResult, AppState, Edge};
+use crate::{ApiError, ApiResult, AppState, Credential, CredentialFlow, Edge};
 
 const VERIFY_TOKEN: &str = "/auth.IdentityService/VerifyToken";
 const GET_USER_PERMISSIONS: &str = "/auth.IdentityService/GetUserPermissions";
@@ -45,7 +45,16 @@ const CHECK: &str = "/grpc.health.v1.Health/Check";
 const WATCH: &str = "/grpc.health.v1.Health/Watch";
 const REFLECT: &str = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
 const REFLECT_ALPHA: &str = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo";
-const ROUTES: [&str; 7] = [VERIFY_TOKEN, GET_USER_PERMISSIONS, CHECK, WATCH, REFLECT, REFLECT_ALPHA, READYZ];
+/// The listener serves only these paths.
+pub const ROUTES: [(&str, CredentialFlow); 7] = [
+    (VERIFY_TOKEN, CredentialFlow::new(&[Credential::ClientProof, Credential::AccessToken], &[])),
+    (GET_USER_PERMISSIONS, CredentialFlow::new(&[Credential::ClientProof], &[])),
+    (CHECK, CredentialFlow::NONE),
+    (WATCH, CredentialFlow::NONE),
+    (REFLECT, CredentialFlow::NONE),
+    (REFLECT_ALPHA, CredentialFlow::NONE),
+    (READYZ, CredentialFlow::NONE),
+];
 /// Calls with credentials share the rate limit of this route, so that gRPC allows no further guesses.
 const INTROSPECT: &str = "/oauth2/introspect";
 
@@ -91,7 +100,10 @@ struct GrpcServer {
 impl GrpcServer {
     async fn answer(&self, request: Request) -> Response {
         let settings = self.edge.settings();
-        let route = ROUTES.into_iter().find(|route| *route == request.uri().path()).unwrap_or("unmatched");
+        let route = ROUTES
+            .into_iter()
+            .find(|(path, _)| *path == request.uri().path())
+            .map_or("unmatched", |(path, _)| path);
         let connection = request.extensions().get::<Connection>();
         let client = ClientInfo::derive(connection, request.headers(), &settings.trusted_proxies);
         let observed = Observed::begin(&self.edge, route, request.method(), request.headers(), &client);

@@ -58,7 +58,7 @@ use crate::server::error::area_of;
 use crate::server::redirect::redirect;
 use crate::server::router::{not_found, tenant_paths};
 use crate::server::state::AppState;
-use crate::{Auth, Plane, Surface, Verb};
+use crate::{Auth, Credential, Plane, Surface, Verb};
 
 /// First path segments of the pages, at the root and below `/t/{slug}`.
 const AREAS: [&str; 13] = [
@@ -92,26 +92,41 @@ pub(crate) fn is_missing_page(path: &str, headers: &HeaderMap) -> bool {
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
-    use Auth::Public;
+    use Credential::{
+        IdToken, MailedToken, MfaToken, OneTimeCode, Passkey, Password, SecondFactor, SessionCookie,
+    };
     use Plane::User;
     use Verb::{Get, Post};
+    let logs_in = Auth::public(&[Password, Passkey, SecondFactor], &[SessionCookie, MfaToken]);
+    let logs_in_by_mail = Auth::public(&[MailedToken, SecondFactor], &[SessionCookie, MfaToken]);
+    let registers = Auth::public(&[Password], &[SessionCookie]);
+    let shows_login = Auth::public(&[MfaToken, SessionCookie], &[]);
+    let finishes_login = Auth::public(&[MfaToken, SecondFactor, MailedToken], &[SessionCookie, SecondFactor]);
+    let authorizes = Auth::public(&[SessionCookie], &[OneTimeCode]);
+    let logs_out = Auth::public(&[SessionCookie, IdToken], &[]);
+    let reads_link = Auth::public(&[MailedToken], &[]);
     Surface::new()
-        .route(Get, "/", User, Public, PageHandler::plain(home::show))
-        .route(Get, "/t/{slug}", User, Public, PageHandler::plain(home::show))
-        .form_page(tenant_paths!("/login"), login::show, login::submit)
-        .route(Get, "/t/{slug}/login/console", User, Public, PageHandler::plain(console_login::hand_over))
-        .form_page(tenant_paths!("/code"), mail_code::show, mail_code::submit)
-        .form_page(tenant_paths!("/register"), register::show, register::submit)
-        .form_page(tenant_paths!("/mfa"), mfa::show, mfa::submit)
-        .public(Get, tenant_paths!("/consent"), PageHandler::plain(consent::show))
+        .route(Get, "/", User, Auth::ANONYMOUS, PageHandler::plain(home::show))
+        .route(Get, "/t/{slug}", User, Auth::ANONYMOUS, PageHandler::plain(home::show))
+        .form_page(tenant_paths!("/login"), [Auth::ANONYMOUS, logs_in], login::show, login::submit)
+        .route(Get, "/t/{slug}/login/console", User, authorizes, PageHandler::plain(console_login::hand_over))
+        .form_page(
+            tenant_paths!("/code"),
+            [Auth::ANONYMOUS, logs_in_by_mail],
+            mail_code::show,
+            mail_code::submit,
+        )
+        .form_page(tenant_paths!("/register"), [Auth::ANONYMOUS, registers], register::show, register::submit)
+        .form_page(tenant_paths!("/mfa"), [shows_login, finishes_login], mfa::show, mfa::submit)
+        .public(Get, tenant_paths!("/consent"), authorizes, PageHandler::plain(consent::show))
         // A second answer gets a code of its own, because a code that comes twice revokes its tokens.
-        .public(Post, tenant_paths!("/consent"), PageHandler::plain(consent::submit))
-        .public(Get, tenant_paths!("/device"), PageHandler::plain(device::show))
-        .form_page(tenant_paths!("/oauth2/logout"), logout::get, logout::post)
-        .form_page(tenant_paths!("/forgot"), forgot::show, forgot::submit)
-        .form_page(tenant_paths!("/reset"), reset::show, reset::set)
-        .form_page(tenant_paths!("/verify-email"), verify_email::show, verify_email::confirm)
-        .public(Get, tenant_paths!("/error"), PageHandler::plain(error::show))
+        .public(Post, tenant_paths!("/consent"), authorizes, PageHandler::plain(consent::submit))
+        .public(Get, tenant_paths!("/device"), Auth::ANONYMOUS, PageHandler::plain(device::show))
+        .form_page(tenant_paths!("/oauth2/logout"), [logs_out; 2], logout::get, logout::post)
+        .form_page(tenant_paths!("/forgot"), [Auth::ANONYMOUS; 2], forgot::show, forgot::submit)
+        .form_page(tenant_paths!("/reset"), [reads_link, logs_in_by_mail], reset::show, reset::set)
+        .form_page(tenant_paths!("/verify-email"), [reads_link; 2], verify_email::show, verify_email::confirm)
+        .public(Get, tenant_paths!("/error"), Auth::ANONYMOUS, PageHandler::plain(error::show))
         .setup(Get, "/t/{slug}/setup")
         .setup(Post, "/t/{slug}/setup")
         .merge(account::surface())

@@ -11,7 +11,7 @@ use super::repeated_form::answer_once;
 use crate::api::oauth2;
 use crate::server::router::BoxedHandler;
 use crate::server::state::AppState;
-use crate::{ApiError, Surface, Verb};
+use crate::{ApiError, Auth, Surface, Verb};
 
 /// The handler of a page. Its errors name their tenant, for the design of the error page.
 #[derive(Clone)]
@@ -54,7 +54,13 @@ impl Handler<(), AppState> for PageHandler {
 
 impl Surface<AppState> {
     /// Adds a page and its form.
-    pub(super) fn form_page<G, P, T, U>(self, paths: [&'static str; 2], show: G, submit: P) -> Self
+    pub(super) fn form_page<G, P, T, U>(
+        self,
+        paths: [&'static str; 2],
+        [of_page, of_form]: [Auth; 2],
+        show: G,
+        submit: P,
+    ) -> Self
     where
         G: Handler<T, AppState>,
         P: Handler<U, AppState>,
@@ -62,6 +68,11 @@ impl Surface<AppState> {
         U: 'static,
     {
         let submit = PageHandler { handler: BoxedHandler::new(submit), answers_once: true };
-        self.public(Verb::Get, paths, PageHandler::plain(show)).public(Verb::Post, paths, submit)
+        self.public(Verb::Get, paths, of_page, PageHandler::plain(show)).public(
+            Verb::Post,
+            paths,
+            of_form,
+            submit,
+        )
     }
 }

@@ -24,44 +24,57 @@ use super::saml_portal::{begin_login, open_application, relay_query};
 use crate::api::oauth2;
 use crate::server::extract::{Extracted, body};
 use crate::server::state::AppState;
-use crate::{ApiError, ApiResult, Auth, Plane, Surface, Verb};
+use crate::{ApiError, ApiResult, Auth, Credential, Plane, Surface, Verb};
 
 /// The routes.
 pub(super) fn surface() -> Surface<AppState> {
-    use Auth::Public;
+    use Credential::{ProviderResponse, SamlAssertion, SessionCookie};
     use Plane::User;
     use Verb::{Get, Post};
+    let signs_on = Auth::public(&[SessionCookie], &[SamlAssertion]);
     Surface::new()
-        .route(Get, "/t/{slug}/saml/metadata", User, Public, PageHandler::plain(metadata))
-        .route(Get, "/t/{slug}/saml/sso", User, Public, PageHandler::plain(sso))
-        .route(Post, "/t/{slug}/saml/sso", User, Public, PageHandler::plain(sso))
-        .route(Get, "/t/{slug}/saml/start/{client_id}", User, Public, PageHandler::plain(start))
-        .route(Get, "/t/{slug}/saml/continue", User, Public, PageHandler::plain(go_on))
-        .route(Get, "/t/{slug}/saml/slo", User, Public, PageHandler::plain(logout))
-        .route(Post, "/t/{slug}/saml/slo", User, Public, PageHandler::plain(logout))
-        .route(Get, "/t/{slug}/saml/providers/{provider}", User, Public, PageHandler::plain(metadata))
+        .route(Get, "/t/{slug}/saml/metadata", User, Auth::ANONYMOUS, PageHandler::plain(metadata))
+        .route(Get, "/t/{slug}/saml/sso", User, Auth::ANONYMOUS, PageHandler::plain(sso))
+        .route(Post, "/t/{slug}/saml/sso", User, Auth::ANONYMOUS, PageHandler::plain(sso))
+        .route(Get, "/t/{slug}/saml/start/{client_id}", User, Auth::ANONYMOUS, PageHandler::plain(start))
+        .route(Get, "/t/{slug}/saml/continue", User, signs_on, PageHandler::plain(go_on))
+        .route(Get, "/t/{slug}/saml/slo", User, Auth::ANONYMOUS, PageHandler::plain(logout))
+        .route(Post, "/t/{slug}/saml/slo", User, Auth::ANONYMOUS, PageHandler::plain(logout))
+        .route(
+            Get,
+            "/t/{slug}/saml/providers/{provider}",
+            User,
+            Auth::ANONYMOUS,
+            PageHandler::plain(metadata),
+        )
         .route(
             Get,
             "/t/{slug}/saml/providers/{provider}/post",
             User,
-            Public,
+            Auth::ANONYMOUS,
             PageHandler::plain(post_request),
         )
         .route(
             Get,
             "/t/{slug}/saml/providers/{provider}/portal",
             User,
-            Public,
+            Auth::ANONYMOUS,
             PageHandler::plain(begin_login),
         )
         .route(
             Get,
             "/t/{slug}/saml/providers/{provider}/open",
             User,
-            Public,
+            Auth::ANONYMOUS,
             PageHandler::plain(open_application),
         )
-        .route(Post, "/t/{slug}/saml/providers/{provider}/acs", User, Public, PageHandler::plain(consume))
+        .route(
+            Post,
+            "/t/{slug}/saml/providers/{provider}/acs",
+            User,
+            Auth::public(&[ProviderResponse], &[]),
+            PageHandler::plain(consume),
+        )
 }
 
 #[derive(Debug, Deserialize)]

@@ -16,6 +16,7 @@ use hellojohn_service::{AdminTask, Code, Error, IdempotencyKey, WriteContext};
 use hellojohn_store::RequestScope;
 
 use crate::server::bearer::bearer_of;
+use crate::server::credential::{Credential, CredentialFlow};
 use crate::server::edge::Edge;
 use crate::server::error::{ApiError, ApiResult, oauth};
 use crate::server::extract::{Caller, ClientInfo, Extracted, idempotency, precondition_of};
@@ -36,8 +37,8 @@ pub enum Plane {
 /// Who may call a route. Checked before the gate and before the body is read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Auth {
-    /// No check here. The handler checks OAuth clients and cookies.
-    Public,
+    /// No check here. The handler checks the credentials that the route declares.
+    Public(CredentialFlow),
     /// A live access token of a user.
     User,
     /// A live access token that may act as the owner of the account.
@@ -58,6 +59,24 @@ pub enum Auth {
 }
 
 impl Auth {
+    /// A public route that takes no credential and gives none.
+    pub const ANONYMOUS: Self = Self::Public(CredentialFlow::NONE);
+
+    pub(crate) const fn public(takes: &'static [Credential], gives: &'static [Credential]) -> Self {
+        Self::Public(CredentialFlow::new(takes, gives))
+    }
+
+    const fn credentials(self) -> CredentialFlow {
+        let takes: &'static [Credential] = match self {
+            Self::Public(declared) => return declared,
+            Self::User | Self::Owner | Self::Admin | Self::TenantAdmin(_) => &[Credential::AccessToken],
+            Self::ScimSource => &[Credential::ScimToken],
+            Self::SetupLink => &[Credential::SetupToken],
+            Self::Console { .. } => &[Credential::ConsoleCookie],
+        };
+        CredentialFlow::new(takes, &[])
+    }
+
     /// Whether the route is for administrators of any kind.
     pub const fn administers(self) -> bool {
         matches!(self, Self::Admin | Self::TenantAdmin(_))
@@ -121,9 +140,15 @@ pub struct RouteSpec {
     pub plane: Plane,
     /// The audience.
     pub auth: Auth,
+    /// What it takes and gives.
+    pub credentials: CredentialFlow,
 }
 
 impl RouteSpec {
+    pub(crate) const fn new(verb: Verb, path: &'static str, plane: Plane, auth: Auth) -> Self {
+        Self { verb, path, plane, auth, credentials: auth.credentials() }
+    }
+
     /// Whether the leader gate applies: to every write to the control plane.
     pub const fn is_gated(&self) -> bool {
         match self.plane {
@@ -267,7 +292,7 @@ async fn admit(edge: &Edge, spec: &RouteSpec, request: &mut Request) -> Result<(
         edge.gate().check_knows()?;
     }
     let principal = match spec.auth {
-        Auth::Public | Auth::ScimSource | Auth::SetupLink | Auth::Console { .. } => None,
+        Auth::Public(_) | Auth::ScimSource | Auth::SetupLink | Auth::Console { .. } => None,
         Auth::User => {
             let bearer = bearer_of(request.headers())?;
             Some(edge.authorizer().authenticate(bearer.expose()).await?)

@@ -17,6 +17,7 @@ use hellojohn_service::Code;
 
 pub(crate) use self::boxed_handler::BoxedHandler;
 use self::route_service::{RouteParts, RouteService};
+use crate::server::credential::Credential;
 use crate::server::edge::Edge;
 use crate::server::error::ApiError;
 use crate::server::middleware::cors::Cors;
@@ -79,24 +80,33 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
         H: Handler<T, S>,
         T: 'static,
     {
-        let spec = RouteSpec { verb, path, plane, auth };
+        let spec = RouteSpec::new(verb, path, plane, auth);
         self.routes.push((spec, BoxedHandler::new(handler)));
+        self
+    }
+
+    /// Declares what the route that was added last gives. Its guard names only what it takes.
+    #[must_use]
+    pub(crate) fn giving(mut self, gives: &'static [Credential]) -> Self {
+        if let Some((spec, _)) = self.routes.last_mut() {
+            spec.credentials.gives = gives;
+        }
         self
     }
 
     /// Adds a public route of the user plane at both [`tenant_paths`].
     #[must_use]
-    pub fn public<H, T>(self, verb: Verb, paths: [&'static str; 2], handler: H) -> Self
+    pub fn public<H, T>(self, verb: Verb, paths: [&'static str; 2], auth: Auth, handler: H) -> Self
     where
         H: Handler<T, S>,
         T: 'static,
     {
         let [root, tenant] = paths;
-        self.route(verb, root, Plane::User, Auth::Public, handler.clone()).route(
+        self.route(verb, root, Plane::User, auth, handler.clone()).route(
             verb,
             tenant,
             Plane::User,
-            Auth::Public,
+            auth,
             handler,
         )
     }
@@ -145,7 +155,7 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
     pub fn into_service(self, edge: &Edge, state: S) -> Result<ListenerService, RouteError> {
         // Only paths without parameters, so that the cache has a fixed size.
         let repeated = |spec: &&RouteSpec| {
-            (spec.verb, spec.plane, spec.auth) == (Verb::Get, Plane::Control, Auth::Public)
+            (spec.verb, spec.plane, spec.auth) == (Verb::Get, Plane::Control, Auth::ANONYMOUS)
                 && !spec.path.contains('{')
         };
         let paths: Vec<_> = self.routes().filter(repeated).map(|spec| spec.path).collect();

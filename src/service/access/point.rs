@@ -29,22 +29,6 @@ pub enum AccessPoint {
 }
 
 impl AccessPoint {
-    pub const ALL: [Self; 13] = [
-        Self::BrowserLogin,
-        Self::TokenLogin,
-        Self::AccountPages,
-        Self::Authorize,
-        Self::CodeExchange,
-        Self::Refresh,
-        Self::Userinfo,
-        Self::Introspection,
-        Self::Saml,
-        Self::ForwardAuth,
-        Self::AccountApi,
-        Self::AdminApi,
-        Self::Console,
-    ];
-
     /// Whether a client gets a new grant here. An email address that becomes unconfirmed ends no grant that exists.
     pub(super) fn starts_grant(self) -> bool {
         matches!(self, Self::TokenLogin | Self::Authorize | Self::CodeExchange)

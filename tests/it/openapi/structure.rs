@@ -23,7 +23,7 @@ fn audience(operation: &Operation<'_>) -> Option<Auth> {
     let schemes = [("person", Auth::User), ("owner", Auth::Owner), ("administrator", Auth::Admin)];
     let mut taken = schemes.into_iter().filter(|(scheme, _)| operation.takes(scheme)).map(|(_, auth)| auth);
     match (operation.is_public(), taken.next(), taken.next()) {
-        (true, _, _) => Some(Auth::Public),
+        (true, _, _) => Some(Auth::ANONYMOUS),
         (false, only, None) => only,
         (false, _, Some(_)) => None,
     }
@@ -41,7 +41,12 @@ fn the_routes_and_the_operations_are_the_same() {
             faults.push(format!("{name} is not described: add it to a file of src/http/api/openapi"));
             continue;
         };
-        if audience(operation) != Some(if route.auth.administers() { Auth::Admin } else { route.auth }) {
+        let declared = match route.auth {
+            Auth::Public(_) => Auth::ANONYMOUS,
+            Auth::TenantAdmin(_) => Auth::Admin,
+            other => other,
+        };
+        if audience(operation) != Some(declared) {
             faults.push(format!("{name} is for {:?}; its `security` says otherwise", route.auth));
         }
         if operation.is_gated() != route.is_gated() {

@@ -18,26 +18,49 @@ pub(crate) use response::{OwnAccountBody, login_response, session_response, toke
 use serde_json::json;
 
 use crate::server::state::AppState;
-use crate::{Auth, Plane, Surface, Verb};
+use crate::{Auth, Credential, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
+    use Credential::{
+        AccessToken, ClientProof, IdToken, MailedToken, MfaToken, Password, RefreshCookie, RefreshToken,
+        SecondFactor,
+    };
+    let registers =
+        Auth::public(&[Password, ClientProof], &[AccessToken, RefreshToken, RefreshCookie, IdToken]);
+    let logs_in = Auth::public(
+        &[Password, SecondFactor, ClientProof],
+        &[MfaToken, AccessToken, RefreshToken, RefreshCookie, IdToken],
+    );
+    let refreshes =
+        Auth::public(&[RefreshToken, RefreshCookie], &[AccessToken, RefreshToken, RefreshCookie, IdToken]);
+    let logs_out = Auth::public(&[AccessToken, RefreshToken, RefreshCookie], &[]);
+    let resets = Auth::public(
+        &[MailedToken, ClientProof],
+        &[MfaToken, AccessToken, RefreshToken, RefreshCookie, IdToken],
+    );
     Surface::new()
-        .route(Verb::Post, "/v1/auth/register", Plane::User, Auth::Public, register::register)
-        .route(Verb::Post, "/v1/auth/login", Plane::User, Auth::Public, login::login)
-        .route(Verb::Post, "/v1/auth/refresh", Plane::User, Auth::Public, refresh::refresh)
-        .route(Verb::Post, "/v1/auth/logout", Plane::User, Auth::Public, logout::logout)
+        .route(Verb::Post, "/v1/auth/register", Plane::User, registers, register::register)
+        .route(Verb::Post, "/v1/auth/login", Plane::User, logs_in, login::login)
+        .route(Verb::Post, "/v1/auth/refresh", Plane::User, refreshes, refresh::refresh)
+        .route(Verb::Post, "/v1/auth/logout", Plane::User, logs_out, logout::logout)
         .route(Verb::Post, "/v1/auth/logout-all", Plane::User, Auth::Owner, logout_all::logout_all)
         .route(
             Verb::Post,
             "/v1/auth/verify-email/start",
             Plane::User,
-            Auth::Public,
+            Auth::public(&[AccessToken], &[]),
             mailed_links::start_verification,
         )
-        .route(Verb::Get, "/v1/auth/verify-email", Plane::User, Auth::Public, mailed_links::verify_email)
-        .route(Verb::Post, "/v1/auth/forgot", Plane::User, Auth::Public, mailed_links::forgot)
-        .route(Verb::Post, "/v1/auth/reset", Plane::User, Auth::Public, mailed_links::reset)
+        .route(
+            Verb::Get,
+            "/v1/auth/verify-email",
+            Plane::User,
+            Auth::public(&[MailedToken], &[]),
+            mailed_links::verify_email,
+        )
+        .route(Verb::Post, "/v1/auth/forgot", Plane::User, Auth::ANONYMOUS, mailed_links::forgot)
+        .route(Verb::Post, "/v1/auth/reset", Plane::User, resets, mailed_links::reset)
 }
 
 /// The same answer whether or not a mail is sent.

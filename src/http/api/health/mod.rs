@@ -20,22 +20,21 @@ use crate::{ApiResult, Auth, Plane, Surface, Verb};
 
 /// The routes of the public listener.
 pub fn surface() -> Surface<AppState> {
-    use Auth::Public;
     use Plane::User;
     Surface::new()
-        .route(Verb::Get, "/livez", User, Public, live)
-        .route(Verb::Get, READYZ, User, Public, ready::ready)
-        .route(Verb::Get, "/metrics", User, Public, public_metrics)
-        .route(Verb::Post, "/__dev/shutdown", User, Public, shut_down)
+        .route(Verb::Get, "/livez", User, Auth::ANONYMOUS, live)
+        .route(Verb::Get, READYZ, User, Auth::ANONYMOUS, ready::ready)
+        .route(Verb::Get, "/metrics", User, Auth::ANONYMOUS, public_metrics)
+        .route(Verb::Post, "/__dev/shutdown", User, Auth::ANONYMOUS, shut_down)
 }
 
 /// The routes of the listener at `METRICS_ADDR`.
 pub fn metrics_surface() -> Surface<HealthState> {
-    Surface::new().route(Verb::Get, "/livez", Plane::User, Auth::Public, live).route(
+    Surface::new().route(Verb::Get, "/livez", Plane::User, Auth::ANONYMOUS, live).route(
         Verb::Get,
         "/metrics",
         Plane::User,
-        Auth::Public,
+        Auth::ANONYMOUS,
         metrics,
     )
 }

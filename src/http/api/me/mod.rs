@@ -25,10 +25,11 @@ use serde::Serialize;
 use super::auth::OwnAccountBody;
 use crate::server::extract::Caller;
 use crate::server::state::AppState;
-use crate::{ApiResult, Auth, Plane, Surface, Verb};
+use crate::{ApiResult, Auth, Credential, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
+    use Credential::{AccessToken, IdToken, RefreshCookie, RefreshToken};
     const CONSENT: &str = "/v1/me/consents/{client_id}";
     const SESSION: &str = "/v1/me/sessions/{session_id}";
     Surface::new()
@@ -36,14 +37,15 @@ pub fn surface() -> Surface<AppState> {
         .route(Verb::Put, "/v1/me", Plane::User, Auth::Owner, edit::edit)
         .route(Verb::Delete, "/v1/me", Plane::User, Auth::Owner, delete::delete)
         .route(Verb::Post, "/v1/me/password", Plane::User, Auth::Owner, password::change)
+        .giving(&[AccessToken, RefreshToken, RefreshCookie, IdToken])
         .route(Verb::Put, "/v1/me/picture", Plane::User, Auth::Owner, picture::put)
         .route(Verb::Delete, "/v1/me/picture", Plane::User, Auth::Owner, picture::delete)
         .route(Verb::Post, "/v1/me/email/confirm", Plane::User, Auth::Owner, email::confirm)
         .route(Verb::Get, "/v1/me/export", Plane::User, Auth::Owner, export::get)
         .route(Verb::Get, "/v1/me/sessions", Plane::User, Auth::Owner, sessions::list)
         .route(Verb::Delete, SESSION, Plane::User, Auth::Owner, sessions::end)
-        .route(Verb::Get, "/v1/me/events", Plane::User, Auth::Public, events::connect)
-        .route(Verb::Get, "/client/events.js", Plane::User, Auth::Public, events::script)
+        .route(Verb::Get, "/v1/me/events", Plane::User, Auth::public(&[AccessToken], &[]), events::connect)
+        .route(Verb::Get, "/client/events.js", Plane::User, Auth::ANONYMOUS, events::script)
         .route(Verb::Get, "/v1/me/consents", Plane::User, Auth::Owner, consents::list)
         .route(Verb::Delete, CONSENT, Plane::User, Auth::Owner, consents::revoke)
         .route(Verb::Get, "/v1/profile", Plane::User, Auth::User, profile::profile)

@@ -20,20 +20,31 @@ pub(crate) use token::{error_of_client, tenant_hint};
 
 use crate::server::router::tenant_paths;
 use crate::server::state::AppState;
-use crate::{Auth, Plane, Surface, Verb};
+use crate::{Auth, Credential, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
+    use Credential::{
+        AccessToken, ClientProof, DeviceCode, IdToken, OneTimeCode, RefreshToken, SessionCookie, SiteCookie,
+    };
     use Verb::{Get, Post};
+    let authorizes = Auth::public(&[SessionCookie, AccessToken], &[OneTimeCode]);
+    let issues = Auth::public(
+        &[ClientProof, OneTimeCode, DeviceCode, RefreshToken],
+        &[AccessToken, RefreshToken, IdToken],
+    );
+    let starts_device = Auth::public(&[ClientProof], &[DeviceCode]);
+    let takes_tokens = Auth::public(&[ClientProof, AccessToken, RefreshToken], &[]);
+    let opens_site = Auth::public(&[SiteCookie, AccessToken, OneTimeCode], &[SiteCookie]);
     Surface::new()
-        .public(Get, tenant_paths!("/oauth2/authorize"), authorize::get)
-        .public(Post, tenant_paths!("/oauth2/authorize"), authorize::post)
-        .public(Post, tenant_paths!("/oauth2/token"), token::token)
-        .public(Post, tenant_paths!("/oauth2/device_authorization"), device::start)
-        .public(Post, tenant_paths!("/oauth2/revoke"), revoke::revoke)
-        .public(Post, tenant_paths!("/oauth2/introspect"), introspect::introspect)
-        .public(Post, tenant_paths!("/oauth2/register"), register::register)
-        .route(Get, forward_auth::ROUTE, Plane::User, Auth::Public, forward_auth::check)
-        .public(Get, tenant_paths!("/userinfo"), userinfo::get)
-        .public(Post, tenant_paths!("/userinfo"), userinfo::post)
+        .public(Get, tenant_paths!("/oauth2/authorize"), authorizes, authorize::get)
+        .public(Post, tenant_paths!("/oauth2/authorize"), authorizes, authorize::post)
+        .public(Post, tenant_paths!("/oauth2/token"), issues, token::token)
+        .public(Post, tenant_paths!("/oauth2/device_authorization"), starts_device, device::start)
+        .public(Post, tenant_paths!("/oauth2/revoke"), takes_tokens, revoke::revoke)
+        .public(Post, tenant_paths!("/oauth2/introspect"), takes_tokens, introspect::introspect)
+        .public(Post, tenant_paths!("/oauth2/register"), Auth::ANONYMOUS, register::register)
+        .route(Get, forward_auth::ROUTE, Plane::User, opens_site, forward_auth::check)
+        .public(Get, tenant_paths!("/userinfo"), Auth::public(&[AccessToken], &[]), userinfo::get)
+        .public(Post, tenant_paths!("/userinfo"), Auth::public(&[AccessToken], &[]), userinfo::post)
 }

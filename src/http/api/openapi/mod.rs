@@ -49,11 +49,11 @@ impl LazyOpenApi {
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
-    Surface::new().route(Verb::Get, "/openapi.json", Plane::User, Auth::Public, json).route(
+    Surface::new().route(Verb::Get, "/openapi.json", Plane::User, Auth::ANONYMOUS, json).route(
         Verb::Get,
         "/docs",
         Plane::User,
-        Auth::Public,
+        Auth::ANONYMOUS,
         page,
     )
 }

@@ -4,15 +4,17 @@ mod login;
 mod logout;
 
 use crate::server::state::AppState;
-use crate::{Auth, Plane, Surface, Verb};
+use crate::{Auth, Credential, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
-    Surface::new().route(Verb::Post, "/v1/session/login", Plane::User, Auth::Public, login::login).route(
+    use Credential::{MfaToken, Password, SecondFactor, SessionCookie};
+    let logs_in = Auth::public(&[Password, SecondFactor], &[SessionCookie, MfaToken]);
+    Surface::new().route(Verb::Post, "/v1/session/login", Plane::User, logs_in, login::login).route(
         Verb::Post,
         "/v1/session/logout",
         Plane::User,
-        Auth::Public,
+        Auth::public(&[SessionCookie], &[]),
         logout::logout,
     )
 }

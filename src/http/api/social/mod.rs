@@ -19,7 +19,7 @@ use url::form_urlencoded::Serializer;
 use crate::server::error::oauth::described;
 use crate::server::redirect::redirect;
 use crate::server::state::AppState;
-use crate::{Auth, Plane, Surface, Verb};
+use crate::{Auth, Credential, Plane, Surface, Verb};
 
 /// The cookie that binds a login to the browser in which it began.
 pub(crate) const COOKIE: &str = "hj_social";
@@ -28,16 +28,27 @@ pub(crate) const COOKIE_LIFE: Duration = Duration::from_secs(30 * 60);
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
-    use Auth::Public;
+    use Credential::{
+        AccessToken, IdToken, MfaToken, OneTimeCode, ProviderResponse, RefreshCookie, RefreshToken,
+        SecondFactor, SessionCookie,
+    };
     use Plane::User;
     use Verb::{Get, Post};
+    let logs_in = Auth::public(
+        &[ProviderResponse, SecondFactor, SessionCookie],
+        &[SessionCookie, MfaToken, OneTimeCode],
+    );
+    let redeems = Auth::public(
+        &[OneTimeCode, SecondFactor],
+        &[MfaToken, AccessToken, RefreshToken, RefreshCookie, IdToken],
+    );
     Surface::new()
-        .route(Get, "/v1/auth/providers", User, Public, providers::list)
-        .route(Get, "/v1/auth/social/{provider}/start", User, Public, start::start)
-        .route(Get, "/v1/auth/social/{provider}/callback", User, Public, callback::callback)
-        .route(Get, "/t/{slug}/v1/auth/social/{provider}/callback", User, Public, callback::callback)
-        .route(Post, "/t/{slug}/v1/auth/social/{provider}/callback", User, Public, callback::relay)
-        .route(Post, "/v1/auth/social/exchange", User, Public, exchange::exchange)
+        .route(Get, "/v1/auth/providers", User, Auth::ANONYMOUS, providers::list)
+        .route(Get, "/v1/auth/social/{provider}/start", User, Auth::ANONYMOUS, start::start)
+        .route(Get, "/v1/auth/social/{provider}/callback", User, logs_in, callback::callback)
+        .route(Get, "/t/{slug}/v1/auth/social/{provider}/callback", User, logs_in, callback::callback)
+        .route(Post, "/t/{slug}/v1/auth/social/{provider}/callback", User, Auth::ANONYMOUS, callback::relay)
+        .route(Post, "/v1/auth/social/exchange", User, redeems, exchange::exchange)
 }
 
 /// Whether a browser opened the address.

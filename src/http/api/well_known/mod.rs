@@ -18,18 +18,23 @@ use crate::{ApiResult, Auth, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
-    use Auth::Public;
     use Plane::Control;
     use Verb::Get;
     Surface::new()
-        .route(Get, "/.well-known/openid-configuration", Control, Public, global_discovery)
-        .route(Get, "/.well-known/oauth-authorization-server", Control, Public, global_discovery)
-        .route(Get, "/.well-known/oauth-authorization-server/t/{slug}", Control, Public, tenant_discovery)
-        .route(Get, "/t/{slug}/.well-known/openid-configuration", Control, Public, tenant_discovery)
-        .route(Get, "/.well-known/jwks.json", Control, Public, global_jwks)
-        .route(Get, "/.well-known/jwks/{file}", Control, Public, tenant_jwks)
-        .route(Get, "/.well-known/paserk.json", Control, Public, global_paserk)
-        .route(Get, "/.well-known/paserk/{file}", Control, Public, tenant_paserk)
+        .route(Get, "/.well-known/openid-configuration", Control, Auth::ANONYMOUS, global_discovery)
+        .route(Get, "/.well-known/oauth-authorization-server", Control, Auth::ANONYMOUS, global_discovery)
+        .route(
+            Get,
+            "/.well-known/oauth-authorization-server/t/{slug}",
+            Control,
+            Auth::ANONYMOUS,
+            tenant_discovery,
+        )
+        .route(Get, "/t/{slug}/.well-known/openid-configuration", Control, Auth::ANONYMOUS, tenant_discovery)
+        .route(Get, "/.well-known/jwks.json", Control, Auth::ANONYMOUS, global_jwks)
+        .route(Get, "/.well-known/jwks/{file}", Control, Auth::ANONYMOUS, tenant_jwks)
+        .route(Get, "/.well-known/paserk.json", Control, Auth::ANONYMOUS, global_paserk)
+        .route(Get, "/.well-known/paserk/{file}", Control, Auth::ANONYMOUS, tenant_paserk)
 }
 
 /// A document that the state has ready as bytes; it is not copied.

@@ -37,28 +37,31 @@ use crate::pages::page_route::PageHandler;
 use crate::server::extract::Extracted;
 use crate::server::router::tenant_paths;
 use crate::server::state::AppState;
-use crate::{ApiResult, Surface, Verb};
+use crate::{ApiResult, Auth, Credential, Surface, Verb};
 
 /// The routes.
 pub(super) fn surface() -> Surface<AppState> {
+    use Credential::{Password, SessionCookie};
+    let session = Auth::public(&[SessionCookie], &[]);
+    let renews = Auth::public(&[SessionCookie, Password], &[SessionCookie]);
     Surface::new()
-        .form_page(tenant_paths!("/account"), show, submit)
-        .form_page(tenant_paths!("/account/profile"), profile::show, profile::submit)
-        .public(Verb::Get, tenant_paths!("/account/picture"), PageHandler::plain(picture::show))
-        .public(Verb::Post, tenant_paths!("/account/picture"), PageHandler::plain(picture::submit))
-        .form_page(tenant_paths!("/account/email"), email::show, email::submit)
-        .form_page(tenant_paths!("/account/password"), password::show, password::submit)
-        .form_page(tenant_paths!("/account/security"), security::show, security::submit)
-        .form_page(tenant_paths!("/account/mfa"), mfa::show, mfa::submit)
-        .form_page(tenant_paths!("/account/address"), address::show, address::submit)
-        .form_page(tenant_paths!("/account/passkeys"), passkeys::show, passkeys::submit)
-        .form_page(tenant_paths!("/account/phone"), phone::show, phone::submit)
-        .form_page(tenant_paths!("/account/sessions"), sessions::show, sessions::submit)
-        .form_page(tenant_paths!("/account/apps"), apps::show, apps::submit)
-        .public(Verb::Get, tenant_paths!("/account/export"), PageHandler::plain(export::download))
-        .form_page(tenant_paths!("/account/providers"), providers::show, providers::submit)
-        .public(Verb::Get, tenant_paths!("/account/denied"), PageHandler::plain(denied::show))
-        .form_page(tenant_paths!("/account/delete"), delete::show, delete::submit)
+        .form_page(tenant_paths!("/account"), [session; 2], show, submit)
+        .form_page(tenant_paths!("/account/profile"), [session; 2], profile::show, profile::submit)
+        .public(Verb::Get, tenant_paths!("/account/picture"), session, PageHandler::plain(picture::show))
+        .public(Verb::Post, tenant_paths!("/account/picture"), session, PageHandler::plain(picture::submit))
+        .form_page(tenant_paths!("/account/email"), [session; 2], email::show, email::submit)
+        .form_page(tenant_paths!("/account/password"), [session, renews], password::show, password::submit)
+        .form_page(tenant_paths!("/account/security"), [session; 2], security::show, security::submit)
+        .form_page(tenant_paths!("/account/mfa"), [session; 2], mfa::show, mfa::submit)
+        .form_page(tenant_paths!("/account/address"), [session; 2], address::show, address::submit)
+        .form_page(tenant_paths!("/account/passkeys"), [session; 2], passkeys::show, passkeys::submit)
+        .form_page(tenant_paths!("/account/phone"), [session; 2], phone::show, phone::submit)
+        .form_page(tenant_paths!("/account/sessions"), [session; 2], sessions::show, sessions::submit)
+        .form_page(tenant_paths!("/account/apps"), [session; 2], apps::show, apps::submit)
+        .public(Verb::Get, tenant_paths!("/account/export"), session, PageHandler::plain(export::download))
+        .form_page(tenant_paths!("/account/providers"), [session; 2], providers::show, providers::submit)
+        .public(Verb::Get, tenant_paths!("/account/denied"), session, PageHandler::plain(denied::show))
+        .form_page(tenant_paths!("/account/delete"), [session; 2], delete::show, delete::submit)
 }
 
 async fn show(State(state): State<AppState>, page: AccountPage) -> ApiResult<Response> {

@@ -46,7 +46,7 @@ async fn answer_at(path: &'static str, error: Error) -> crate::server::testing::
         let error = error.clone();
         async move { ApiResult::<()>::Err(error.into()) }
     };
-    let surface = Surface::<()>::new().route(Verb::Get, path, Plane::User, Auth::Public, handler);
+    let surface = Surface::<()>::new().route(Verb::Get, path, Plane::User, Auth::ANONYMOUS, handler);
     let router = surface.into_router(&edge(), ()).unwrap();
     send(&router, request("GET", path, &[("x-request-id", "req-1")], "")).await
 }

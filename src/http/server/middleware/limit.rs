@@ -83,7 +83,7 @@ mod tests {
 
     fn router(times: u32) -> Router {
         let get = |surface: Surface<()>, path| {
-            surface.route(Verb::Get, path, Plane::User, Auth::Public, async || "a")
+            surface.route(Verb::Get, path, Plane::User, Auth::ANONYMOUS, async || "a")
         };
         ["/a", "/livez", "/readyz", "/metrics", super::forward_auth::ROUTE]
             .into_iter()

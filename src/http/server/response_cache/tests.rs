@@ -22,7 +22,7 @@ fn front(lets_ask: u32, index: u64) -> ListenerService {
     };
     let handler = Arc::new(handler);
     Surface::new()
-        .route(Verb::Get, PATH, Plane::Control, Auth::Public, move || handler())
+        .route(Verb::Get, PATH, Plane::Control, Auth::ANONYMOUS, move || handler())
         .into_service(&edge_that_lets_ask(lets_ask), ())
         .unwrap()
 }

@@ -163,7 +163,7 @@ async fn a_request_that_takes_too_long_is_503_and_a_write_past_the_gate_is_outco
     let settings = EdgeSettings { request_timeout: Duration::from_secs(3), ..settings() };
     let router = Surface::<()>::new()
         .route(Verb::Put, PUT_TENANT, Plane::Control, Auth::Admin, std::future::pending::<String>)
-        .route(Verb::Get, "/v1/slow", Plane::User, Auth::Public, std::future::pending::<String>)
+        .route(Verb::Get, "/v1/slow", Plane::User, Auth::ANONYMOUS, std::future::pending::<String>)
         .into_router(&edge_with(settings, Arc::default()), ())
         .unwrap();
     let answer = send(&router, request("GET", "/v1/slow", &[], "")).await;
@@ -175,7 +175,7 @@ async fn a_request_that_takes_too_long_is_503_and_a_write_past_the_gate_is_outco
 
 #[test]
 fn a_mutator_on_the_wrong_plane_is_a_fault() {
-    let fault = |verb, path, plane, auth| RouteSpec { verb, path, plane, auth }.fault().is_some();
+    let fault = |verb, path, plane, auth| RouteSpec::new(verb, path, plane, auth).fault().is_some();
     for path in [
         "/v1/admin/tenants/{slug}",
         "/v1/admin/tenants/{slug}/something-new",
@@ -189,10 +189,10 @@ fn a_mutator_on_the_wrong_plane_is_a_fault() {
             assert!(fault(verb, path, Plane::User, Auth::Admin), "ungated {path}");
             assert!(!fault(verb, path, Plane::Control, Auth::Admin), "{path}");
             assert!(fault(verb, path, Plane::Control, Auth::User), "{path} for users");
-            assert!(fault(verb, path, Plane::Control, Auth::Public), "{path} for all");
+            assert!(fault(verb, path, Plane::Control, Auth::ANONYMOUS), "{path} for all");
         }
         assert!(!fault(Verb::Get, path, Plane::Control, Auth::Admin), "{path}");
-        assert!(fault(Verb::Get, path, Plane::Control, Auth::Public), "{path}");
+        assert!(fault(Verb::Get, path, Plane::Control, Auth::ANONYMOUS), "{path}");
     }
     for path in [
         "/v1/admin/tenants/{slug}/clients/{client_id}/revoke",
@@ -205,6 +205,6 @@ fn a_mutator_on_the_wrong_plane_is_a_fault() {
         assert!(fault(Verb::Post, path, Plane::Control, Auth::Admin), "gated {path}");
         assert!(!fault(Verb::Post, path, Plane::User, Auth::Admin), "{path}");
     }
-    assert!(!fault(Verb::Post, "/v1/auth/login", Plane::User, Auth::Public));
+    assert!(!fault(Verb::Post, "/v1/auth/login", Plane::User, Auth::ANONYMOUS));
     assert!(fault(Verb::Post, "/v1/auth/login", Plane::Control, Auth::Admin));
 }

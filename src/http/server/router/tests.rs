@@ -15,11 +15,11 @@ fn open() -> Surface<()> {
 }
 
 fn get<H: Handler<T, ()>, T: 'static>(path: &'static str, handler: H) -> Surface<()> {
-    open().route(Verb::Get, path, Plane::User, Auth::Public, handler)
+    open().route(Verb::Get, path, Plane::User, Auth::ANONYMOUS, handler)
 }
 
 fn post<H: Handler<T, ()>, T: 'static>(path: &'static str, handler: H) -> Surface<()> {
-    open().route(Verb::Post, path, Plane::User, Auth::Public, handler)
+    open().route(Verb::Post, path, Plane::User, Auth::ANONYMOUS, handler)
 }
 
 fn serve(surface: Surface<()>) -> Router {

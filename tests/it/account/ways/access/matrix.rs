@@ -1,18 +1,22 @@
 //! The access matrix: every login method, at every place that accepts a session or token, with every reason to refuse.
 //!
 //! The reasons are written straight into the database and the control plane. So no sweep ends a session, and only the decision at
-//! each place can refuse it.
+//! each place can refuse it. The places come from the routers, through `drivers`.
 
 mod agent_rows;
+mod drivers;
+mod route_rows;
 
 use std::time::Duration;
 
 use hellojohn_control::Command;
 use hellojohn_control::documents::{GrantType, SourceKind};
 use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_http::Credential;
 use hellojohn_service::access::{AccessPoint, AccessRefusal};
 use serde_json::{Value, json};
 
+use self::drivers::{DRIVEN, RouteDriver, driven_points};
 use super::super::authenticator::SoftPasskey;
 use super::company::{CompanyProvider, START};
 use super::forward_auth::{SITE, ask_as_proxy, enter_site};
@@ -27,6 +31,7 @@ use crate::account::world::{PASSWORD, TokenPair, World, slug, text_of};
 use crate::harness::directory::{DIRECTORY_PASSWORD, OpenLdap};
 
 const SCOPE: &str = "openid account sys:admin";
+const CLIENTS: [&str; 5] = ["agent", "app", "spa", "web", "wiki"];
 const RESOURCE: &str = "https://api.example";
 const GATEWAY_PASSWORD: &str = "0123456789abcdef0123456789abcdef";
 
@@ -48,6 +53,13 @@ enum Reason {
     MfaForAll,
     /// An administrator removes the link. It stands last, because it is not undone.
     LinkRemoved,
+}
+
+fn reasons() -> impl Iterator<Item = Reason> {
+    [Reason::None, Reason::MfaForAll]
+        .into_iter()
+        .chain(AccessRefusal::ALL.map(Reason::Refusal))
+        .chain([Reason::LinkRemoved])
 }
 
 /// What must be accepted.
@@ -149,6 +161,9 @@ impl Matrix {
         let (mailing, company) = Mailing::with_company(&[
             ("INTROSPECT_BASIC_USER", "gateway"),
             ("INTROSPECT_BASIC_PASS", GATEWAY_PASSWORD),
+            ("AUTH_ALLOW_BEARER_SESSION", "1"),
+            ("AUTH_RESET_AUTO_LOGIN", "1"),
+            ("REGISTER_AUTO_LOGIN", "1"),
         ])
         .await;
         let (world, mut owner) = (&mailing.world, company.settings());
@@ -179,6 +194,8 @@ impl Matrix {
             )
             .await;
         world.put_client("acme", "app", json!({"proxy": {"origins": [SITE]}})).await;
+        world.put_client("acme", "web", json!({"require_verified_email": true})).await;
+        world.put_client("acme", "spa", json!({"scopes": ["openid"], "refresh_cookie": true})).await;
         let saml = json!({"entity_id": "wiki", "acs_urls": ["https://wiki.example/acs"]});
         world.put_client("acme", "wiki", json!({"saml": saml, "providers": ["password", "corp"]})).await;
         for method in [FirstFactor::Password, FirstFactor::Passkey, FirstFactor::MailCode] {
@@ -343,6 +360,20 @@ impl Matrix {
     }
 
     /// Makes the reason hold, or undoes that.
+    async fn set_reason(&self, method: &FirstFactor, reason: Reason, holds: bool) {
+        let world = &self.mailing.world;
+        match reason {
+            Reason::MfaForAll => world.set(json!({"logins": {"requireMfa": holds}})).await,
+            Reason::Refusal(refusal) => Box::pin(self.set(method, refusal, holds)).await,
+            Reason::LinkRemoved if holds => {
+                for kind in ["provider", "ldap"] {
+                    world.remove_links(&world.id_of(email_of(method)).await, kind).await;
+                }
+            }
+            Reason::None | Reason::LinkRemoved => {}
+        }
+    }
+
     async fn set(&self, method: &FirstFactor, refusal: AccessRefusal, holds: bool) {
         let world = &self.mailing.world;
         let tenant = async |patch: Value| {
@@ -363,14 +394,14 @@ impl Matrix {
                 tenant(json!({"status": if holds { "suspended" } else { "active" }})).await;
             }
             AccessRefusal::ClientDisabled => {
-                for client in ["agent", "app", "wiki"] {
+                for client in CLIENTS {
                     world.put_client("acme", client, json!({"enabled": !holds})).await;
                 }
             }
             AccessRefusal::NotAllowed => {
                 let join = "INSERT INTO user_roles SELECT tenant, id, 'member', now() FROM users ON CONFLICT DO NOTHING";
                 world.sql(join).await;
-                for client in ["agent", "app", "wiki"] {
+                for client in CLIENTS {
                     world.put_client("acme", client, json!({"access": {"allow": ["member"]}})).await;
                 }
                 sql("DELETE FROM user_roles WHERE role = 'member'", join).await;
@@ -454,20 +485,11 @@ impl Matrix {
         println!("{method:?} with {reason:?}");
         let (world, held) = (&self.mailing.world, self.credentials(method).await);
         let of_agent = Box::pin(self.agent_credentials(&held.browser)).await;
-        match reason {
-            Reason::None => {}
-            Reason::MfaForAll => world.set(json!({"logins": {"requireMfa": true}})).await,
-            Reason::Refusal(refusal) => self.set(method, refusal, true).await,
-            Reason::LinkRemoved => {
-                for kind in ["provider", "ldap"] {
-                    world.remove_links(&world.id_of(email_of(method)).await, kind).await;
-                }
-            }
-        }
+        self.set_reason(method, reason, true).await;
         let mut wrong = Box::pin(self.wrong_agent_cells(method, reason, &held.browser, &of_agent)).await;
         world.sql("DELETE FROM audit_events WHERE outcome = 'refused'").await;
         // Logins last, because they change the account.
-        let mut points = AccessPoint::ALL;
+        let mut points = driven_points();
         points.sort_by_key(|point| {
             [AccessPoint::TokenLogin, AccessPoint::BrowserLogin].iter().position(|login| login == point)
         });
@@ -491,14 +513,16 @@ impl Matrix {
                 wrong.push(format!("{method:?} at {point:?} with {reason:?}: accepted is {accepted:?}"));
             }
         }
-        if reason == Reason::MfaForAll {
-            world.set(json!({"logins": {"requireMfa": false}})).await;
-        }
-        if let Reason::Refusal(refusal) = reason {
-            self.set(method, refusal, false).await;
-        }
+        self.set_reason(method, reason, false).await;
         wrong
     }
+}
+
+#[test]
+fn every_route_has_a_driver_and_every_access_point_a_route() {
+    let points = every!(AccessPoint: BrowserLogin, TokenLogin, AccountPages, Authorize, CodeExchange, Refresh,
+        Userinfo, Introspection, Saml, ForwardAuth, AccountApi, AdminApi, Console);
+    assert_eq!(driven_points(), points);
 }
 
 #[tokio::test]
@@ -519,11 +543,7 @@ async fn check_rows(ldap: Option<&OpenLdap>) {
     methods.retain(|method| matches!(method, FirstFactor::Directory(_)) == ldap.is_some());
     let matrix = Box::pin(Matrix::new(ldap, &methods)).await;
     let mut wrong = Vec::new();
-    for reason in [Reason::None, Reason::MfaForAll]
-        .into_iter()
-        .chain(AccessRefusal::ALL.map(Reason::Refusal))
-        .chain([Reason::LinkRemoved])
-    {
+    for reason in reasons() {
         for method in &methods {
             wrong.extend(Box::pin(matrix.wrong_cells(method, reason)).await);
         }
@@ -547,12 +567,18 @@ async fn every_grant_is_in_the_access_matrix() {
             .form("/oauth2/token", &[("authorization", &server)], &[("grant_type", "client_credentials")])
             .await
     };
+    let has_row = |credential: Credential| {
+        DRIVEN.iter().any(|route| {
+            route.name == "POST /oauth2/token"
+                && route.takes == credential
+                && matches!(route.driver, RouteDriver::Point(_))
+        })
+    };
     for grant_type in every!(GrantType: AuthorizationCode, RefreshToken, ClientCredentials, DeviceCode) {
         match grant_type {
-            GrantType::AuthorizationCode | GrantType::DeviceCode => {
-                assert!(AccessPoint::ALL.contains(&AccessPoint::CodeExchange));
-            }
-            GrantType::RefreshToken => assert!(AccessPoint::ALL.contains(&AccessPoint::Refresh)),
+            GrantType::AuthorizationCode => assert!(has_row(Credential::OneTimeCode)),
+            GrantType::DeviceCode => assert!(has_row(Credential::DeviceCode)),
+            GrantType::RefreshToken => assert!(has_row(Credential::RefreshToken)),
             GrantType::ClientCredentials => {
                 // With a secret, and as a workload.
                 let reasons = ["server", "robot"].map(|client| {

@@ -12,7 +12,7 @@ use crate::account::pages::PageBrowser;
 use crate::account::world::TokenPair;
 
 /// It is never fetched, because the client has the redirect URI.
-const AGENT: &str = "https://agent.example/client.json";
+pub(super) const AGENT: &str = "https://agent.example/client.json";
 
 impl Matrix {
     pub(super) async fn add_agent(&self) {
