@@ -3,6 +3,15 @@
 //! - no proven factor is gone, unless an administrator has removed it;
 //! - no account has a role without its source, or is active although somebody blocks it;
 //! - no session that has ended is back.
+//!
+//! The modules below are a second model, of what each credential may do. Its steps are in `plan`.
+
+mod changes;
+mod derivations;
+mod logins;
+mod plan;
+mod rights;
+mod walk;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -301,13 +310,17 @@ fn set(names: &mut BTreeSet<&'static str>, name: &'static str, is_in: bool) {
 }
 
 /// `PROPTEST_RNG_SEED` plays other steps.
-#[tokio::test]
-async fn random_steps_break_no_promise_about_factors_roles_and_sessions() {
+fn seeded_runner() -> TestRunner {
     let mut config = Config::default();
     if config.rng_seed == RngSeed::Random {
         config.rng_seed = RngSeed::Fixed(40);
     }
-    let (mut runner, mut seen) = (TestRunner::new(config), BTreeSet::new());
+    TestRunner::new(config)
+}
+
+#[tokio::test]
+async fn random_steps_break_no_promise_about_factors_roles_and_sessions() {
+    let (mut runner, mut seen) = (seeded_runner(), BTreeSet::new());
     for _ in 0..2 {
         let step = (select(steps()), 0..EMAILS.len(), any::<u8>().prop_map(|number| number % 3 > 0));
         let plan = proptest::collection::vec(step, STEPS).new_tree(&mut runner).unwrap().current();
