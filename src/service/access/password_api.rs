@@ -1,7 +1,7 @@
 //! Which clients get tokens for a password at our own API, and with which rights.
 
 use hellojohn_control::Timestamp;
-use hellojohn_control::documents::{AuthMethod, Client, GrantType};
+use hellojohn_control::documents::{AuthMethod, Client, ClientType, GrantType};
 
 use crate::oauth::client_authentication::has_secret;
 use crate::oauth::{ClientProof, PresentedClient};
@@ -24,6 +24,17 @@ pub(crate) fn check_password_api(
     if !client.grant_types.contains(&GrantType::ClientCredentials) {
         return Ok(());
     }
+    check_secret(client, caller, now)
+}
+
+/// Only a confidential client has one.
+///
+/// # Errors
+/// `invalid_client`.
+pub(crate) fn check_secret(client: &Client, caller: Option<&PresentedClient>, now: Timestamp) -> Result<()> {
+    if client.client_type == ClientType::Public {
+        return Ok(());
+    }
     let uses_secret = matches!(
         client.token_endpoint_auth_method,
         AuthMethod::ClientSecretBasic | AuthMethod::ClientSecretPost
@@ -35,7 +46,7 @@ pub(crate) fn check_password_api(
             Ok(())
         }
         _ => Err(Error::new(Code::InvalidClient)
-            .detail("a client with client_credentials must send its secret by HTTP Basic")),
+            .detail("with client_credentials or a resource, the client must send its secret by HTTP Basic")),
     }
 }
 

@@ -16,7 +16,7 @@ use super::audited::AuditedResult;
 use super::login_target::{LoginTarget, TenantClient};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
-use crate::access::{check_password_api, check_status};
+use crate::access::{check_password_api, check_secret, check_status};
 use crate::audit::{AccountEvent, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::oauth::PresentedClient;
@@ -73,6 +73,9 @@ impl LoginService {
     ) -> Result<LoginOutcome> {
         let tenant_client = self.client_for_people(&credentials.tenant, client_id)?;
         check_password_api(&tenant_client.client, caller, self.0.clock.now())?;
+        if resource.is_some() {
+            check_secret(&tenant_client.client, caller, self.0.clock.now())?;
+        }
         let resource = resource.map(|resource| check_resource(&tenant_client, resource)).transpose()?;
         let target = LoginTarget::Tokens(tenant_client, resource);
         self.log_in_within_limits(requester, &target, credentials).await

@@ -123,7 +123,7 @@ impl LoginService {
         let is_demanded = match self.0.access.check(FactSource::Known(&facts), request).await? {
             Ok(_) => false,
             Err(AccessRefusal::MfaRequired) => true,
-            Err(refusal @ AccessRefusal::NotAllowed) => {
+            Err(refusal @ (AccessRefusal::NotAllowed | AccessRefusal::ApiNotAllowed)) => {
                 // What a directory has said stays: a lost group ends older tokens, and a new account can be given a group.
                 self.0.stores.commit_with_audit(work, preceding.as_slice()).await?;
                 return Err(refusal.into());

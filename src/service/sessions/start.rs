@@ -122,6 +122,7 @@ impl Sessions {
         let (amr, end) = (grant.amr().to_vec(), grant.expires_at());
         // A confidential client would have to authenticate for each refresh of the other kind.
         let is_like_code = grant.is_delegated()
+            && grant.audience().is_empty()
             && (client.client_type == ClientType::Public || !is_by_typed_password(&grant));
         let opening = NewTokenFamily {
             kind: if is_like_code { FamilyGrant::AuthorizationCode } else { FamilyGrant::Login },

@@ -83,5 +83,7 @@ async fn the_resource_of_a_login_lasts_through_the_second_factor_and_a_refresh()
         assert_eq!(tokens.claims().aud, [ORDERS]);
         assert_eq!(world.get("/v1/mfa", &tokens.access).await.status, 401);
     }
+    world.put_client("acme", "web", json!({"client_type": "confidential"})).await;
+    assert_eq!(world.post("/v1/auth/login", &login).await.status, 401);
     world.end().await;
 }
