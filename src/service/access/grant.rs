@@ -125,10 +125,11 @@ impl Grant {
         Self { is_delegated: true, ..self }
     }
 
-    /// If its condition does not hold, the time in `widening` can only shorten the grant.
+    /// Never lasts longer than before, unless the condition of `widening` holds.
     pub(crate) fn widened(mut self, widening: GrantWidening<'_>) -> Self {
         let (is_renewed, end) = match widening {
             GrantWidening::ClientLifetime(client, end) => {
+                self.expires_at = self.expires_at.min(end);
                 let names = || self.scope.iter().map(ScopeName::as_str);
                 let is_bound =
                     client.ends_with_session || client.is_agent() || names().any(is_privileged_scope);
@@ -141,7 +142,7 @@ impl Grant {
                 (is_by_password && !self.is_delegated, end)
             }
         };
-        Self { expires_at: if is_renewed { end } else { end.min(self.expires_at) }, ..self }
+        if is_renewed { Self { expires_at: end, ..self } } else { self }
     }
 
     fn keep_scopes(&mut self, keeps: impl Fn(&ScopeName) -> bool) {

@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::Response;
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::first_factor::PASSWORD;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::own_account::PasswordChange;
@@ -45,8 +46,13 @@ pub(super) async fn submit(
             let mut response = page.show_done(PAGE, context! { changed => true }, "password_changed")?;
             let cookie = page.request.rules.add_session(&page.request.headers, &page.token)?;
             response.headers_mut().append(header::SET_COOKIE, cookie);
-            if stays {
+            if stays && start.way == PASSWORD {
                 stay(&state.login_service, &page.request, &page.token, &mut response).await?;
+            } else if stays {
+                // The password renews no session of another login method.
+                let left = page.login.session.expires_at.since(page.login.at);
+                let cookie = page.request.rules.add_staying(&page.request.headers, &page.token, left)?;
+                response.headers_mut().append(header::SET_COOKIE, cookie);
             }
             return Ok(response);
         }

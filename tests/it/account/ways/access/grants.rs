@@ -64,6 +64,9 @@ async fn a_password_does_not_renew_the_session_of_a_provider() {
     let world = &mailing.world;
     world.make_user(ADA, true).await;
     let mut ada = company.log_in(world, ADA, &[]).await;
+    // The user can claim to have chosen "stay logged in".
+    let session = ada.jar["__Host-hj_session"].clone();
+    ada.jar.insert("__Host-hj_session_stay".to_owned(), session);
     for (is_sso_only, sessions) in [(true, 1), (false, 2)] {
         world.set(json!({"socialProviders": {"corp": {"ssoOnly": is_sso_only}}})).await;
         world.clock.advance(MINUTE);

@@ -258,7 +258,10 @@ impl Rules {
                 } else {
                     self.session_life(parent.client)
                 };
-                (is_by_password && !parent.is_delegated, life)
+                if !is_by_password || parent.is_delegated {
+                    return limit.until(parent.session_end);
+                }
+                (true, life)
             }
         };
         let end = self.now + life;
