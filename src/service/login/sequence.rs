@@ -8,8 +8,10 @@
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::consent::is_privileged_scope;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::mfa::RECENT_LOGIN;
 use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
@@ -22,7 +24,7 @@ use crate::access::{AccessPoint, AccessRefusal, AccountFacts, AllowedGrant, Fact
 use crate::audit::{AccountAction, AccountEvent};
 use crate::events::report_login;
 use crate::login::pending_login::MfaRequired;
-use crate::second_factors::{SecondFactorProof, trusted_device};
+use crate::second_factors::{SecondFactorProof, VerifiedFactor, trusted_device};
 use crate::sessions::NewSession;
 
 /// The result of a login whose first factor was right.
@@ -93,18 +95,25 @@ impl LoginService {
     async fn grant_of(
         &self,
         login: &VerifiedLogin<'_>,
-        second: &'static [&'static str],
+        second: Option<VerifiedFactor>,
         facts: &AccountFacts,
         now: Timestamp,
     ) -> crate::Result<AllowedGrant> {
         let shown_at = login.first_factor_at.map_or(now, |earlier| earlier.min(now));
-        let mut request =
-            self.0.sessions.login_request(login.target, login.user, login.first.amr(second), Some(shown_at));
+        let amr = login.first.amr(second.map(|factor| factor.amr).unwrap_or_default());
+        let mut request = self.0.sessions.login_request(login.target, login.user, amr, Some(shown_at));
         // A browser session that lacks a required factor opens only the pages that set it up.
         if request.point == AccessPoint::BrowserLogin {
             request.point = AccessPoint::AccountPages;
         }
-        Ok(self.0.access.check(FactSource::Known(facts), request).await??.grant)
+        let mut grant = self.0.access.check(FactSource::Known(facts), request).await??.grant;
+        // As at the authorization endpoint, an application gets these only from a recent login with all factors.
+        let is_by_device =
+            second.is_some_and(|factor| factor.action == Some(AccountAction::UseTrustedDevice));
+        if grant.is_delegated() && (is_by_device || now.since(shown_at) > RECENT_LOGIN) {
+            grant.keep_scopes(|scope| !is_privileged_scope(scope.as_str()));
+        }
+        Ok(grant)
     }
 
     /// Checks account state and second factor, then starts the session or stores a pending login. Commits `work`.
@@ -192,8 +201,7 @@ impl LoginService {
                     Some(event.requester),
                 )
                 .await?;
-        let second_amr = verified_factor.map(|factor| factor.amr).unwrap_or_default();
-        let grant = self.grant_of(&login, second_amr, &facts, now).await?;
+        let grant = self.grant_of(&login, verified_factor, &facts, now).await?;
         let used_factor = matches!(first, FirstFactor::Passkey)
             || verified_factor.is_some_and(|factor| {
                 !factor.amr.is_empty() && factor.action != Some(AccountAction::UseTrustedDevice)

@@ -181,11 +181,13 @@ pub(super) fn requested_freshness(target: &SocialTarget, client: Option<&Client>
         .is_some_and(|prompt| prompt.split(' ').any(|one| matches!(one, "login" | "select_account")))
         || return_to.as_ref().is_some_and(|page| is_of_account(page.path()) || wants_fresh_login(page));
     let max_age = requested("max_age").and_then(|seconds| seconds.parse().ok());
-    // An authorization request without `scope` asks for all scopes of its client.
+    // An application without `scope` asks for all scopes of its client.
     let is_privileged = match requested("scope") {
         Some(scope) => scope.split(' ').any(is_privileged_scope),
-        None => requested("client_id")
-            .and(client)
+        None => client
+            .filter(|_| {
+                matches!(target, SocialTarget::Application { .. }) || requested("client_id").is_some()
+            })
             .is_some_and(|client| client.scopes.iter().any(|scope| is_privileged_scope(scope.as_str()))),
     };
     let max_age = longest_login_age(client, max_age, is_privileged);

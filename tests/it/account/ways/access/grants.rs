@@ -5,9 +5,10 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::super::authenticator::SoftPasskey;
+use super::company::START;
 use super::{ACME, ADA};
 use crate::account::mail::Mailing;
-use crate::account::oauth::{ASK, basic, with};
+use crate::account::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, with};
 use crate::account::pages::PageBrowser;
 use crate::account::tenant_roles::AUDITOR;
 use crate::account::world::{PASSWORD, TokenPair, World, text_of};
@@ -219,4 +220,27 @@ async fn a_client_that_runs_an_api_sees_its_access_tokens_and_no_others() {
         assert_eq!(introspect(&world, &server, &tokens.refresh).await["active"], false);
     }
     world.end().await;
+}
+
+#[tokio::test]
+async fn an_old_login_at_a_provider_gives_an_own_login_page_no_privileged_scope() {
+    let (mailing, company) = Mailing::with_company(&[]).await;
+    let world = &mailing.world;
+    let mut ada = administrator(world).await;
+    let start =
+        format!("{START}&redirect_uri={CALLBACK}&code_challenge_method=S256&code_challenge={CHALLENGE}");
+    // No provider is linked to an administrator by the email address.
+    world.sql("DELETE FROM user_roles").await;
+    for is_recent in [true, false] {
+        let begun = ada.open(&start).await;
+        let code = company.answer(world, &mut ada, begun, ADA, &[]).await.sent("code").unwrap();
+        if !is_recent {
+            world.sql("UPDATE mfa_tokens SET auth_time = '2000-01-01'").await;
+        }
+        let answer =
+            world.post("/v1/auth/social/exchange", &json!({"code": code, "code_verifier": VERIFIER})).await;
+        assert_eq!(TokenPair::of(&answer).claims().scope.contains("account"), is_recent);
+    }
+    drop(ada);
+    mailing.end().await;
 }
