@@ -15,6 +15,7 @@ use std::time::Duration;
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::mfa::RECENT_LOGIN;
 use hellojohn_domain::refresh_token::FamilyId;
 pub use history::{LeaderChange, Minute, NodeHistory};
 pub use setup::{SetupAccess, SetupPart, link_covers_its_parts};
@@ -38,8 +39,6 @@ const TOKEN_PREFIX: &str = "hjw_";
 const BRIEF: Duration = Duration::from_secs(60);
 /// Life of a session by a console link.
 const HOST_LIFE: Duration = Duration::from_secs(60 * 60);
-/// Greatest age of a login that allows a destructive step.
-const FRESH: Duration = Duration::from_secs(10 * 60);
 
 /// Somebody with a live session of the console.
 #[derive(Debug, Clone)]
@@ -81,18 +80,15 @@ impl ConsoleService {
     /// # Errors
     /// `storage_unavailable`.
     pub async fn is_fresh(&self, login: &BrowserUser) -> Result<bool> {
-        if login.session.auth_time.plus(FRESH) < self.stores.now() {
+        if login.session.auth_time.plus(RECENT_LOGIN) < self.stores.now() {
             return Ok(false);
         }
         let entry = self.stores.view().tenant(&login.session.tenant).cloned().ok_or(Code::TenantNotFound)?;
-        let mut work = self.stores.read(&entry.tenant).await?;
-        Ok(login.has_both_factors()
-            || self
-                .login
-                .second_factors()
-                .methods_of(&mut work, &entry.tenant, &login.user)
-                .await?
-                .is_empty())
+        Ok(!self
+            .login
+            .second_factors()
+            .has_unshown_factor(&entry.tenant, &login.user, &login.session.amr)
+            .await?)
     }
 
     /// The code that carries a login to the console, for the browser that has made the challenge.

@@ -187,8 +187,14 @@ impl OAuthService {
             return Err(another_person_expected());
         }
         let login = login.filter(|login| !another(login));
+        let factors = self.0.login_service.second_factors();
         if let Some(login) = login.as_ref().filter(|_| request.is_privileged)
-            && Box::pin(self.has_unshown_factor(&tenant_client.entry.tenant, login)).await?
+            && Box::pin(factors.has_unshown_factor(
+                &tenant_client.entry.tenant,
+                &login.account,
+                login.grant.amr(),
+            ))
+            .await?
         {
             request.two_factors = TwoFactors::Required;
         }

@@ -68,15 +68,6 @@ impl OAuthService {
         })
     }
 
-    /// Whether the account has a second factor that the login has not shown, as on a trusted device.
-    pub(super) async fn has_unshown_factor(&self, tenant: &Tenant, login: &CurrentLogin) -> Result<bool> {
-        if login.has_two_factors() {
-            return Ok(false);
-        }
-        let (mut work, factors) = (self.0.stores.read(tenant).await?, self.0.login_service.second_factors());
-        Ok(!factors.methods_of(&mut work, tenant, &login.account).await?.is_empty())
-    }
-
     async fn login_of_token(&self, tenant: &Tenant, bearer: &str) -> Result<Option<CurrentLogin>> {
         let TokenOwner { principal, user, .. } =
             match self.0.authenticator.find_owner(bearer, AccessPoint::AccountApi).await {

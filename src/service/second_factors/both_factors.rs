@@ -65,6 +65,19 @@ impl SecondFactors {
         Ok(ShownBothFactors { work, authentication, used: Some(used) })
     }
 
+    /// Whether the account has a second factor that a login with this `amr` has not shown, as on a trusted device.
+    pub(crate) async fn has_unshown_factor(
+        &self,
+        tenant: &Tenant,
+        user: &User,
+        amr: &[String],
+    ) -> Result<bool> {
+        if has_both_factors(amr) {
+            return Ok(false);
+        }
+        Ok(!self.methods_of(&mut self.0.stores.read(tenant).await?, tenant, user).await?.is_empty())
+    }
+
     /// The kinds of second factors that the account has.
     pub(crate) async fn methods_of(
         &self,
