@@ -70,12 +70,10 @@ impl MailSamples {
         content.subject =
             HeaderLine::new(&fill(requester.language, "test_mail", &[("subject", content.subject.as_str())]));
         let tenant = rights.tenant(&self.stores.view(), tenant)?.tenant.clone();
-        let Some(receipt) =
-            self.outbox.sender().spend_budget(&self.stores, &tenant, &login.user.email, None).await?
-        else {
+        let Some(receipt) = self.count_mail(login, requester, &tenant, &login.user.email).await? else {
             return Ok(Err(BUDGET_USED_UP.to_owned()));
         };
-        self.send_now((rights, login, requester), receipt, &content).await
+        self.send_now(rights, receipt, &content).await
     }
 
     /// Sends a setup link to a company, in the administrator's language.
@@ -93,7 +91,7 @@ impl MailSamples {
         let Administrator { rights, requester, .. } = by;
         rights.check_task(AdminTask::Manage)?;
         let tenant = rights.tenant(&self.stores.view(), slug)?.tenant.clone();
-        let Some(receipt) = self.outbox.sender().spend_budget(&self.stores, &tenant, to, None).await? else {
+        let Some(receipt) = self.count_mail(login, requester, &tenant, to).await? else {
             return Ok(Err(BUDGET_USED_UP.to_owned()));
         };
         let look = MailBranding::new(&tenant.name, tenant.settings.branding.as_ref());
@@ -109,18 +107,29 @@ impl MailSamples {
         self.stores
             .record_event(&AdminEvent::of_tenant(by, AdminAction::MailSetupLink, slug).to(to.as_str()))
             .await;
-        self.send_now((rights, login, requester), receipt, &content).await
+        self.send_now(rights, receipt, &content).await
+    }
+
+    /// The rate limit comes first, so that refused clicks do not use up the budget for the recipient's login codes.
+    async fn count_mail<'a>(
+        &self,
+        login: &BrowserUser,
+        requester: &Requester,
+        tenant: &'a Tenant,
+        to: &'a Email,
+    ) -> Result<Option<BudgetReceipt<'a>>> {
+        let account = LimitedAccount::User(&login.session.tenant, login.user.id);
+        self.limits.count_action(LimitedAction::Verify, requester.ip, Some(account)).await?;
+        self.outbox.sender().spend_budget(&self.stores, tenant, to, None).await
     }
 
     async fn send_now(
         &self,
-        (rights, login, requester): (&AdminRights, &BrowserUser, &Requester),
+        rights: &AdminRights,
         receipt: BudgetReceipt<'_>,
         content: &RenderedMail,
     ) -> Result<std::result::Result<(), String>> {
         let ((tenant, to), sender) = (receipt.into_parts(), self.outbox.sender());
-        let account = LimitedAccount::User(&login.session.tenant, login.user.id);
-        self.limits.count_action(LimitedAction::Verify, requester.ip, Some(account)).await?;
         let server = match &sender.writer.0.settings.server {
             Some(shared) if tenant.settings.smtp.is_none() => Ok(shared.clone()),
             _ => sender.server_of(tenant),
