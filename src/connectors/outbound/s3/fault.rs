@@ -108,3 +108,40 @@ impl From<object_store::Error> for S3Fault {
         Self::lasting(text)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn any_error_response_becomes_one_short_line(
+            code in "[A-Za-z]{0,100}",
+            message in "[a-zé .\t\n]{0,900}",
+            noise in prop::collection::vec(any::<u8>(), 0..100),
+        ) {
+            let xml = format!("<Error><Code>{code}</Code><Message>{message}</Message></Error>");
+            for body in [xml.as_bytes(), noise.as_slice()] {
+                let text = S3Fault::of_answer(403, body, &[]).to_string();
+                prop_assert!(text.chars().count() <= "it answers 403 : ".len() + MAX_CODE + MAX_MESSAGE);
+                prop_assert!(!text.contains(char::is_control));
+            }
+        }
+
+        #[test]
+        fn an_error_response_keeps_its_code_and_hides_secrets(code in "[A-Za-z]{1,64}", secret in "[A-Z0-9+=]{8,40}/") {
+            let encoded: String = byte_serialize(secret.as_bytes()).collect();
+            let of_s3 = format!(
+                "<Error><Code>{code}</Code><Message>{secret} or {encoded}</Message><Key>{secret}</Key></Error>"
+            );
+            let of_sts = format!("<ErrorResponse>{of_s3}</ErrorResponse>");
+            let (expected, secrets) = (format!("it answers 403 {code}: *** or ***"), [secret]);
+            for body in [of_s3, of_sts] {
+                let fault = S3Fault::of_answer(403, body.as_bytes(), &secrets);
+                prop_assert_eq!(&fault.text, &expected);
+            }
+        }
+    }
+}
