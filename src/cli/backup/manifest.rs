@@ -4,12 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use hellojohn_control::{Slug, Timestamp};
-use hellojohn_store::StoreError;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
-
-use super::databases::TenantDsns;
-use crate::cli::error::CommandError;
 
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct BackupManifest {
@@ -60,27 +56,9 @@ pub(super) enum BackupPart {
     Pictures,
 }
 
-/// Why a part was not written.
-pub(super) enum PartFailure {
-    /// Its database or bucket has failed. The other parts may work.
-    Source(CommandError),
-    Archive(CommandError),
-}
-
 impl BackupManifest {
     pub(super) fn is_complete(&self) -> bool {
         self.missing.is_empty() && self.lacks.is_empty()
-    }
-
-    pub(super) fn check_complete(&self) -> Result<(), CommandError> {
-        let users = (!self.missing.is_empty()).then(|| format!("the users of {}", joined(&self.missing)));
-        let lacking: Vec<String> =
-            users.into_iter().chain(self.lacks.iter().map(ToString::to_string)).collect();
-        if lacking.is_empty() {
-            Ok(())
-        } else {
-            Err(CommandError::failed(format!("the archive lacks {}", lacking.join("; "))))
-        }
     }
 
     pub(super) fn note_missing(&mut self, part: BackupPart) {
@@ -96,15 +74,6 @@ impl BackupManifest {
             .flat_map(DumpedDatabase::parts)
             .chain(self.has_pictures.then_some(BackupPart::Pictures))
             .collect()
-    }
-
-    /// The dump of this part, with its number.
-    pub(super) fn dump_of(&self, part: &BackupPart) -> Result<(usize, &DumpedDatabase), CommandError> {
-        let found = self.databases.iter().enumerate().find(|(_, database)| database.parts().contains(part));
-        found.ok_or_else(|| {
-            CommandError::usage(format!("the archive has no dump of {part}"))
-                .remedy("'hellojohn backup verify' lists the parts of an archive")
-        })
     }
 
     /// The tenants with their numbers of users, as far as they were counted.
@@ -129,7 +98,7 @@ impl DumpedDatabase {
             return self.label();
         };
         let identity = identity.map_or_else(|| "no identity yet".to_owned(), |id| format!("identity {id}"));
-        let users = user_count(users.values().sum());
+        let users = user_count(users.values().copied().fold(0, u64::saturating_add));
         format!(
             "{}: {users}, PostgreSQL {server_version}, pg_dump {pg_dump_version}, {identity}",
             self.label()
@@ -164,18 +133,6 @@ impl BackupPart {
         }
     }
 
-    /// Refuses a misspelt `--skip`, which would skip nothing.
-    pub(super) fn check_known(skipped: &[Self], dsns: &TenantDsns) -> Result<(), CommandError> {
-        match skipped.iter().filter_map(Self::tenant).find(|slug| !dsns.tenants().any(|known| known == *slug))
-        {
-            Some(slug) => Err(CommandError::usage(format!(
-                "--skip {slug}: no tenant of this name has its own database"
-            ))
-            .remedy("name such a tenant, _global or _pictures")),
-            None => Ok(()),
-        }
-    }
-
     pub(super) fn tenant(&self) -> Option<&Slug> {
         if let Self::Tenant(slug) = self { Some(slug) } else { None }
     }
@@ -191,22 +148,57 @@ impl fmt::Display for BackupPart {
     }
 }
 
-impl From<StoreError> for PartFailure {
-    fn from(error: StoreError) -> Self {
-        Self::Source(error.into())
-    }
-}
-
-impl From<CommandError> for PartFailure {
-    fn from(error: CommandError) -> Self {
-        Self::Archive(error)
-    }
-}
-
 pub(super) fn joined(tenants: &[Slug]) -> String {
     tenants.iter().map(Slug::as_str).collect::<Vec<_>>().join(", ")
 }
 
 pub(super) fn user_count(users: u64) -> String {
     if users == 1 { "1 user".to_owned() } else { format!("{users} users") }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::{btree_map, vec};
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn slugs() -> impl Strategy<Value = Slug> {
+        (0..9_u8).prop_map(|number| Slug::parse(&format!("acme{number}")).unwrap())
+    }
+
+    fn dumps() -> impl Strategy<Value = DumpedDatabase> {
+        let facts =
+            (any::<Option<u128>>(), btree_map(slugs(), any::<u64>(), 0..4)).prop_map(|(identity, users)| {
+                DumpFacts {
+                    identity: identity.map(Uuid::from_u128),
+                    server_version: 15,
+                    pg_dump_version: 16,
+                    users,
+                }
+            });
+        (any::<bool>(), vec(slugs(), 0..3), any::<String>(), proptest::option::of(facts)).prop_map(
+            |(is_global, tenants, schema, facts)| DumpedDatabase { is_global, tenants, schema, facts },
+        )
+    }
+
+    proptest! {
+        #[test]
+        fn a_manifest_is_read_as_written_and_refused_when_cut(
+            databases in vec(dumps(), 0..3),
+            missing in vec(slugs(), 0..3),
+            cut in any::<usize>(),
+        ) {
+            let manifest = BackupManifest { databases, missing, ..BackupManifest::default() };
+            let mut bytes = serde_json::to_vec(&manifest).unwrap();
+            prop_assert_eq!(serde_json::from_slice::<BackupManifest>(&bytes).unwrap(), manifest);
+            bytes.truncate(cut % bytes.len());
+            prop_assert!(serde_json::from_slice::<BackupManifest>(&bytes).is_err());
+        }
+
+        #[test]
+        fn a_dump_with_any_counts_has_a_description(dump in dumps()) {
+            prop_assert!(dump.description().starts_with(&dump.label()));
+        }
+    }
 }

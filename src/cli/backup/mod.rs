@@ -7,6 +7,7 @@ mod databases;
 mod extract;
 mod folder;
 mod manifest;
+mod part_errors;
 mod pictures;
 mod programs;
 mod restore;

@@ -12,7 +12,8 @@ use uuid::Uuid;
 
 use super::archive::{BackupReader, BackupWriter};
 use super::failed;
-use super::manifest::{BackupManifest, BackupPart, DumpedDatabase, PartFailure};
+use super::manifest::{BackupManifest, BackupPart, DumpedDatabase};
+use super::part_errors::PartFailure;
 use crate::cli::error::CommandError;
 
 /// Pictures that are fetched at one time.

@@ -11,7 +11,8 @@ use tokio::process::{Child, Command};
 
 use super::archive::{BackupReader, BackupWriter, RowCounts};
 use super::failed;
-use super::manifest::{DumpedDatabase, PartFailure};
+use super::manifest::DumpedDatabase;
+use super::part_errors::PartFailure;
 use crate::cli::context::CommandContext;
 use crate::cli::error::CommandError;
 
