@@ -62,6 +62,8 @@ pub(crate) struct EmailClaim<'a> {
     pub(crate) name: &'a str,
     /// Whether the source's settings trust it with this email address.
     pub(crate) is_trusted: bool,
+    /// False for a provider at which anybody can have an account.
+    pub(crate) is_of_company: bool,
     /// The identity, if it is one of a provider.
     pub(crate) identity: Option<&'a ProviderIdentity>,
     /// For the mail, unless the account has a language.
@@ -91,6 +93,10 @@ pub(crate) enum LinkRefusal {
     Ended,
     #[error("it belongs to {0:?} there; give that account another email address, or remove its link")]
     OfFormerHolder(String),
+    #[error(
+        "a stranger may have added its passkeys or links; remove them, or check them and let the user reset the password"
+    )]
+    UnprovenOwner,
     #[error("an administrator has disabled it")]
     Blocked(AccessRefusal),
 }
@@ -129,11 +135,23 @@ impl AccountLinker {
         if let Some(refusal) = self.refusal(work, claim, user).await? {
             return Ok(Err(refusal));
         }
-        let (action, mail) = if user.email_verified {
-            (AccountAction::LinkProvider, MailKind::Linked)
+        // A company's source brings rights that are meant for the owner of the mailbox. Other providers bring none, and most
+        // who confirm on another device have registered themselves, so they keep their password.
+        let is_unproven = if claim.is_of_company {
+            self.is_email_unproven(work, user).await?
         } else {
+            !user.email_verified
+        };
+        let (action, mail) = if is_unproven {
+            let was_confirmed = user.email_verified;
             self.reclaim(work, user).await?;
+            // What was added after the confirmation stays, because it may be the owner's. It may also be a stranger's.
+            if was_confirmed && has_passkey_or_link(work, user.id).await? {
+                return Ok(Err(LinkRefusal::UnprovenOwner));
+            }
             (AccountAction::Reclaim, MailKind::Reclaimed)
+        } else {
+            (AccountAction::LinkProvider, MailKind::Linked)
         };
         // After the reclaim, because a stranger's link must not stand in the way.
         if let Some(refusal) = former_link(work, claim, user.id).await? {
@@ -199,6 +217,12 @@ impl AccountLinker {
         work.mail_tokens().queue_notice(user.id, &notice, now).await?;
         Ok(true)
     }
+}
+
+async fn has_passkey_or_link(work: &mut UnitOfWork, user: UserId) -> Result<bool> {
+    let passkeys = work.passkeys().of_user(user).await?;
+    let links = work.identities().links(user).await?;
+    Ok(!passkeys.is_empty() || links.iter().any(|link| !link.is_ended))
 }
 
 /// Organisations give the email address of a former member to a successor, who must not get the account.

@@ -14,6 +14,13 @@ use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Error, Result};
 
 impl AccountLinker {
+    /// Whether nothing shows that the account's user reads its mailbox. A link that was opened outside the account's
+    /// session confirms the email address, but a stranger may still have chosen the password.
+    pub(crate) async fn is_email_unproven(&self, work: &mut UnitOfWork, user: &User) -> Result<bool> {
+        Ok(!user.email_verified
+            || (work.users().owner_is_doubted(user.id).await? && self.may_be_a_strangers(work, user).await?))
+    }
+
     /// For a user who has shown the mailbox: ends all logins, and removes what a stranger may have added.
     pub(crate) async fn shut_out_strangers(&self, work: &mut UnitOfWork, user: &User) -> Result<()> {
         work.mail_tokens().drop_all_of_user(user.id).await?;
@@ -26,14 +33,17 @@ impl AccountLinker {
         if has_foreign_totp {
             remove_second_factors(work, user.id).await?;
         }
-        if self.remove_unproven_login_methods(work, user).await? || has_foreign_totp || !user.email_verified {
+        if self.remove_unproven_login_methods(work, user).await?
+            || has_foreign_totp
+            || self.is_email_unproven(work, user).await?
+        {
             // Consents may be a stranger's, too.
             work.consents().delete_all_of_user(user.id).await?;
         }
-        Ok(())
+        Ok(work.users().end_doubt_of_owner(user.id).await?)
     }
 
-    /// Gives an account with an unconfirmed email address to the owner of the address, who has shown it without setting a password.
+    /// Gives an account with an unproven email address to the owner of the address, who has shown it without setting a password.
     pub(crate) async fn reclaim(&self, work: &mut UnitOfWork, user: &mut User) -> Result<()> {
         self.shut_out_strangers(work, user).await?;
         work.users().drop_password(user.id).await?;
@@ -72,12 +82,12 @@ impl AccountLinker {
         user: &User,
         field: &'static str,
     ) -> Result<()> {
-        if user.email_verified || !self.may_be_a_strangers(work, user).await? {
+        if !self.is_email_unproven(work, user).await? || !self.may_be_a_strangers(work, user).await? {
             return Ok(());
         }
         let why = format!(
-            "{} is not confirmed, so anybody may have registered it; let the user confirm it, or if you know this account, \
-             select it in the list of users or add it by its id {}",
+            "{} is not confirmed by a logged-in user, so anybody may have registered it; let the user reset the password, \
+             or if you know this account, select it in the list of users or add it by its id {}",
             user.label(),
             user.id
         );

@@ -16,6 +16,7 @@ impl LoginService {
     /// Sessions and password stay: the reader of the mail is nearly always the person who registered. If a stranger registered the
     /// address, its owner can reset the password. That also removes second factors and provider links from before the
     /// verification. The factors stay if `sessions` has a login to the account: then the reader of the mail is who added them.
+    /// Without such a login, the account is still cleaned when a company's source takes it over.
     ///
     /// # Errors
     /// `invalid_mail_token`, `tenant_suspended`, `too_many_requests`, `storage_unavailable`.
@@ -45,6 +46,7 @@ impl LoginService {
         let confirmed = work.mail_tokens().confirm(&presented.hash, self.0.clock.now()).await?;
         let user = confirmed.map(|confirmed| confirmed.user);
         let event = event(requester, &presented, AccountAction::VerifyEmail, user);
+        let is_in_session = login.is_some_and(|login| Some(login.user.id) == user);
         match confirmed {
             None => {
                 work.rollback();
@@ -52,12 +54,19 @@ impl LoginService {
             }
             // The address was verified before, so there is no event.
             Some(confirmed) if !confirmed.is_news => {
-                work.rollback();
+                if is_in_session {
+                    work.users().note_known_owner(confirmed.user).await?;
+                    work.commit().await?;
+                } else {
+                    work.rollback();
+                }
                 Ok(())
             }
             Some(confirmed) => {
-                if login.is_some_and(|login| login.user.id == confirmed.user) {
+                if is_in_session {
                     work.users().note_known_owner(confirmed.user).await?;
+                } else {
+                    work.users().doubt_owner(confirmed.user).await?;
                 }
                 self.0.stores.commit_with_audit(work, &[event]).await
             }

@@ -113,6 +113,7 @@ impl OwnAccountService {
             let new = new.filter(|_| !user.email_verified || old.as_deref() == Some(user.email.as_str()));
             user.email = new.and_then(|new| Email::parse(&new).ok()).ok_or(Code::InvalidMailToken)?;
             user.email_verified = true;
+            work.users().end_doubt_of_owner(user.id).await?;
             work.users().update(&user, self.0.clock.now()).await?;
             work.mail_tokens().drop_all_of_user(user.id).await?;
             self.0.stores.commit_with_audit(work, &[event]).await.map(|()| user.email)

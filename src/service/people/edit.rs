@@ -111,6 +111,9 @@ impl PeopleService {
             // Mailed links were for the old password or address.
             work.mail_tokens().drop_all_of_user(id).await?;
         }
+        if user.email_verified && !present.email_verified {
+            work.users().end_doubt_of_owner(id).await?;
+        }
         let Some(hash) = hash else {
             self.0.stores.commit_with_audit(work, &[*event]).await?;
             return Ok(user);
@@ -124,6 +127,7 @@ impl PeopleService {
         drop_pending_logins_and_trust(&mut work, id).await?;
         // As at a reset: the password goes to the owner of the address, and a stranger may have made the account.
         self.0.linker.remove_unproven_login_methods(&mut work, &user).await?;
+        work.users().end_doubt_of_owner(id).await?;
         let user = find_user(&mut work, id).await?;
         let told = self
             .0

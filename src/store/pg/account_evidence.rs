@@ -8,6 +8,7 @@ use sqlx::{query, query_scalar};
 
 use super::rows::to_db;
 use super::statement::statement;
+use super::unproven::no_unproven_factor;
 use super::users::Users;
 use crate::error::StoreError;
 
@@ -16,6 +17,17 @@ const OWNER_IS_KNOWN: &str = "SELECT COALESCE(owner_is_known, import_digest IS N
        AND e.action = 'user.create' AND e.outcome = 'ok' AND e.actor NOT LIKE '%/scim:%') \
      FROM users u WHERE tenant = $1 AND id = $2";
 const NOTE_KNOWN_OWNER: &str = "UPDATE users SET owner_is_known = true WHERE tenant = $1 AND id = $2";
+// `owner_is_known` is null without evidence, and false while there is a reason for doubt.
+const OWNER_IS_DOUBTED: &str = "SELECT owner_is_known IS FALSE FROM users WHERE tenant = $1 AND id = $2";
+const DOUBT_OWNER: &str = "UPDATE users SET owner_is_known = false \
+    WHERE tenant = $1 AND id = $2 AND owner_is_known IS NULL AND import_digest IS NULL";
+// Without the doubt an import counts as evidence, which would protect a stranger's factor.
+const END_DOUBT: &str = concat!(
+    "UPDATE users SET owner_is_known = NULL WHERE tenant = $1 AND id = $2 AND NOT owner_is_known \
+    AND (import_digest IS NULL OR ",
+    no_unproven_factor!(),
+    ")"
+);
 const HAS_ADMIN_BLOCK: &str = "SELECT COALESCE(( \
        SELECT e.action = 'user.disable' FROM audit_events e \
        WHERE e.target = u.id::text AND e.at > COALESCE(u.admin_block_at, '-infinity') AND e.tenant = $1 \
@@ -34,6 +46,21 @@ impl Users<'_> {
     /// Records that no stranger has made the account.
     pub async fn note_known_owner(&mut self, id: UserId) -> Result<(), StoreError> {
         statement!(self.0, "users.note_known_owner", query(NOTE_KNOWN_OWNER), [id.0], execute).map(drop)
+    }
+
+    /// Whether the account was imported with `self_registered`, or noted by [`Self::doubt_owner`].
+    pub async fn owner_is_doubted(&mut self, id: UserId) -> Result<bool, StoreError> {
+        statement!(self.0, "users.owner_is_doubted", query_scalar(OWNER_IS_DOUBTED), [id.0], fetch_one)
+    }
+
+    /// Records that the mailbox and the password may belong to two users. A known owner stays known.
+    pub async fn doubt_owner(&mut self, id: UserId) -> Result<(), StoreError> {
+        statement!(self.0, "users.doubt_owner", query(DOUBT_OWNER), [id.0], execute).map(drop)
+    }
+
+    /// Records that no stranger has the account's password any more.
+    pub async fn end_doubt_of_owner(&mut self, id: UserId) -> Result<(), StoreError> {
+        statement!(self.0, "users.end_doubt_of_owner", query(END_DOUBT), [id.0], execute).map(drop)
     }
 
     /// Whether an administrator has disabled the account and none has enabled it since.

@@ -136,6 +136,7 @@ impl LoginService {
         let claim = EmailClaim {
             entry,
             kind: SourceKind::Directory,
+            is_of_company: true,
             name: &access.name,
             is_trusted: is_vouched,
             identity: None,

@@ -90,6 +90,16 @@ impl<'a> ProviderLogin<'a> {
     }
 }
 
+/// Whether the provider's settings tie it to an organisation.
+fn is_of_company(provider: &Provider) -> bool {
+    let settings = &provider.settings;
+    settings.saml.is_some()
+        || !settings.hosted_domains.is_empty()
+        || !settings.trusted_email_domains.is_empty()
+        || !settings.organizations.is_empty()
+        || !settings.group_roles.is_empty()
+}
+
 /// The account, locked in its unit of work.
 pub(super) struct LinkedAccount {
     pub(super) work: UnitOfWork,
@@ -231,6 +241,7 @@ impl LoginService {
             kind: SourceKind::Provider,
             name: &provider.name,
             is_trusted: provider.settings.link_by_email,
+            is_of_company: is_of_company(provider),
             identity: Some(identity),
             language: arrival.event.requester.language,
         };

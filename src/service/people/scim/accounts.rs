@@ -186,6 +186,7 @@ impl PeopleService {
                     let claim = EmailClaim {
                         entry: &caller.entry,
                         kind: SourceKind::Scim,
+                        is_of_company: true,
                         name: &caller.name,
                         is_trusted,
                         identity: None,

@@ -4,6 +4,7 @@ mod agents;
 mod apis;
 mod budgets;
 mod company;
+mod confirmed_elsewhere;
 mod factors;
 mod forward_auth;
 mod grants;
