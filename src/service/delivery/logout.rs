@@ -88,7 +88,8 @@ impl MessageSender for LogoutSender {
                 Some(receiver) if !is_global && !stores.is_home(database, &receiver.entry.tenant) => {}
                 Some(receiver) => {
                     let name = format!("{}/{}", client.tenant, client.client_uuid);
-                    lanes.push(Lane { name, recipients: client, receiver });
+                    let tenant = Some(receiver.entry.tenant.slug.clone());
+                    lanes.push(Lane { name, tenant, recipients: client, receiver });
                 }
                 None => strangers.push(client),
             }

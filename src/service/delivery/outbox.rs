@@ -15,6 +15,7 @@ use futures::StreamExt as _;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, Timestamp, View};
 use hellojohn_domain::rng::{OsRng, bytes};
+use hellojohn_domain::shared_limit::{SharedLimit, SharedPermit};
 use hellojohn_store::Database;
 use hellojohn_store::pg::outbox::{OutboxMessage, Taken};
 use tokio::sync::Notify;
@@ -30,6 +31,8 @@ const STOP: Duration = Duration::from_secs(5);
 const OWN_DATABASES_EVERY: Duration = Duration::from_secs(1);
 /// How often the metrics of waiting messages are updated.
 const FIGURES_EVERY: Duration = Duration::from_secs(30);
+/// Lanes beyond [`MessageSender::LANES`], for tenants that have no busy lane.
+const LANES_IN_RESERVE: usize = 8;
 
 /// A kind of message: who gets it, how it is sent, and what is logged.
 pub trait MessageSender: Debug + Send + Sync + Sized + 'static {
@@ -125,6 +128,8 @@ pub struct Pace {
 pub struct Lane<S: MessageSender> {
     /// Names the receiver.
     pub name: String,
+    /// Whose share of the lanes it uses. `None` for the installation's mail server, which never waits for a place.
+    pub tenant: Option<Slug>,
     /// Which messages they are.
     pub recipients: <S::Message as OutboxMessage>::Recipients,
     /// What is needed to reach it.
@@ -202,6 +207,7 @@ struct OutboxParts<S> {
     visits: Arc<BackgroundVisits>,
     /// Lanes with a batch under way.
     busy: Mutex<HashSet<LaneId>>,
+    places: SharedLimit,
     /// The last problem of each lane, so that it is logged once.
     problems: Mutex<HashMap<LaneId, String>>,
     /// When the metrics were last updated.
@@ -212,6 +218,7 @@ struct OutboxParts<S> {
 struct BusyLane<S> {
     outbox: Outbox<S>,
     id: LaneId,
+    _place: Option<SharedPermit>,
 }
 
 impl<S> Clone for Outbox<S> {
@@ -236,6 +243,7 @@ impl<S: MessageSender> Outbox<S> {
             visits: Arc::new(BackgroundVisits::new(tasks.clone())),
             tasks,
             busy: Mutex::default(),
+            places: SharedLimit::new(S::LANES, LANES_IN_RESERVE),
             problems: Mutex::default(),
             figures_at: Mutex::default(),
         }))
@@ -316,7 +324,7 @@ impl<S: MessageSender> Outbox<S> {
             self.update_figures(database).await?;
         }
         for lane in self.0.sender.lanes(stores, view, database).await? {
-            let Some(busy) = self.enter((owner.cloned(), lane.name.clone())) else { continue };
+            let Some(busy) = self.enter(owner, &lane) else { continue };
             let now = stores.now();
             let taken = database.take_messages(&lane.recipients, now, now.plus(S::PACE.lease), S::PACE.batch);
             let taken = taken.await?;
@@ -348,11 +356,16 @@ impl<S: MessageSender> Outbox<S> {
         Ok(())
     }
 
-    /// Marks a lane as busy, unless it is already, or too many others are.
-    fn enter(&self, id: LaneId) -> Option<BusyLane<S>> {
-        let mut busy = lock(&self.0.busy);
-        let free = busy.len() < S::LANES && busy.insert(id.clone());
-        free.then(|| BusyLane { outbox: self.clone(), id })
+    /// Marks a lane as busy, unless it is already, or its tenant gets no place.
+    fn enter(&self, owner: Option<&Slug>, lane: &Lane<S>) -> Option<BusyLane<S>> {
+        // All lanes of a database count for its owner, who can write any tenant into its rows.
+        let place = match owner.or(lane.tenant.as_ref()) {
+            Some(tenant) => Some(self.0.places.try_acquire(tenant)?),
+            None => None,
+        };
+        let id = (owner.cloned(), lane.name.clone());
+        let free = lock(&self.0.busy).insert(id.clone());
+        free.then(|| BusyLane { outbox: self.clone(), id, _place: place })
     }
 
     /// Sends a batch. Returns whether there may be more to send at once.

@@ -139,6 +139,7 @@ impl MessageSender for SmsSender {
             {
                 lanes.push(Lane {
                     name: slug.clone(),
+                    tenant: Some(entry.tenant.slug.clone()),
                     recipients: slug,
                     receiver: self.gateway_of(&entry.tenant),
                 });

@@ -166,6 +166,7 @@ impl MessageSender for WebhookSender {
             };
             Some(Lane {
                 name: format!("{}/{}", stored.tenant, stored.webhook),
+                tenant: Some(tenant.slug.clone()),
                 recipients: receiver.queue.clone(),
                 receiver,
             })

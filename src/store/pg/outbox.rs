@@ -114,8 +114,10 @@ const BURY_MAIL: &str = "UPDATE mail_outbox SET dead_at = $4, dead_reason = $5, 
     WHERE tenant = $1 AND id = ($2::uuid[])[1] AND attempts = $3 AND dead_at IS NULL";
 
 // The client that has waited longest comes first, so that slow clients do not keep others waiting.
+// Tenants take turns, because one tenant can have more clients than the limit.
 const DUE_CLIENTS: &str = "SELECT tenant, client_uuid, client_id FROM logout_outbox WHERE next_attempt_at <= $1 \
-    GROUP BY tenant, client_uuid, client_id ORDER BY min(next_attempt_at) LIMIT 1000";
+    GROUP BY tenant, client_uuid, client_id \
+    ORDER BY row_number() OVER (PARTITION BY tenant ORDER BY min(next_attempt_at)), min(next_attempt_at) LIMIT 1000";
 
 // Here and below, rows that another transaction is writing are left as they are, so that it need not wait.
 const PAUSE_NOTICES: &str = "UPDATE logout_outbox o SET next_attempt_at = $3 FROM ( \

@@ -81,14 +81,16 @@ impl MessageSender for MailSender {
                 }
                 if entry.tenant.settings.smtp.is_some() {
                     let receiver = self.server_of(&entry.tenant);
-                    lanes.push(Lane { name: slug.clone(), recipients: vec![slug], receiver });
+                    let tenant = Some(entry.tenant.slug.clone());
+                    lanes.push(Lane { name: slug.clone(), tenant, recipients: vec![slug], receiver });
                     continue;
                 }
             }
             others.push(slug);
         }
         if let Some(server) = self.writer.0.settings.server.clone().filter(|_| !others.is_empty()) {
-            lanes.push(Lane { name: "SMTP_HOST".to_owned(), recipients: others, receiver: Ok(server) });
+            let name = "SMTP_HOST".to_owned();
+            lanes.push(Lane { name, tenant: None, recipients: others, receiver: Ok(server) });
         }
         Ok(lanes)
     }

@@ -23,6 +23,7 @@ use super::super::mail::Mailing;
 use super::super::session::cookie_of;
 use super::super::world::{Choice, ISSUER, PASSWORD, TokenPair, World, part, payload, slug, text_of};
 use super::{ASK, CALLBACK, VERIFIER, query, value, with};
+use crate::harness::node::until;
 use crate::harness::postgres::TestDb;
 use crate::harness::silent_server::dead_port;
 
@@ -565,5 +566,42 @@ async fn a_tenants_own_database_causes_no_logout_in_another_tenant() {
     world.deliver_logouts().await;
     let audiences: Vec<Value> = listener.tokens().iter().map(|token| payload(token)["aud"].clone()).collect();
     assert_eq!(audiences, ["own"]);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn one_tenant_fills_the_lanes_and_another_gets_its_logout_token() {
+    let world = World::with_listeners(Choice::default()).await;
+    let (listener, silent) = (LogoutListener::start().await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let hangs = format!("http://{}/out", silent.local_addr().unwrap());
+    let queue = async |tenant: &str, client: &str, uri: &str| {
+        world.put_client(tenant, client, json!({"backchannel_logout_uri": uri})).await;
+        let id = world.plane.view().tenant(&slug(tenant)).unwrap().clients[client].id;
+        let notice = sqlx::query("INSERT INTO logout_outbox VALUES ($1, $2, $2, $3, $2, now(), 'epoch')");
+        notice.bind(tenant).bind(id).bind(client).execute(&mut world.db.connection().await).await.unwrap();
+    };
+    // As many as there are lanes, with the reserve.
+    for number in 0..40 {
+        queue("acme", &format!("a{number}"), &hangs).await;
+    }
+    world.services.logouts.tend().await.unwrap();
+    queue("local", "calm", &listener.url()).await;
+    world.services.logouts.tend().await.unwrap();
+    until("the other tenant's logout token", || async { !listener.tokens().is_empty() }).await;
+    drop(silent);
+    world.services.logouts.shutdown().await;
+    world.end().await;
+}
+
+#[tokio::test]
+async fn one_tenant_fills_the_list_of_due_clients_and_another_is_listed() {
+    let world = World::new().await;
+    let notices = "INSERT INTO logout_outbox SELECT CASE WHEN n <= 1000 THEN 'acme' ELSE 'local' END, \
+        gen_random_uuid(), gen_random_uuid(), 'app', gen_random_uuid(), now(), to_timestamp(n) \
+        FROM generate_series(1, 1001) n";
+    world.sql(notices).await;
+    let database = world.state.stores.pools().global().unwrap();
+    let due = database.clients_with_due_notices(world.clock.now()).await.unwrap();
+    assert_eq!((due.len(), due[1].tenant.as_str()), (1000, "local"));
     world.end().await;
 }
