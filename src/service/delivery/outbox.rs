@@ -190,6 +190,28 @@ impl OutboxSignal {
     fn own_databases(&self) -> MutexGuard<'_, BTreeSet<Slug>> {
         lock(&self.own_databases)
     }
+
+    async fn unlist_if(&self, owner: &Slug, is_empty: impl Future<Output = Result<bool>>) -> Result<()> {
+        // Removed first: a commit after the count adds the database again.
+        self.own_databases().remove(owner);
+        let mut unlisted = UnlistedDatabase { signal: self, owner: Some(owner) };
+        if is_empty.await? {
+            unlisted.owner.take();
+        }
+        Ok(())
+    }
+}
+
+/// Lists the database again when it is dropped, because the time limit of a visit can interrupt the count.
+struct UnlistedDatabase<'a> {
+    signal: &'a OutboxSignal,
+    owner: Option<&'a Slug>,
+}
+
+impl Drop for UnlistedDatabase<'_> {
+    fn drop(&mut self) {
+        self.signal.own_databases().extend(self.owner.cloned());
+    }
 }
 
 /// The outboxes of all databases, for one kind of message. Cheap to clone.
@@ -345,13 +367,8 @@ impl<S: MessageSender> Outbox<S> {
             });
         }
         if let Some(owner) = owner {
-            // Removed first: a commit after the count adds the database again.
-            signal.own_databases().remove(owner);
-            let backlog = database.outbox_backlog::<S::Message>().await;
-            if !backlog.as_ref().is_ok_and(|backlog| backlog.count == 0) {
-                signal.own_databases().insert(owner.clone());
-            }
-            backlog?;
+            let is_empty = async { Ok(database.outbox_backlog::<S::Message>().await?.count == 0) };
+            signal.unlist_if(owner, is_empty).await?;
         }
         Ok(())
     }
@@ -500,4 +517,24 @@ fn spread(pause: Duration) -> Duration {
 
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+
+    use super::*;
+    use crate::database_visits::visit_database;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_database_stays_listed_after_a_visit_that_timed_out() {
+        let (signal, owner) = (OutboxSignal::default(), Slug::parse("acme").unwrap());
+        signal.own_databases().insert(owner.clone());
+        visit_database(None, signal.unlist_if(&owner, pending())).await.unwrap_err();
+        assert!(signal.own_databases().contains(&owner));
+        for is_empty in [false, true] {
+            signal.unlist_if(&owner, ready(Ok(is_empty))).await.unwrap();
+            assert_eq!(signal.own_databases().is_empty(), is_empty);
+        }
+    }
 }
