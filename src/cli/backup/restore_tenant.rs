@@ -155,16 +155,8 @@ impl TenantRestoreRun<'_> {
         source.finish_restore(self.options.keep_sessions).await?;
         let users = scratch.snapshot().await?.count_users().await?.remove(self.slug.as_str()).unwrap_or(0);
 
-        if !self.options.replace
-            && self.target.connect().await?.newest_user(self.slug).await?
-                > source.newest_user(self.slug).await?
-        {
-            return Err(CommandError::new(
-                ExitKind::Conflict,
-                "the database still has users of the tenant who came after the backup",
-            )
-            .remedy("restore a newer backup, or add --replace to delete them"));
-        }
+        let newest_saved = source.newest_user(self.slug).await?;
+        self.check_no_newer_users(newest_saved).await?;
 
         // A move may have begun while the dump was restored.
         self.ask_leader(context).await?;
@@ -177,6 +169,8 @@ impl TenantRestoreRun<'_> {
             .note("the tenant is closed now; if this is interrupted, run it again with --replace");
         let replaced = async {
             fence.close().await?;
+            // A node that has not heard of the deletion could register users until now.
+            self.check_no_newer_users(newest_saved).await?;
             self.replace(scratch, context).await
         };
         let replaced = Box::pin(replaced).await;
@@ -188,6 +182,18 @@ impl TenantRestoreRun<'_> {
                 Err(error.because("the tenant stays closed until you run this again with --replace"))
             }
         }
+    }
+
+    async fn check_no_newer_users(&self, newest_saved: Option<i64>) -> Result<(), CommandError> {
+        if !self.options.replace && self.target.connect().await?.newest_user(self.slug).await? > newest_saved
+        {
+            return Err(CommandError::new(
+                ExitKind::Conflict,
+                "the database still has users of the tenant who came after the backup",
+            )
+            .remedy("restore a newer backup, or add --replace to delete them"));
+        }
+        Ok(())
     }
 
     async fn replace(

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::moves::move_to;
-use super::{ACME, ANN, OperatorHost, count};
+use super::{ACME, ANN, OperatorHost, count, execute};
 use crate::account::pictures::{fetch, upload_photo};
 use crate::account::tenant_roles::AUDITOR;
 use crate::account::ways::authenticator::SoftPasskey;
@@ -151,5 +151,22 @@ async fn a_deleted_tenants_newer_users_are_neither_lost_nor_left_behind_in_silen
     move_to(&world, None).await;
     host.succeeds("tenants delete acme");
     host.fails("restore --tenant acme", 4, "users erase");
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_user_who_comes_just_before_the_tenant_closes_stops_the_restore() {
+    let (world, host) = OperatorHost::start(&[]).await;
+    host.succeeds("backup");
+    world.register("acme", ANN).await;
+    host.succeeds("tenants delete acme");
+    // The user appears when the command claims the tenant.
+    let late = "CREATE TABLE late_users AS SELECT * FROM users; DELETE FROM users; \
+        CREATE FUNCTION register_late() RETURNS trigger LANGUAGE plpgsql AS \
+        $$ BEGIN INSERT INTO users SELECT * FROM late_users; RETURN NULL; END $$; \
+        CREATE TRIGGER register_late AFTER INSERT ON tenant_moves EXECUTE FUNCTION register_late()";
+    execute(&world.db, late).await;
+    host.fails("restore --tenant acme", 4, "came after the backup");
+    assert_eq!((count(&world.db, "users").await, count(&world.db, "tenant_moves").await), (1, 0));
     world.end().await;
 }
