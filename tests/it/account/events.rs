@@ -364,3 +364,21 @@ async fn a_second_login_in_a_browser_is_no_logout() {
     assert_eq!(ended[1]["data"]["sid"], ended[0]["session_id"]);
     world.end().await;
 }
+
+#[tokio::test]
+async fn one_tenant_fills_its_long_polls_and_another_polls() {
+    let world = world_with(json!({"events": {"enabled": true}})).await;
+    world.put_tenant("local", json!({"settings": {"events": {"enabled": true}}})).await;
+    // Opens the stream, so that the polls only read.
+    assert_eq!(page(&world, "after=now").await.status, 200);
+    let mut polls = tokio::task::JoinSet::new();
+    let root = world.root();
+    for _ in 0..33 {
+        let request = call("GET", "/v1/admin/events?tenant_id=acme&after=now&wait=25", Some(&root), "");
+        polls.spawn(tower::ServiceExt::oneshot(world.router.clone(), request));
+    }
+    assert_eq!(polls.join_next().await.unwrap().unwrap().unwrap().status(), 503);
+    assert_eq!(world.get("/v1/admin/events?tenant_id=local&after=now&wait=1", &root).await.status, 200);
+    polls.shutdown().await;
+    world.end().await;
+}

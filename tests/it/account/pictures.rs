@@ -6,7 +6,10 @@ use axum::Router;
 use axum::body::Body;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hellojohn_service::Code;
 use serde_json::{Value, json};
+use tokio::net::TcpListener;
+use uuid::Uuid;
 
 use super::import_cli::{ran, serve};
 use super::world::{Choice, ISSUER, TestAnswer, World, call, send, slug, text_of};
@@ -21,6 +24,17 @@ const PICTURES: &str = "SELECT count(*) FROM pictures";
 
 fn in_postgres() -> Choice {
     Choice { env: vec![("PICTURES_STORE", "postgres".to_owned())], ..Choice::default() }
+}
+
+fn in_bucket(endpoint: &str, secret: &str) -> Choice {
+    let env = [
+        ("PICTURES_STORE", "s3"),
+        ("PICTURES_S3_ENDPOINT", endpoint),
+        ("PICTURES_S3_BUCKET", "pictures"),
+        ("PICTURES_S3_ACCESS_KEY_ID", "root"),
+        ("PICTURES_S3_SECRET_ACCESS_KEY", secret),
+    ];
+    Choice { env: env.map(|(name, value)| (name, value.to_owned())).into(), ..Choice::default() }
 }
 
 async fn world_with(mut choice: Choice) -> World {
@@ -146,18 +160,8 @@ async fn a_bucket_checks_signatures_and_keeps_only_pictures_in_use() {
     let Some(programs) = MINIO.find().await else { return };
     let data = tempfile::tempdir().unwrap();
     let (_server, endpoint) = start_minio(&programs, data.path(), "pictures").await;
-    let with_secret = |secret: &str| {
-        let env = [
-            ("PICTURES_STORE", "s3"),
-            ("PICTURES_S3_ENDPOINT", endpoint.as_str()),
-            ("PICTURES_S3_BUCKET", "pictures"),
-            ("PICTURES_S3_ACCESS_KEY_ID", "root"),
-            ("PICTURES_S3_SECRET_ACCESS_KEY", secret),
-        ];
-        Choice { env: env.map(|(name, value)| (name, value.to_owned())).into(), ..Choice::default() }
-    };
     let objects = || std::fs::read_dir(data.path().join("pictures/acme")).map_or(0, Iterator::count);
-    let world = world_with(with_secret(S3_SECRET)).await;
+    let world = world_with(in_bucket(&endpoint, S3_SECRET)).await;
     let (state, root) = (&world.state, world.root());
     let ann = world.session("acme", "ann@example.com").await;
     upload_photo(&world, &ann.access).await;
@@ -165,7 +169,7 @@ async fn a_bucket_checks_signatures_and_keeps_only_pictures_in_use() {
     assert_eq!(upload(&world.router, LOGOS, &root, PHOTO).await.status, 201);
     assert_eq!((world.count("SELECT count(content) FROM pictures").await, objects()), (0, 3));
 
-    let (wrong, router) = world.twin(&with_secret("another secret"));
+    let (wrong, router) = world.twin(&in_bucket(&endpoint, "another secret"));
     assert_eq!(upload(&router, MINE, &ann.access, PHOTO).await.status, 503);
     let error = state.catalogue.clean_bucket(&state.stores, &wrong.state.pictures).await.unwrap_err();
     let cause = error.private_context().unwrap();
@@ -188,5 +192,34 @@ async fn a_bucket_checks_signatures_and_keeps_only_pictures_in_use() {
     assert_eq!(world.sql("UPDATE picture_objects SET keep_until = now() WHERE keep_until > now()").await, 1);
     assert_eq!(objects_after_job().await, 0);
     assert_eq!(world.count("SELECT count(*) FROM picture_objects").await, 0);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn one_tenant_fills_the_places_for_downloads_and_another_downloads() {
+    let bucket = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let endpoint = format!("http://{}", bucket.local_addr().unwrap());
+    let world = world_with(in_bucket(&endpoint, S3_SECRET)).await;
+    let [storm, calm] = [("acme", 1), ("local", 2)].map(|(tenant, id)| (slug(tenant), Uuid::from_u128(id)));
+    for (tenant, id) in [&storm, &calm] {
+        world.register(tenant.as_str(), "ann@example.com").await;
+        let logo = sqlx::query("INSERT INTO pictures VALUES ($1, $2, NULL, 'image/png', NULL, now())");
+        logo.bind(*id).bind(tenant.as_str()).execute(&mut world.db.connection().await).await.unwrap();
+    }
+    let (pictures, mut stalled) = (&world.state.pictures, Vec::new());
+    for _ in 0..128 {
+        let mut download = Box::pin(pictures.find(&storm.0, storm.1));
+        let connection = tokio::select! {
+            found = &mut download => panic!("the bucket was not called: {found:?}"),
+            accepted = bucket.accept() => accepted.unwrap(),
+        };
+        // It is not polled again, so no time limit frees its place.
+        stalled.push((download, connection));
+    }
+    let router = Router::new().fallback(|| async { "logo" });
+    tokio::spawn(async move { axum::serve(bucket, router).await.unwrap() });
+    assert_eq!(Box::pin(pictures.find(&storm.0, storm.1)).await.unwrap_err().code(), Code::Busy);
+    assert_eq!(Box::pin(pictures.find(&calm.0, calm.1)).await.unwrap().unwrap().content, b"logo");
+    drop(stalled);
     world.end().await;
 }

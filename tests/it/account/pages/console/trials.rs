@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{CONSOLE, ROOT};
+use super::{CONSOLE, ROOT, with_console};
 use crate::account::tenant_roles::AUDITOR;
 use crate::account::world::World;
 use crate::harness::identity_provider::{CLIENT, FakeProvider, SECRET};
@@ -126,5 +126,26 @@ async fn the_branding_shows_in_previews_that_only_the_console_frames() {
                 .all(|set| set.to_str().unwrap().contains("hj_console"))
         );
     }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_test_mail_beyond_the_rate_limit_spends_no_budget() {
+    let mut choice = with_console();
+    choice.env.extend(["RATE_ENABLED", "RATE_VERIFY_LIMIT"].map(|name| (name, "1".to_owned())));
+    let (world, sink) = (World::with(choice).await, SmtpSink::start().await);
+    world.wait_for_newest_format().await;
+    world.register("local", ROOT).await;
+    world.sql("UPDATE users SET sys_admin = true").await;
+    let smtp =
+        json!({"host": "127.0.0.1", "port": sink.addr.port(), "tls": "none", "from": "id@acme.example"});
+    world.put_tenant("acme", json!({"settings": {"smtp": smtp}})).await;
+    let (mut browser, _) = world.in_console("local", ROOT).await;
+    let page = browser.visit("/tenants/acme").await;
+    for status in [200_u16, 429] {
+        assert_eq!(browser.send_to("/tenants/acme/test/mail", &page, &[]).await.answer.status, status);
+    }
+    let spent = world.count("SELECT sum(messages)::bigint FROM sms_counters WHERE tenant = 'acme'").await;
+    assert_eq!((spent, sink.mails().len()), (1, 1));
     world.end().await;
 }
