@@ -7,6 +7,7 @@
 pub(crate) mod session_state;
 
 use std::mem;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
@@ -34,7 +35,7 @@ use crate::access::{
     AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, AllowedAccess, AllowedGrant, FactSource, Grant,
     check_tenant,
 };
-use crate::break_glass;
+use crate::{break_glass, client_ip};
 
 /// The person that a verified access token speaks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -140,10 +141,17 @@ impl Authenticator {
             verify_for_any_audience(&view, token, self.clock.now())?
         };
         if verified.claims.sid.is_some() {
-            let live = self.check_live(&mut verified, AccessPoint::Introspection).await?;
+            let live = self.check_live(&mut verified, AccessPoint::Introspection, None).await?;
             return Ok((verified.claims, Some(live.user)));
         }
-        check_client_token(&self.stores, &verified.entry, &mut verified.claims).await?;
+        check_client_token(
+            &self.stores,
+            &verified.entry,
+            &mut verified.claims,
+            AccessPoint::Introspection,
+            None,
+        )
+        .await?;
         Ok((verified.claims, None))
     }
 
@@ -166,6 +174,7 @@ impl Authenticator {
         &self,
         VerifiedToken { claims, entry, .. }: &mut VerifiedToken,
         point: AccessPoint,
+        ip: Option<IpAddr>,
     ) -> Result<LiveToken> {
         let refused = |refusal: AccessRefusal| match refusal {
             AccessRefusal::NoAdministrator => Error::new(Code::Forbidden).context(refusal.explanation()),
@@ -186,7 +195,7 @@ impl Authenticator {
             entry.clients.get(claims.client_id.as_str()).filter(|client| client.id == session.client_uuid);
         let client = client.ok_or_else(|| invalid_token("the client is gone"))?;
         let grant = Grant::of_access_token(claims, Some(session));
-        let request = AccessRequest { point, entry, client: Some(client), user: &user, grant };
+        let request = AccessRequest { point, entry, client: Some(client), user: &user, grant, ip };
         let AllowedAccess { grant, rights } =
             self.access.check(FactSource::Stores(&self.stores), request).await?.map_err(refused)?;
         let delegated = grant.is_delegated();
@@ -202,7 +211,8 @@ impl Authenticator {
         let view = self.plane.view();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         let mut verified = verify_for_us(&view, token, self.clock.now())?;
-        let LiveToken { user, delegated, .. } = self.check_live(&mut verified, point).await?;
+        let LiveToken { user, delegated, .. } =
+            self.check_live(&mut verified, point, client_ip::current()).await?;
         let VerifiedToken { mut claims, entry, .. } = verified;
         let (rights, amr) = (mem::take(&mut claims.rights), mem::take(&mut claims.amr));
         let principal = principal_of(claims, delegated);
@@ -242,7 +252,7 @@ impl Authenticator {
             return self.find_service_account(verified).await;
         }
         let LiveToken { user, delegated, rights } =
-            self.check_live(&mut verified, AccessPoint::AdminApi).await?;
+            self.check_live(&mut verified, AccessPoint::AdminApi, client_ip::current()).await?;
         if delegated && !verified.claims.scope.split(' ').any(|scope| scope == ADMIN_SCOPE) {
             return forbidden("the token is for an application, which was not given the scope sys:admin");
         }
@@ -270,7 +280,14 @@ impl Authenticator {
         let role = role.ok_or_else(|| {
             invalid_token("the token speaks for no person, and its client has no admin_role")
         })?;
-        check_client_token(&self.stores, &verified.entry, &mut verified.claims).await?;
+        check_client_token(
+            &self.stores,
+            &verified.entry,
+            &mut verified.claims,
+            AccessPoint::AdminApi,
+            client_ip::current(),
+        )
+        .await?;
         let rights = AdminRights::Tenant(slug.clone(), vec![role]);
         Ok(Principal { rights, ..principal_of(verified.claims, false) })
     }

@@ -11,6 +11,7 @@ pub mod audit;
 pub mod authenticator;
 pub mod break_glass;
 pub mod catalogue;
+pub mod client_ip;
 pub mod code;
 pub mod console;
 pub mod correlation;

@@ -1,5 +1,7 @@
 //! Whether a token that a client got for itself is still valid. Such a token has no row, so its time of issue decides.
 
+use std::net::IpAddr;
+
 use hellojohn_control::documents::{Client, ClientType};
 use hellojohn_control::{ScopeName, TenantEntry, Timestamp};
 use hellojohn_crypto::jwt::AccessClaims;
@@ -9,7 +11,7 @@ use hellojohn_domain::rng::{
 };
 use uuid::{Builder, Uuid, Version};
 
-use super::{AccessRefusal, AllowedGrant, Grant, check_client};
+use super::{AccessPoint, AccessRefusal, AllowedGrant, Grant, check_client};
 use crate::Result;
 use crate::authenticator::{invalid_token, narrow_claims};
 use crate::user_store::UserStores;
@@ -51,14 +53,18 @@ fn oldest_secret(client: &Client) -> Timestamp {
     client.secrets.first().map_or(client.created_at, |secret| secret.created_at)
 }
 
-/// The decision for a grant that has no user.
+/// The decision for a grant that has no user. `ip` is as in [`AccessRequest`](super::AccessRequest).
 fn decide(
     entry: &TenantEntry,
     client: &Client,
     grant: Grant,
+    point: Option<AccessPoint>,
+    ip: Option<IpAddr>,
 ) -> std::result::Result<AllowedGrant, AccessRefusal> {
-    check_client(entry, client)?;
-    grant.left_to(entry, client).map(AllowedGrant)
+    check_client(entry, client)
+        .and_then(|()| grant.left_to(entry, client))
+        .map(AllowedGrant)
+        .inspect_err(|refusal| refusal.log(point, &entry.tenant, Some(client), None, ip))
 }
 
 /// The grant of a client that has authenticated at `now`, for a token until `end`.
@@ -67,9 +73,14 @@ pub(crate) fn grant_of_client(
     client: &Client,
     (scope, audience): (&[ScopeName], &[String]),
     (now, end): (Timestamp, Timestamp),
+    ip: Option<IpAddr>,
 ) -> Result<AllowedGrant> {
     let login = Grant::of_login(Authentication { amr: Vec::new(), auth_time: now }, end);
-    decide(entry, client, login.granting(scope, audience).delegated())?.for_token(entry, client, &[])
+    decide(entry, client, login.granting(scope, audience).delegated(), None, ip)?.for_token(
+        entry,
+        client,
+        &[],
+    )
 }
 
 /// Leaves only the scopes in `claims` that are still granted.
@@ -80,13 +91,15 @@ pub(crate) async fn check_client_token(
     stores: &UserStores,
     entry: &TenantEntry,
     claims: &mut AccessClaims,
+    point: AccessPoint,
+    ip: Option<IpAddr>,
 ) -> Result<()> {
     let issued = issued_at(claims);
     let client = entry.clients.get(claims.client_id.as_str());
     let client =
         client.filter(|client| client.client_type == ClientType::Confidential && issued >= client.created_at);
     let client = client.ok_or_else(|| invalid_token("the client is gone"))?;
-    let grant = decide(entry, client, Grant::of_access_token(claims, None))
+    let grant = decide(entry, client, Grant::of_access_token(claims, None), Some(point), ip)
         .map_err(|refusal| invalid_token(refusal.explanation()))?;
     narrow_claims(claims, entry, client, grant)?;
     let oldest = oldest_secret(client);

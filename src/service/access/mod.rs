@@ -14,6 +14,7 @@ mod point;
 mod refusal;
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use hellojohn_control::documents::{Client, Tenant, TenantStatus};
@@ -58,6 +59,8 @@ pub(crate) struct AccessRequest<'a> {
     pub(crate) client: Option<&'a Client>,
     pub(crate) user: &'a User,
     pub(crate) grant: Grant,
+    /// Where the holder presents the credential from. `None` if a third party asks, as in an introspection.
+    pub(crate) ip: Option<IpAddr>,
 }
 
 /// What is still granted at an access point.
@@ -97,7 +100,7 @@ impl AccessPolicy {
         request: AccessRequest<'_>,
     ) -> Result<AccessVerdict> {
         let facts = match source {
-            FactSource::Known(facts) => return Ok(self.decide(request, facts, self.clock.now())),
+            FactSource::Known(facts) => return Ok(self.decide_and_log(request, facts)),
             FactSource::Work(work) => AccountFacts::read_for(work, &request).await?,
             FactSource::Stores(stores) => match AccountFacts::known(&request, None) {
                 Some(facts) => facts,
@@ -110,7 +113,13 @@ impl AccessPolicy {
                 }
             },
         };
-        Ok(self.decide(request, &facts, self.clock.now()))
+        Ok(self.decide_and_log(request, &facts))
+    }
+
+    fn decide_and_log(&self, request: AccessRequest<'_>, facts: &AccountFacts) -> AccessVerdict {
+        let AccessRequest { point, entry, client, user, ip, .. } = request;
+        self.decide(request, facts, self.clock.now())
+            .inspect_err(|refusal| refusal.log(Some(point), &entry.tenant, client, Some(user.id), ip))
     }
 
     fn decide(&self, mut request: AccessRequest<'_>, facts: &AccountFacts, now: Timestamp) -> AccessVerdict {

@@ -1,7 +1,11 @@
 //! The reasons to refuse access.
 
-use hellojohn_control::documents::Client;
+use std::net::IpAddr;
 
+use hellojohn_control::documents::{Client, Tenant};
+use hellojohn_domain::user::UserId;
+
+use super::AccessPoint;
 use crate::{Code, Error};
 
 /// Why a user is refused, in the order of the checks. The test of the access matrix has a case for each.
@@ -103,6 +107,26 @@ impl AccessRefusal {
             (Self::MethodClosed, _) => "the application accepts none of the user's login methods".to_owned(),
             _ => self.explanation().to_owned(),
         }
+    }
+
+    /// A client's own token has no user, and the token endpoint is no access point for it.
+    pub(super) fn log(
+        self,
+        point: Option<AccessPoint>,
+        tenant: &Tenant,
+        client: Option<&Client>,
+        user: Option<UserId>,
+        ip: Option<IpAddr>,
+    ) {
+        tracing::debug!(
+            point = point.map(tracing::field::debug),
+            tenant = tenant.slug.as_str(),
+            client_id = client.map(|client| client.client_id.as_str()),
+            user_id = user.map(tracing::field::display),
+            ip = ip.map(tracing::field::display),
+            reason = self.explanation(),
+            "access refused"
+        );
     }
 
     fn code(self) -> Code {

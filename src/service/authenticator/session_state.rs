@@ -7,7 +7,7 @@ use hellojohn_store::pg::token_status::ClaimedSession;
 
 use super::{Authenticator, TokenPerson, person_in, principal_of, token_refused, verify_for_any_audience};
 use crate::access::AccessPoint;
-use crate::{Code, Result};
+use crate::{Code, Result, client_ip};
 
 /// The state of the session behind an access token.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ impl Authenticator {
         let while_valid = Timestamp::from_secs(token.exp().saturating_sub(1).min(now.secs()));
         let mut verified = verify_for_any_audience(&self.plane.view(), token, while_valid)?;
         let person = person_in(&verified.claims)?;
-        let checked = self.check_live(&mut verified, AccessPoint::Introspection).await;
+        let checked = self.check_live(&mut verified, AccessPoint::Introspection, client_ip::current()).await;
         let refusal = match checked {
             Ok(_) if now >= person.expires_at => return Err(token_refused(TokenError::Expired)),
             Ok(live) => {

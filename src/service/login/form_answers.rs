@@ -18,6 +18,7 @@ use tokio::time::{sleep, timeout};
 use tracing::Instrument as _;
 
 use super::LoginService;
+use crate::client_ip;
 use crate::correlation;
 use crate::{Code, Error, Result};
 
@@ -134,6 +135,7 @@ impl LoginService {
             drop(send.send(result));
         };
         let task = host_tenant::scope(host_tenant::current(), task);
+        let task = client_ip::scope(client_ip::current(), task);
         database.finish_in_background(correlation::scope(correlation::current(), task).in_current_span());
         receive.await.map_err(Error::internal)?.ok_or_else(|| Code::DeadlineExceeded.into())
     }

@@ -29,7 +29,7 @@ use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, check
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::login::{TenantClient, check_redirect_uri, client_ref};
 use crate::tokens::resources::describe_apis;
-use crate::{AdminRights, Code, Error, Result};
+use crate::{AdminRights, Code, Error, Result, client_ip};
 
 /// The parameter with the time at which the request began, signed.
 pub(super) const BEGAN_PARAM: &str = "hj_begun";
@@ -339,6 +339,7 @@ impl OAuthService {
             client: Some(client),
             user: &login.account,
             grant: login.grant.clone().granting(&request.scope, &request.resources).delegated(),
+            ip: client_ip::current(),
         };
         let involves_user = asked.consent_answer.is_some()
             || request.prompt.consent

@@ -7,7 +7,7 @@ use super::{OAuthService, Params, scope};
 use crate::access::client_tokens::grant_of_client;
 use crate::login::TenantClient;
 use crate::tokens::TokenSet;
-use crate::{Code, Error, Result};
+use crate::{Code, Error, Result, client_ip};
 
 /// Scopes about a person. This grant has none (OpenID Connect Core §3.1.2.1, §11).
 const OF_PEOPLE: [&str; 2] = ["openid", "offline_access"];
@@ -38,7 +38,7 @@ impl OAuthService {
         scope.retain(|scope| !OF_PEOPLE.contains(&scope.as_str()));
         let now = self.0.clock.now();
         let end = now.plus(self.0.tokens.lifetimes().access_of(entry, client));
-        let grant = grant_of_client(entry, client, (&scope, &resources), (now, end))?;
+        let grant = grant_of_client(entry, client, (&scope, &resources), (now, end), client_ip::current())?;
         let access = self.0.tokens.issue_for_client(view, entry, client, &grant, now)?;
         Ok(TokenSet { access, refresh: None, cookie: None, id: None })
     }

@@ -20,7 +20,7 @@ use crate::authenticator::{TokenOwner, person_of};
 use crate::login::TenantClient;
 use crate::second_factors::both_factors::has_both_factors;
 use crate::sessions::BrowserUser;
-use crate::{Code, Result};
+use crate::{Code, Result, client_ip};
 
 /// How far a provider's clock may be behind. The provider tells when the person was authenticated.
 const SKEW: Duration = Duration::from_secs(60);
@@ -60,6 +60,7 @@ impl OAuthService {
             client: Some(client),
             user: &login.account,
             grant: login.grant.clone(),
+            ip: client_ip::current(),
         };
         Ok(match self.0.access.check(FactSource::Stores(&self.0.stores), request).await? {
             Ok(_) => Some(login),

@@ -23,7 +23,7 @@ use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::login::TenantClient;
 use crate::sessions::start::NewTokenFamily;
 use crate::tokens::TokenSet;
-use crate::{Code, Error, Result};
+use crate::{Code, Error, Result, client_ip};
 
 /// What a valid code grants at its redemption.
 struct CodeGrant {
@@ -199,8 +199,14 @@ impl OAuthService {
             .granting(&code.scope, &code.resources)
             .delegated()
             .widened(GrantWidening::ClientLifetime(client, end));
-        let request =
-            AccessRequest { point: AccessPoint::CodeExchange, entry, client: Some(client), user, grant };
+        let request = AccessRequest {
+            point: AccessPoint::CodeExchange,
+            entry,
+            client: Some(client),
+            user,
+            grant,
+            ip: client_ip::current(),
+        };
         let verdict = self.0.access.check(FactSource::Work(work), request).await?;
         Ok(verdict
             .map(|allowed| CodeGrant { grant: allowed.grant, browser_session })

@@ -194,6 +194,7 @@ impl OAuthService {
             client: Some(client),
             user: &user,
             grant,
+            ip: None,
         };
         let Ok(allowed) = self.0.access.check(FactSource::Work(&mut work), request).await? else {
             return Ok(None);

@@ -25,7 +25,7 @@ use crate::second_factors::{SecondFactorProof, events_with_factor};
 use crate::sessions::start::NewTokenFamily;
 use crate::sessions::{BrowserUser, NewBrowserSession, NewSession, drop_pending_logins_and_trust};
 use crate::tokens::TokenSet;
-use crate::{Code, Error, Principal, Result};
+use crate::{Code, Error, Principal, Result, client_ip};
 
 /// The request field with the new password.
 const NEW: &str = "new_password";
@@ -180,7 +180,7 @@ impl OwnAccountService {
             && client.is_some_and(|client| check_password_api(client, None, self.0.clock.now()).is_err());
         let end = if is_closed { parent.expires_at() } else { self.0.sessions.end_of_new_session(goal) };
         let grant = parent.widened(GrantWidening::PasswordShown(shown, end));
-        let request = AccessRequest { point, entry, client, user, grant };
+        let request = AccessRequest { point, entry, client, user, grant, ip: client_ip::current() };
         Ok((self.0.access.check(FactSource::Work(work), request).await??.grant, kind))
     }
 

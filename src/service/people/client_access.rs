@@ -50,8 +50,14 @@ impl PeopleService {
                 Authentication { amr: first.amr(&[AMR_MFA]), auth_time: now },
                 now.plus(RECENT_LOGIN),
             );
-            let request =
-                AccessRequest { point: AccessPoint::Authorize, entry, client: Some(client), user, grant };
+            let request = AccessRequest {
+                point: AccessPoint::Authorize,
+                entry,
+                client: Some(client),
+                user,
+                grant,
+                ip: None,
+            };
             verdicts.push((first, self.0.access.check(FactSource::Known(&facts), request).await?));
         }
         Ok(verdicts)

@@ -27,7 +27,7 @@ use crate::second_factors::both_factors::has_both_factors;
 use crate::sessions::Sessions;
 use crate::sessions::logout::logout_event;
 use crate::sessions::start::attach_provider_login;
-use crate::{Code, Principal, Result};
+use crate::{Code, Principal, Result, client_ip};
 
 /// The last use of a session is updated at most once in this time (milliseconds), so that most reads need no write.
 const NOTED_EVERY_MILLIS: i64 = 60_000;
@@ -78,7 +78,14 @@ impl BrowserUser {
         entry: &'a TenantEntry,
         client: Option<&'a Client>,
     ) -> AccessRequest<'a> {
-        AccessRequest { point, entry, client, user: &self.user, grant: Grant::of_browser(&self.session) }
+        AccessRequest {
+            point,
+            entry,
+            client,
+            user: &self.user,
+            grant: Grant::of_browser(&self.session),
+            ip: client_ip::current(),
+        }
     }
 
     /// Whether the login had two factors. If so, changing the password or deleting the account needs no second factor again.

@@ -27,7 +27,7 @@ use crate::sessions::Sessions;
 use crate::sessions::start::may_refresh;
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, TokenSet, allowed_scopes};
-use crate::{Code, Error, Result};
+use crate::{Code, Error, Result, client_ip};
 
 /// The request to exchange a refresh token.
 #[derive(Debug, Clone)]
@@ -145,7 +145,14 @@ impl Sessions {
         let family = &presented.family;
         let grant =
             Grant::of_family(family, repeated.as_ref().map_or(&presented.token.scope, |(_, scope)| scope));
-        let request = AccessRequest { point: AccessPoint::Refresh, entry, client: Some(client), user, grant };
+        let request = AccessRequest {
+            point: AccessPoint::Refresh,
+            entry,
+            client: Some(client),
+            user,
+            grant,
+            ip: client_ip::current(),
+        };
         let mut grant = match self.0.access.check(FactSource::Stores(&self.0.stores), request).await? {
             Ok(allowed) => allowed.grant,
             Err(refusal) => {

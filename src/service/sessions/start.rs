@@ -20,7 +20,7 @@ use crate::sessions::{NewBrowserSession, Sessions};
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, TokenSet};
 use crate::usernames::{AddressSource, give_usernames};
-use crate::{Code, Error, Result};
+use crate::{Code, Error, Result, client_ip};
 
 /// A new session.
 #[derive(Debug)]
@@ -95,7 +95,14 @@ impl Sessions {
                 )
             }
         };
-        AccessRequest { point, entry: target.entry(), client: target.client(), user, grant }
+        AccessRequest {
+            point,
+            entry: target.entry(),
+            client: target.client(),
+            user,
+            grant,
+            ip: client_ip::current(),
+        }
     }
 
     /// Starts a session. Takes effect when `work` is committed.

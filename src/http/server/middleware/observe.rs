@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use axum::extract::{MatchedPath, Request};
 use axum::http::{Extensions, HeaderMap, Method};
 use axum::response::Response;
-use hellojohn_service::correlation;
+use hellojohn_service::{client_ip, correlation};
 use tracing::{Instrument as _, Span};
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 
@@ -127,7 +127,9 @@ where
     // The console's own calls of the API keep the id of their page.
     let id = correlation::current()
         .unwrap_or_else(|| observed.correlation_id.as_ref().unwrap_or(&observed.request_id).as_str().into());
-    let mut response = correlation::scope(Some(id), next(request)).instrument(observed.span.clone()).await;
+    let mut response = correlation::scope(Some(id), client_ip::scope(Some(observed.ip), next(request)))
+        .instrument(observed.span.clone())
+        .await;
     observed.end(&mut response);
     response
 }

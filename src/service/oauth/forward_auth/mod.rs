@@ -22,7 +22,7 @@ use crate::access::{
 };
 use crate::authenticator::{TokenPerson, invalid_token, person_in};
 use crate::login::TenantClient;
-use crate::{Code, Error, Result};
+use crate::{Code, Error, Result, client_ip};
 
 /// The purpose of a sealed [`SiteSession`].
 const SESSION: &str = "session";
@@ -123,6 +123,7 @@ impl ProtectedSite<'_> {
             client: Some(client),
             user: &user,
             grant,
+            ip: client_ip::current(),
         };
         let facts = AccountFacts::known(&request, Some(held));
         let source = facts.as_ref().map_or(FactSource::Stores(&parts.stores), FactSource::Known);

@@ -2,16 +2,18 @@
 
 use std::time::Duration;
 
+use hellojohn_http::server::edge::Connection;
 use serde_json::{Value, json};
 
 use super::super::authenticator::SoftPasskey;
 use super::company::START;
 use super::{ACME, ADA};
+use crate::account::audit::capture;
 use crate::account::mail::Mailing;
 use crate::account::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, with};
 use crate::account::pages::PageBrowser;
 use crate::account::tenant_roles::AUDITOR;
-use crate::account::world::{PASSWORD, TokenPair, World, text_of};
+use crate::account::world::{PASSWORD, TokenPair, World, call, text_of};
 
 const MINUTE: Duration = Duration::from_secs(60);
 const PROD: (&str, &str) = ("resource", "https://prod.example");
@@ -122,6 +124,27 @@ async fn a_token_loses_a_scope_with_its_client() {
         world.put_client("acme", "app", json!({"scopes": ["openid"]})).await;
     }
     assert!(world.accepts(&token).await);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_refusal_is_logged_with_the_ip_address_of_the_holder_only() {
+    let world = World::with_apps().await;
+    let tokens = world.session("acme", ADA).await;
+    let server = basic("server", &world.secret("acme", "server").await);
+    world.sql("UPDATE users SET status = 'disabled'").await;
+    let (logs, guard) = capture();
+    let mut request = call("GET", "/v1/mfa", Some(&tokens.access), "");
+    request.extensions_mut().insert(Connection { peer: "192.0.2.7:1".parse().unwrap(), tls: false });
+    assert_eq!(world.send(request).await.status, 401);
+    assert_eq!(introspect(&world, &server, &tokens.access).await["active"], false);
+    drop(guard);
+    let mut lines = logs.lines();
+    lines.retain(|line| line["message"] == "access refused");
+    let places: Vec<_> = lines.iter().map(|line| json!([line["point"], line["ip"]])).collect();
+    assert_eq!(places, [json!(["AccountApi", "192.0.2.7"]), json!(["Introspection", null])]);
+    let fields = ["level", "tenant", "client_id", "user_id", "reason"].map(|name| text_of(&lines[0], name));
+    assert_eq!(fields, ["DEBUG", "acme", "web", tokens.claims().sub.as_str(), "the account is not active"]);
     world.end().await;
 }
 
