@@ -3,7 +3,6 @@
 use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::Response;
-use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{LoginOutcome, LoginService, MfaRequired};
@@ -181,7 +180,7 @@ pub(super) async fn finish(
 ) -> Result<Response> {
     let mut response = go_to_target(form_page, start)?;
     if form_page.request.stays {
-        stay(login_service, &form_page.request, &start.token, &mut response).await?;
+        stay(login_service, &form_page.request, start, &mut response).await?;
     }
     Ok(response)
 }
@@ -190,13 +189,13 @@ pub(super) async fn finish(
 pub(super) async fn stay(
     login_service: &LoginService,
     visit: &PageRequest,
-    session: &OpaqueToken,
+    start: &NewBrowserSession,
     response: &mut Response,
 ) -> Result<()> {
-    if let Some(life) = login_service.sessions().stay_logged_in(session).await {
+    if let Some(life) = login_service.sessions().stay_logged_in(start).await {
         response
             .headers_mut()
-            .append(header::SET_COOKIE, visit.rules.add_staying(&visit.headers, session, life)?);
+            .append(header::SET_COOKIE, visit.rules.add_staying(&visit.headers, &start.token, life)?);
     }
     Ok(())
 }

@@ -35,6 +35,10 @@ pub(crate) enum GrantWidening<'a> {
     ClientLifetime(&'a Client, Timestamp),
     /// The user has typed the password again, perhaps with a second factor. That renews only a login by password.
     PasswordShown(Authentication, Timestamp),
+    /// The user has chosen "Stay logged in" for a new browser session.
+    StayLoggedIn(Timestamp),
+    /// The user has set up a second factor with this `amr` inside a login. The first factor and the times stay.
+    FactorSetUp(&'a [&'a str]),
 }
 
 impl Grant {
@@ -141,6 +145,13 @@ impl Grant {
                 self.authentication = Authentication { auth_time, ..shown };
                 (is_by_password && !self.is_delegated, end)
             }
+            GrantWidening::StayLoggedIn(end) => (!self.is_delegated && end > self.expires_at, end),
+            GrantWidening::FactorSetUp(second) => {
+                if let Some(first) = FirstFactor::from_amr(self.amr()).filter(|_| !self.is_delegated) {
+                    self.authentication.amr = first.amr(second);
+                }
+                return self;
+            }
         };
         if is_renewed { Self { expires_at: end, ..self } } else { self }
     }
@@ -239,6 +250,18 @@ mod tests {
             let grant = login("pwd").granting(&scopes(scope), &[]).delegated().widened(lifetime);
             assert_eq!(grant.expires_at().secs(), end, "{scope}");
         }
+    }
+
+    #[test]
+    fn staying_and_a_new_factor_widen_only_the_users_own_session() {
+        let stay = |second| GrantWidening::StayLoggedIn(Timestamp::from_secs(second));
+        let widen =
+            |grant: Grant| grant.widened(stay(99)).widened(GrantWidening::FactorSetUp(&["otp", "mfa"]));
+        let own = widen(login("corp"));
+        assert_eq!(own.amr(), ["corp", "otp", "mfa"]);
+        assert_eq!((own.auth_time().secs(), own.expires_at().secs()), (1, 99));
+        assert_eq!(widen(login("pwd").delegated()), login("pwd").delegated());
+        assert_eq!(login("pwd").widened(stay(5)), login("pwd"));
     }
 
     #[test]

@@ -207,8 +207,11 @@ impl LoginService {
                 !factor.amr.is_empty() && factor.action != Some(AccountAction::UseTrustedDevice)
             });
         report_login(&mut work, &event, used_factor.then_some(grant.amr()), device.is_new);
-        let session =
+        let mut session =
             self.0.sessions.start_session(&mut work, target, user, event.requester, grant, now).await?;
+        if let NewSession::Browser(start) = &mut session {
+            start.keep_facts(facts);
+        }
         let factor_event = verified_factor.and_then(|verified_factor| verified_factor.action).map(event_of);
         let events: Vec<_> = match second {
             SecondFactorInput::SameRequest { .. } => {

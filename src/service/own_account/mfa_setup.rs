@@ -6,13 +6,13 @@
 use hellojohn_control::documents::Client;
 use hellojohn_crypto::recovery_code::RecoveryCodeForm;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
-use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mfa::{RECENT_LOGIN, TotpCode};
+use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
 use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, event};
-use crate::access::{AccessPoint, AccessRefusal, FactSource};
+use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, Grant, GrantWidening};
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::TokenPerson;
 use crate::limits::{LimitedAccount, LimitedAction};
@@ -20,7 +20,7 @@ use crate::second_factors::SecondFactor as _;
 use crate::second_factors::passkey::PasskeyKind;
 use crate::second_factors::totp::{NewTotpSecret, TotpKind};
 use crate::sessions::BrowserUser;
-use crate::{Code, Result};
+use crate::{Code, Result, client_ip};
 
 /// What a browser session must do about required MFA.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -92,20 +92,38 @@ impl OwnAccountService {
     ) -> Result<NewRecoveryCodes> {
         let mut account = self.begin_setup(login, client).await?;
         // A refused answer rolls this back.
-        self.add_factor_to_session(&mut account.work, &account.person, PasskeyKind::AMR).await?;
+        Box::pin(self.add_factor_to_session(
+            &mut account.work,
+            &account.person,
+            &account.user,
+            PasskeyKind::AMR,
+        ))
+        .await?;
         let principal = login.principal();
         Box::pin(self.commit_passkey(account, requester, &principal, answer, name)).await
     }
 
+    /// The account's row must be locked.
     pub(super) async fn add_factor_to_session(
         &self,
         work: &mut UnitOfWork,
         person: &TokenPerson,
+        user: &User,
         amr: &'static [&'static str],
     ) -> Result<()> {
-        let shown = self.0.factors.session_authentication(work, person, self.0.clock.now()).await?;
-        let amr = FirstFactor::from_amr(&shown.amr).ok_or(Code::InvalidToken)?.amr(amr);
-        Ok(work.browser_sessions().set_amr(person.session, &amr).await?)
+        let session = work.browser_sessions().find_live(person.session, self.0.clock.now()).await?;
+        let session = session.ok_or(Code::InvalidToken)?;
+        let target = self.0.sessions.target_of_session(&session)?;
+        let request = AccessRequest {
+            point: AccessPoint::AccountPages,
+            entry: &target.entry,
+            client: target.client.as_deref(),
+            user,
+            grant: Grant::of_browser(&session).widened(GrantWidening::FactorSetUp(amr)),
+            ip: client_ip::current(),
+        };
+        let grant = self.0.access.check(FactSource::Work(work), request).await??.grant;
+        Ok(work.browser_sessions().set_amr(session.id, grant.amr()).await?)
     }
 
     async fn begin_setup(&self, login: &BrowserUser, client: Option<&Client>) -> Result<FreshAccount> {

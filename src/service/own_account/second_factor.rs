@@ -212,7 +212,7 @@ impl OwnAccountService {
         let reason = RevocationReason::MfaChanged;
         work.refresh_tokens().revoke_others_of_user(user.id, person.session, now, reason).await?;
         if completes_login && !self.has_factor(&mut work, tenant, &user).await? {
-            self.add_factor_to_session(&mut work, person, TotpKind::AMR).await?;
+            Box::pin(self.add_factor_to_session(&mut work, person, &user, TotpKind::AMR)).await?;
         }
         work.totp().activate(user.id, enrolment.id, &enrolment.secret, step, now).await?;
         drop_pending_logins_and_trust(&mut work, user.id).await?;

@@ -3,6 +3,7 @@
 //! Every login creates a new session, to prevent session fixation. It ends the browser's former session in that tenant; sessions in
 //! other tenants stay.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_control::documents::Client;
@@ -19,7 +20,9 @@ use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::browser_sessions::{SessionWithUser, UnlockedRoles};
 
-use crate::access::{AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant};
+use crate::access::{
+    AccessPoint, AccessRequest, AccountFacts, AllowedGrant, FactSource, Grant, GrantWidening,
+};
 use crate::audit::{AccountEvent, Requester};
 use crate::login::client_ref;
 use crate::login::login_target::{BrowserTarget, referenced_client};
@@ -41,6 +44,23 @@ pub struct NewBrowserSession {
     pub way: String,
     /// The page to show now.
     pub return_to: Option<ReturnTo>,
+    admitted: Box<AdmittedBrowser>,
+}
+
+/// What a login has read, so that "Stay logged in" is decided without reading it again.
+#[derive(Debug)]
+struct AdmittedBrowser {
+    entry: Arc<TenantEntry>,
+    client: Option<Arc<Client>>,
+    login: BrowserUser,
+    /// `None` after a change of the password.
+    facts: Option<AccountFacts>,
+}
+
+impl NewBrowserSession {
+    pub(crate) fn keep_facts(&mut self, facts: AccountFacts) {
+        self.admitted.facts = Some(facts);
+    }
 }
 
 /// The person who is logged in at a browser.
@@ -103,14 +123,18 @@ impl Sessions {
     }
 
     /// Lets a new session last for [`Self::stay_ttl`], which it returns. If that fails, the session has its usual life.
-    pub async fn stay_logged_in(&self, token: &OpaqueToken) -> Option<Duration> {
-        let (life, view) = (self.stay_ttl()?, self.0.plane.view());
-        let tenant = &view.tenant(token.tenant())?.tenant;
-        let extended = async {
-            let mut work = self.0.stores.begin(tenant).await?;
-            work.browser_sessions().extend(&TokenHash(token.hash()), self.0.clock.now().plus(life)).await?;
+    pub async fn stay_logged_in(&self, start: &NewBrowserSession) -> Option<Duration> {
+        let life = self.stay_ttl()?;
+        let AdmittedBrowser { entry, client, login, facts } = &*start.admitted;
+        let extended = Box::pin(async {
+            let mut work = self.0.stores.begin(&entry.tenant).await?;
+            let mut request = login.access_request(AccessPoint::AccountPages, entry, client.as_deref());
+            request.grant = request.grant.widened(GrantWidening::StayLoggedIn(self.0.clock.now().plus(life)));
+            let source = facts.as_ref().map_or(FactSource::Work(&mut work), FactSource::Known);
+            let grant = self.0.access.check(source, request).await??.grant;
+            work.browser_sessions().extend(&TokenHash(start.token.hash()), grant.expires_at()).await?;
             Result::Ok(work.commit().await?)
-        };
+        });
         extended
             .await
             .inspect_err(|error| tracing::warn!(?error, "a browser session could not be extended"))
@@ -356,6 +380,12 @@ impl Sessions {
         let longest = self.0.settings.session_ttl.max(self.0.settings.stay_ttl);
         attach_provider_login(work, &browser.entry.tenant, (user.id, &session.amr), (id, now.plus(longest)))
             .await?;
-        Ok(NewBrowserSession { token, way, return_to: browser.return_to.clone() })
+        let admitted = Box::new(AdmittedBrowser {
+            entry: Arc::clone(&browser.entry),
+            client: browser.client.clone(),
+            login: BrowserUser { session, user: user.clone(), at: now },
+            facts: None,
+        });
+        Ok(NewBrowserSession { token, way, return_to: browser.return_to.clone(), admitted })
     }
 }

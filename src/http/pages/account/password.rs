@@ -42,12 +42,12 @@ pub(super) async fn submit(
     let error = match changed {
         Ok(start) => {
             let stays = page.request.rules.stays(&page.request.headers, &page.token);
-            page.token = start.token;
+            page.token = start.token.clone();
             let mut response = page.show_done(PAGE, context! { changed => true }, "password_changed")?;
             let cookie = page.request.rules.add_session(&page.request.headers, &page.token)?;
             response.headers_mut().append(header::SET_COOKIE, cookie);
             if stays && start.way == PASSWORD {
-                stay(&state.login_service, &page.request, &page.token, &mut response).await?;
+                stay(&state.login_service, &page.request, &start, &mut response).await?;
             } else if stays {
                 // The password renews no session of another login method.
                 let left = page.login.session.expires_at.since(page.login.at);

@@ -17,7 +17,7 @@ const TITLE: &str = "Set up two-step login";
 
 impl PageBrowser<'_> {
     /// Sets up TOTP after one wrong code. Returns the redirect that goes on with the login.
-    async fn set_up_required_totp(&mut self, world: &World, page: &VisitedPage) -> VisitedPage {
+    pub(super) async fn set_up_required_totp(&mut self, world: &World, page: &VisitedPage) -> VisitedPage {
         page.shows(200, TITLE);
         let page = self.submit(page, &[("do", "enrol")]).await;
         let link: url::Url = page.after("name=\"otpauth\" value=\"").parse().unwrap();

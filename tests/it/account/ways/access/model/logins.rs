@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::super::ADA;
-use super::rights::Kind;
+use super::rights::{Credential, Kind, Widening};
 use super::walk::{SESSION_COOKIE, Walk};
-use crate::account::oauth::{CALLBACK, CHALLENGE, VERIFIER, basic, sent, value};
+use crate::account::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, sent, value, with};
 use crate::account::pages::{PageBrowser, VisitedPage};
 use crate::account::ways::LOGIN;
 use crate::account::ways::authenticator::SoftPasskey;
@@ -32,6 +32,8 @@ pub(super) enum FirstLogin {
     TotpPage,
     MailCode,
     Passkey,
+    MfaSetup,
+    Staying,
 }
 
 /// The code, if the response sends one to the client.
@@ -121,6 +123,26 @@ impl Walk<'_> {
         code
     }
 
+    /// What a login by password gives now, after this widening.
+    fn widened_login(&self, user: &'static str, widening: Widening) -> Option<Credential> {
+        let login = self.rules.log_in(Kind::Browser, (user, "pwd"), "", &[])?;
+        Some(self.rules.widen(&login, widening))
+    }
+
+    async fn set_up_mfa(&mut self, user: &'static str) {
+        let (world, mut browser) = (self.world, self.blank.clone());
+        world.make_user(user, true).await;
+        world.set(json!({"logins": {"requireMfa": true}})).await;
+        let expected = self.widened_login(user, Widening::FactorSetUp);
+        browser.sit(user).await;
+        let page = browser.open_login(&with(&ASK, &[("scope", "openid")])).await;
+        Box::pin(browser.set_up_required_totp(world, &page)).await;
+        world.set(json!({"logins": {"requireMfa": false}})).await;
+        // The code has moved the product's clock.
+        self.wait(0);
+        Box::pin(self.keep_browser(expected, browser.jar.remove(SESSION_COOKIE), None)).await;
+    }
+
     pub(super) async fn log_in_first(&mut self, login: FirstLogin) {
         let (world, mailing, mut browser) = (self.world, self.mailing, self.blank.clone());
         let user: &'static str = format!("{login:?}@example.com").to_lowercase().leak();
@@ -169,6 +191,13 @@ impl Walk<'_> {
                 other.add_passkey(&passkey).await;
                 browser.show_passkey(&passkey).await;
                 self.keep_browser_login((user, "pop mfa"), &browser).await;
+            }
+            FirstLogin::MfaSetup => Box::pin(self.set_up_mfa(user)).await,
+            FirstLogin::Staying => {
+                world.make_user(user, true).await;
+                browser.use_page(LOGIN, &with(&typed, &[("stay", "1")])).await;
+                let expected = self.widened_login(user, Widening::StayLoggedIn);
+                Box::pin(self.keep_browser(expected, browser.jar.remove(SESSION_COOKIE), None)).await;
             }
         }
     }

@@ -22,7 +22,7 @@ use super::logins::Login::{
 use super::rights::Switch::{
     EndsWithSession, PrivilegedScopes, ProdApi, ShortLifetime, SsoOnly, Staff, WriteScope,
 };
-use super::rights::{AuthRequest, BROWSER_LIFE, PROD, TEST};
+use super::rights::{AuthRequest, BROWSER_LIFE, PROD, STAY_LIFE, TEST};
 use super::seeded_runner;
 use super::walk::{GATEWAY_PASSWORD, Walk};
 use crate::account::mail::Mailing;
@@ -56,6 +56,8 @@ const SCENES: &[&[Step]] = &[
         First(FirstLogin::Passkey),
         Derive(Code(PRIVILEGED)),
     ],
+    // A browser session gains a factor, or time.
+    &[First(FirstLogin::MfaSetup), First(FirstLogin::Staying)],
     // A password does not renew the session of a provider.
     &[
         LogIn(SocialExchange),
@@ -173,8 +175,10 @@ async fn take(walk: &mut Walk<'_>, place: &str, step: Step, skipped: usize) {
 #[tokio::test]
 async fn no_credential_exceeds_its_parent_and_no_removal_revives_one() {
     let browser_life = format!("{BROWSER_LIFE}s");
+    let stay_life = format!("{STAY_LIFE}s");
     let env = [
         ("AUTH_SESSION_TTL", browser_life.as_str()),
+        ("AUTH_SESSION_STAY_TTL", stay_life.as_str()),
         // A refresh token then lasts as long as its session.
         ("JWT_REFRESH_IDLE_TTL", "24h"),
         ("AUTH_ALLOW_BEARER_SESSION", "1"),

@@ -9,6 +9,7 @@ pub(super) const PROD: &str = "https://prod.example";
 /// An API for all users, with the scopes `read` and `write`.
 pub(super) const TEST: &str = "https://test.example";
 pub(super) const BROWSER_LIFE: i64 = 3600;
+pub(super) const STAY_LIFE: i64 = 86_400;
 const ACCESS_LIFE: i64 = 900;
 const RECENT_LOGIN: i64 = 600;
 
@@ -84,6 +85,8 @@ impl Credential {
 pub(super) enum Widening {
     ClientLifetime(AuthRequest),
     PasswordShown,
+    StayLoggedIn,
+    FactorSetUp,
 }
 
 /// The client, the scope and the resources of an authorization request.
@@ -262,6 +265,11 @@ impl Rules {
                     return limit.until(parent.session_end);
                 }
                 (true, life)
+            }
+            Widening::StayLoggedIn => (true, STAY_LIFE),
+            Widening::FactorSetUp => {
+                limit.terms.amr.push_str(" otp mfa");
+                return limit;
             }
         };
         let end = self.now + life;
