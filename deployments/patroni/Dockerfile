@@ -1,4 +1,4 @@
-# PostgreSQL, Patroni and etcd as on the machines of docs/ha-cluster.md, for ../compose/compose.ha.yaml.
+# PostgreSQL, Patroni and etcd as on the machines of docs/install/ha-cluster.md, for ../compose/compose.ha.yaml.
 # The release of Debian decides the major version of PostgreSQL. Another major version cannot read existing volumes.
 ARG DEBIAN_IMAGE=docker.io/library/debian:12-slim
 FROM $DEBIAN_IMAGE

@@ -1,5 +1,5 @@
 # Routes of traefik 3 to three nodes, for /etc/traefik/hellojohn.yaml. Change: the addresses of the nodes, the
-# certificate, the name. The nodes need CLUSTER_WRITE_MODE=forward, and the settings in docs/load-balancers.md.
+# certificate, the name. The nodes need CLUSTER_WRITE_MODE=forward, and the settings in docs/install/load-balancers.md.
 
 tls:
   certificates:

@@ -98,7 +98,7 @@ pub enum NodeStartError {
     /// The node is a member of a cluster, but its log is lost.
     #[error(
         "{dir}/identity.json says that this node is a member of a cluster, but {dir}/log is empty: the log was lost. \
-         Keep the node stopped and see docs/ha.md, \"A node comes back\"."
+         Keep the node stopped and see docs/operate/ha.md, \"A node comes back\"."
     )]
     LostLog {
         /// The Raft directory.
@@ -269,7 +269,7 @@ async fn check_continuity(
     if purged > applied {
         return Err(NodeStartError::Storage(format!(
             "raft/log was purged up to entry {} but the newest usable snapshot ends at {}; keep this node \
-             stopped and see docs/ha.md, \"A node comes back\"",
+             stopped and see docs/operate/ha.md, \"A node comes back\"",
             purged.unwrap_or(0),
             applied.map_or_else(|| "nothing".to_owned(), |index| format!("entry {index}")),
         )));

@@ -53,7 +53,7 @@ const AGAIN: Duration = Duration::from_secs(3600);
 /// Counter of the differences that were found.
 const DIFFERENCES: &str = "hellojohn_raft_state_differences_total";
 /// The manual for operators, as errors cite it.
-const MANUAL: &str = "docs/recovery.md, \"When the nodes differ\"";
+const MANUAL: &str = "docs/operate/recovery.md, \"When the nodes differ\"";
 
 /// Asks a member for its log ids and state hashes. Unknown fields are ignored, so that a later release can add some.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

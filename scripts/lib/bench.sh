@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the benchmarks share. Each prints its section of docs/benchmarks.md, and everything else on stderr.
+# What the benchmarks share. Each prints its section of docs/reference/benchmarks.md, and everything else on stderr.
 
 # True when the run only shows that the benchmark works: the smallest sizes, any build, a busy machine.
 quick() { [[ ${HJ_BENCH_QUICK:-} == 1 ]]; }

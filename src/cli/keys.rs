@@ -63,7 +63,7 @@ pub enum KeysCommand {
     /// Encrypt all stored secrets with new master keys
     ///
     /// Every node must run with the new keys as SIGNING_MASTER_KEY and SECRETBOX_MASTER_KEY, and with the old keys as
-    /// SECONDARY_SIGNING_MASTER_KEY and SECONDARY_SECRETBOX_MASTER_KEY. See docs/master-keys.md for the steps.
+    /// SECONDARY_SIGNING_MASTER_KEY and SECONDARY_SECRETBOX_MASTER_KEY. See docs/operate/master-keys.md for the steps.
     ///
     /// The command covers the control plane and all user databases. If it is interrupted, run it again.
     #[command(after_long_help = "Examples:

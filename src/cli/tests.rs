@@ -88,7 +88,7 @@ fn commands_keep_their_options() {
     insta::assert_snapshot!("options", options);
 }
 
-/// Rows of a table in `docs/cli.md`: an option or a command, and the first sentence of its help.
+/// Rows of a table in `docs/reference/cli.md`: an option or a command, and the first sentence of its help.
 fn row(name: &str, help: Option<&clap::builder::StyledStr>) -> String {
     let help = help.map(ToString::to_string).unwrap_or_default();
     format!("| `{name}` | {} |\n", help.replace('*', "\\*"))
@@ -98,7 +98,7 @@ fn option_rows<'a>(arguments: impl Iterator<Item = &'a clap::Arg>) -> String {
     arguments.map(|argument| row(&written(argument), argument.get_help())).collect()
 }
 
-/// The tables of `docs/cli.md` by the names of their marks.
+/// The tables of `docs/reference/cli.md` by the names of their marks.
 fn tables() -> [(&'static str, String); 3] {
     let tree = tree();
     let commands = leaves(&tree, "hellojohn");
@@ -117,7 +117,7 @@ fn tables() -> [(&'static str, String); 3] {
 /// The tables are made from the help. If they differ, the test writes the page anew: look at the change and commit it.
 #[test]
 fn the_page_of_the_command_line_is_made_from_its_help() {
-    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/cli.md");
+    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/cli.md");
     let page = std::fs::read_to_string(&path).unwrap();
     let mut new = page.clone();
     for (name, rows) in tables() {
@@ -128,7 +128,7 @@ fn the_page_of_the_command_line_is_made_from_its_help() {
     }
     if new != page {
         std::fs::write(&path, new).unwrap();
-        panic!("docs/cli.md was not what --help says, and is written anew");
+        panic!("docs/reference/cli.md was not what --help says, and is written anew");
     }
 }
 

@@ -5,7 +5,7 @@
 //! is declared secret is never printed or logged. All problems are reported at once.
 //!
 //! To add a setting, add one entry to the `section!` of its file. The table, `config print`, the example file and
-//! `docs/settings.md` follow from it. `docs/contributing.md` has the commands that regenerate the two files.
+//! `docs/reference/settings.md` follow from it. `docs/develop/contributing.md` has the commands that regenerate the two files.
 
 pub mod admin;
 pub mod argon2;

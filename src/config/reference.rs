@@ -1,4 +1,4 @@
-//! Generates `docs/settings.md`, the reference of all settings, from the table.
+//! Generates `docs/reference/settings.md`, the reference of all settings, from the table.
 
 use super::setting::{Fallback, Setting};
 use super::table::SECTIONS;
@@ -9,8 +9,8 @@ const INTRODUCTION: &str = "\
 <!-- Generated from src/config/ by: scripts/test the_settings_page -->
 
 This page lists every setting of a node. You can give each as an environment variable, as a key in the YAML file, or with
-`--set SECTION.KEY=VALUE`. [Configuring a cluster](configuration.md#settings) says which source overrides which.
-[config.example.yaml](../configs/config.example.yaml) has the same settings as a YAML file.
+`--set SECTION.KEY=VALUE`. [Configuring a cluster](../install/configuration.md#settings) says which source overrides which.
+[config.example.yaml](../../configs/config.example.yaml) has the same settings as a YAML file.
 
 - The YAML key `server.addr` means the key `addr` in the section `server`.
 - If a setting has two environment variables, the second is an alias.
@@ -51,10 +51,10 @@ fn render_row(setting: &Setting) -> String {
 /// If the page is stale, the test rewrites it and fails: review the change and commit it.
 #[test]
 fn the_settings_page_is_generated_from_the_table() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/settings.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/settings.md");
     let page = render_page();
     if std::fs::read_to_string(path).unwrap_or_default() != page {
         std::fs::write(path, page).unwrap();
-        panic!("docs/settings.md was stale and has been rewritten");
+        panic!("docs/reference/settings.md was stale and has been rewritten");
     }
 }

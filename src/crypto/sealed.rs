@@ -44,7 +44,7 @@ pub const MAX_PLAINTEXT_BYTES: usize = 8 * 1024;
 
 /// What a sealed value is for; part of the associated data.
 ///
-/// `keys reseal` must reach every value that is stored; see docs/contributing.md, "Store a secret".
+/// `keys reseal` must reach every value that is stored; see docs/develop/contributing.md, "Store a secret".
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Purpose {
     /// Private half of a signing key; the field is its kid.

@@ -141,7 +141,7 @@ fn every_setting_and_metric_that_the_manual_names_exists() {
 #[test]
 fn the_examples_of_the_manual_are_the_templates() {
     let root = Path::new(ROOT);
-    let path = root.join("docs/clients.md");
+    let path = root.join("docs/connect/clients.md");
     let page = std::fs::read_to_string(&path).unwrap();
     let block = Regex::new(r"(?s)(```\w+ (configs/services/\S+)\n).*?```").unwrap();
     assert_eq!(block.find_iter(&page).count(), 4);
@@ -150,7 +150,7 @@ fn the_examples_of_the_manual_are_the_templates() {
     });
     if current != page {
         std::fs::write(&path, current.as_bytes()).unwrap();
-        panic!("docs/clients.md was stale and is rewritten; commit it");
+        panic!("docs/connect/clients.md was stale and is rewritten; commit it");
     }
 }
 

@@ -1,4 +1,4 @@
-//! The shipped alerts use metrics that exist, and docs/alerts.md explains each alert.
+//! The shipped alerts use metrics that exist, and docs/operate/alerts.md explains each alert.
 
 #![expect(clippy::unwrap_used, reason = "a helper of tests that meets the unexpected should fail them")]
 
@@ -13,7 +13,7 @@ use crate::harness::process::run;
 
 pub(crate) const ALERTS: &str = include_str!("../../deployments/prometheus/alerts.yaml");
 pub(crate) const DASHBOARD: &str = include_str!("../../deployments/grafana/hellojohn.json");
-const MANUAL: &str = include_str!("../../docs/alerts.md");
+const MANUAL: &str = include_str!("../../docs/operate/alerts.md");
 
 /// The series of one histogram.
 const PARTS: [&str; 3] = ["_bucket", "_sum", "_count"];
@@ -46,12 +46,12 @@ fn every_alert_is_explained_and_every_figure_of_the_manual_is_exported() {
         assert!(seen.insert(name), "{name} is there twice");
         assert!(rule["expr"].is_string() && rule["annotations"]["summary"].is_string(), "{name}");
         assert!(matches!(rule["labels"]["severity"].as_str(), Some("warning" | "critical")), "{name}");
-        assert!(MANUAL.contains(&format!("`{name}`")), "docs/alerts.md does not tell of {name}");
+        assert!(MANUAL.contains(&format!("`{name}`")), "docs/operate/alerts.md does not tell of {name}");
     }
     assert!(seen.len() > 10, "{seen:?}");
     let exported = exported();
     for name in names(MANUAL) {
-        assert!(knows(&exported, &name), "docs/alerts.md names {name}, which nothing exports");
+        assert!(knows(&exported, &name), "docs/operate/alerts.md names {name}, which nothing exports");
     }
 }
 

@@ -78,7 +78,7 @@ cloudNativePG:
   # Merged into the spec of the Cluster, such as {affinity: {topologyKey: topology.kubernetes.io/zone}}.
   spec: {}
 
-# Settings without secrets, by the names of docs/settings.md, such as {SMTP_HOST: mail.example.com}.
+# Settings without secrets, by the names of docs/reference/settings.md, such as {SMTP_HOST: mail.example.com}.
 settings: {}
 
 # The networks of the ingress controller's pods. Without them all people share one address, and one rate limit.

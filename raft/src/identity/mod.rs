@@ -45,7 +45,7 @@ pub enum IdentityError {
     /// The marker does not parse or contradicts itself.
     #[error(
         "identity: {} is not a valid marker: {reason}; keep the node stopped and see \
-         docs/ha.md, \"A node comes back\"",
+         docs/operate/ha.md, \"A node comes back\"",
         path.display()
     )]
     Invalid { path: PathBuf, reason: String },
@@ -58,14 +58,14 @@ pub enum IdentityError {
     /// There is Raft data but no marker.
     #[error(
         "identity: {} is missing although {} holds Raft data; put the marker back if it was \
-         moved; else keep the node stopped and see docs/ha.md, \"A node comes back\"",
+         moved; else keep the node stopped and see docs/operate/ha.md, \"A node comes back\"",
         path.display(), beside.display()
     )]
     Missing { path: PathBuf, beside: PathBuf },
     /// The secrets on this disk are sealed with another master key than the node's.
     #[error(
         "identity: {} says that this node's {setting} was another one until now: nobody would open what it seals. \
-         Give it back the one that it had, as SECONDARY_{setting} if you are changing it; see docs/operations.md, \"Errors at start\"",
+         Give it back the one that it had, as SECONDARY_{setting} if you are changing it; see docs/operate/operations.md, \"Errors at start\"",
         path.display()
     )]
     OtherMasterKey { path: PathBuf, setting: &'static str },
@@ -85,7 +85,7 @@ pub enum IdentityError {
     /// The node has promised to join another cluster that is being formed.
     #[error(
         "identity: {} promised to join cluster {promised:?}, refusing {offered:?}; if that cluster will never \
-         form, see docs/ha.md, \"Forming\"",
+         form, see docs/operate/ha.md, \"Forming\"",
         path.display()
     )]
     Promised { path: PathBuf, promised: String, offered: String },

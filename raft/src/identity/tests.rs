@@ -122,7 +122,10 @@ fn a_promise_binds_to_exactly_one_cluster() {
     let mut store = open(dir.path(), "n2").unwrap();
     assert_eq!(store.identity().promise.as_ref().unwrap(), &promise("c1"));
     let error = store.promise(promise("c2")).unwrap_err().to_string();
-    assert!(error.contains("\"c1\"") && error.contains("\"c2\"") && error.contains("docs/ha.md"), "{error}");
+    assert!(
+        error.contains("\"c1\"") && error.contains("\"c2\"") && error.contains("docs/operate/ha.md"),
+        "{error}"
+    );
     assert!(matches!(store.become_member("c2", 2, 1), Err(IdentityError::Promised { .. })));
     assert!(matches!(store.become_member("c1", 7, 1), Err(IdentityError::Refused { .. })), "another id");
     store.become_member("c1", 2, 1).unwrap();

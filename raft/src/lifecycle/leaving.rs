@@ -45,6 +45,6 @@ pub(super) fn may_begin_anew(shared: &NodeShared, refusal: &PeerRefusal) -> Resu
 fn refused_disk_reason(why: &PeerRefusal) -> String {
     format!(
         "this disk is no longer one of the cluster's: {why}. To let the node in again, move its raft/ aside and start it; if \
-         it was removed, run `hellojohn cluster members add` with its name besides. See docs/ha.md, \"A node comes back\"."
+         it was removed, run `hellojohn cluster members add` with its name besides. See docs/operate/ha.md, \"A node comes back\"."
     )
 }

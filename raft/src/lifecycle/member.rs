@@ -140,7 +140,7 @@ async fn wait_for_state(
     if let Some(founding) = founding {
         shared.set_waiting_reason(Some(format!(
             "promised to found cluster {cluster_id} with {former}, and not all founders have met yet; should {former} \
-             be lost for good, see docs/ha.md, \"Forming\"",
+             be lost for good, see docs/operate/ha.md, \"Forming\"",
             former = founding.formed_by
         )));
     }

@@ -15,7 +15,7 @@ pub enum LogError {
     /// The embedded database refused or failed.
     #[error(
         "raft log: database in {}: cannot {doing}: {reason}; if the disk is well, the files are damaged: keep the node \
-         stopped and see docs/ha.md, \"A node comes back\"",
+         stopped and see docs/operate/ha.md, \"A node comes back\"",
         path.display()
     )]
     Database { doing: &'static str, path: PathBuf, reason: String },
@@ -42,7 +42,7 @@ pub enum LogError {
     /// The bytes of a record do not match its checksum.
     #[error(
         "raft log: {record} is damaged (checksum does not match); the disk may be failing. Keep \
-         the node stopped and see docs/ha.md, \"A node comes back\""
+         the node stopped and see docs/operate/ha.md, \"A node comes back\""
     )]
     Damaged { record: String },
     /// A record passes its checksum and still does not decode.
@@ -51,13 +51,13 @@ pub enum LogError {
     /// An entry in the middle of the log is missing.
     #[error(
         "raft log: entry {index} is missing although later ones exist; the disk lost data. Keep the node \
-         stopped and see docs/ha.md, \"A node comes back\""
+         stopped and see docs/operate/ha.md, \"A node comes back\""
     )]
     Hole { index: u64 },
     /// The disk has less than was acknowledged.
     #[error(
         "raft log: {what} was acknowledged up to {expected}, the disk has {found}; it lost synced data. This \
-         node must not vote with it: keep it stopped and see docs/ha.md, \"A node comes back\""
+         node must not vote with it: keep it stopped and see docs/operate/ha.md, \"A node comes back\""
     )]
     Lost { what: &'static str, expected: String, found: String },
     /// An entry was offered at an index that does not follow the last one.
@@ -65,7 +65,7 @@ pub enum LogError {
     NotConsecutive { offered: u64, last: u64 },
     /// The database panicked while it opened or read damaged files.
     #[error(
-        "raft log: the database in {} failed unexpectedly: {reason}; keep the node stopped and see docs/ha.md, \
+        "raft log: the database in {} failed unexpectedly: {reason}; keep the node stopped and see docs/operate/ha.md, \
          \"A node comes back\"",
         path.display()
     )]

@@ -47,7 +47,7 @@ try_trial() {
   quietly kubectl scale statefulset trial-hellojohn --replicas 0
 }
 
-# As docs/kubernetes.md has it.
+# As docs/install/kubernetes.md has it.
 install_with_secrets() {
   local dsn
   dsn=$(kubectl get secret trial-hellojohn-trial -o 'jsonpath={.data.STORAGE_DSN}' | base64 -d)

@@ -1,4 +1,4 @@
-//! Traces of requests, sent to a collector by OTLP. See docs/traces.md.
+//! Traces of requests, sent to a collector by OTLP. See docs/operate/traces.md.
 
 mod conventions;
 mod exporter;

@@ -16,7 +16,7 @@ const AGENT: Application = Application {
     public: true,
     scopes: &["openid", "profile", "email", "offline_access"],
     note: "Replace the URL with that of your MCP server. The tenant must list that server as an API \
-           that is open to agents: see `docs/mcp.md`.",
+           that is open to agents: see `docs/connect/mcp.md`.",
     ..WEB
 };
 

@@ -1,4 +1,4 @@
-//! The applications that `--for`, the console and `docs/applications.md` know.
+//! The applications that `--for`, the console and `docs/connect/applications.md` know.
 
 use super::{Application, Step, agents};
 

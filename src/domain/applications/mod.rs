@@ -289,7 +289,7 @@ mod tests {
         assert!(APPLICATIONS.is_sorted_by_key(order));
     }
 
-    /// The rows and sections of `docs/applications.md`.
+    /// The rows and sections of `docs/connect/applications.md`.
     fn page() -> [(&'static str, String); 2] {
         let provider = provider();
         let (mut rows, mut sections) = (String::new(), String::new());
@@ -333,7 +333,7 @@ mod tests {
     /// If the page differs from the table, the test writes it anew: look at the change and commit it.
     #[test]
     fn the_page_of_applications_is_made_from_the_table() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/applications.md");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/connect/applications.md");
         let page_now = std::fs::read_to_string(&path).unwrap();
         let mut new = page_now.clone();
         for (name, text) in page() {
@@ -344,7 +344,7 @@ mod tests {
         }
         if new != page_now {
             std::fs::write(&path, new).unwrap();
-            panic!("docs/applications.md was not what --for says, and is written anew");
+            panic!("docs/connect/applications.md was not what --for says, and is written anew");
         }
     }
 }

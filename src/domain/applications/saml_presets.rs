@@ -163,7 +163,8 @@ mod tests {
             );
             assert_eq!(client.merged(&patch, FORMAT).unwrap().saml.unwrap().entity_id, "own");
             assert!(
-                include_str!("../../../docs/applications.md").contains(&format!("| `{}` |", preset.name))
+                include_str!("../../../docs/connect/applications.md")
+                    .contains(&format!("| `{}` |", preset.name))
             );
         }
     }

@@ -58,7 +58,7 @@ pub const ROUTES: [(&str, CredentialFlow); 7] = [
 /// Calls with credentials share the rate limit of this route, so that gRPC allows no further guesses.
 const INTROSPECT: &str = "/oauth2/introspect";
 
-/// `auth.proto`, compiled. `docs/contributing.md` has the command.
+/// `auth.proto`, compiled. `docs/develop/contributing.md` has the command.
 const DESCRIPTORS: &[u8] = include_bytes!("auth.binpb");
 
 /// The service of the listener. Health streams end when `leaving` is cancelled.

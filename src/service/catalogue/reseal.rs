@@ -113,7 +113,7 @@ impl CatalogueService {
         if self.sealing.secondary_ids().is_empty() {
             return Err(Error::new(Code::MasterKeysNotReady).detail(
                 "the leader has no secondary master key; give every node the old key as SECONDARY_SIGNING_MASTER_KEY or \
-                 SECONDARY_SECRETBOX_MASTER_KEY, as in docs/master-keys.md",
+                 SECONDARY_SECRETBOX_MASTER_KEY, as in docs/operate/master-keys.md",
             ));
         }
         if let Some((slug, _)) = self.plane.view().moves().iter().find(|(_, known)| known.is_running()) {

@@ -54,8 +54,9 @@ impl Database {
                 self.run(NAME, async |connection| query.execute(connection).await.map(drop)).await
             }
             Some((state, _)) => {
-                let detail =
-                    format!("its state here is `{state}`: docs/databases.md, \"A tenant stays closed\"");
+                let detail = format!(
+                    "its state here is `{state}`: docs/operate/databases.md, \"A tenant stays closed\""
+                );
                 Err(StoreError::unavailable(Outage::TenantClosed, NAME, detail))
             }
         }

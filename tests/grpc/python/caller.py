@@ -22,7 +22,7 @@ def generate(repository: Path) -> None:
     assert protoc.main(["protoc", include, *outputs, "auth.proto"]) == 0
     built_in = (repository / "src/http/grpc/auth.binpb").read_bytes()
     assert Path("auth.binpb").read_bytes() == built_in, (
-        "auth.binpb is stale: see docs/contributing.md"
+        "auth.binpb is stale: see docs/develop/contributing.md"
     )
     importlib.invalidate_caches()
 

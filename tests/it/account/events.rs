@@ -137,7 +137,7 @@ async fn the_life_of_an_account_gives_every_type_as_it_is_described() {
         let mut schema = json!(schemas.values().find(|schema| schema["title"] == name).unwrap());
         schema["additionalProperties"] = false.into();
         assert!(jsonschema::is_valid(&schema, &event["data"]), "{event}");
-        assert!(include_str!("../../../docs/events.md").contains(&format!("`{name}`")), "{name}");
+        assert!(include_str!("../../../docs/connect/events.md").contains(&format!("`{name}`")), "{name}");
     }
     for once in ["user.locked", "user.disabled", "login.attack", "client.changed", "factor.removed"] {
         assert_eq!(types(&events).iter().filter(|name| **name == once).count(), 1, "{once}");

@@ -1,4 +1,4 @@
-//! Real identity servers as providers, set up as docs/providers.md says. Ann logs in there and is in her account here.
+//! Real identity servers as providers, set up as docs/login/providers.md says. Ann logs in there and is in her account here.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! What works when something is down: every cell of the table in docs/ha.md is tested.
+//! What works when something is down: every cell of the table in docs/operate/ha.md is tested.
 
 use serde_json::json;
 
@@ -6,7 +6,7 @@ use super::{login, make_acme, person, wait_everywhere};
 use crate::harness::api::NodeAnswer;
 use crate::harness::cluster::{NAMES, ProcessCluster};
 
-const PAGE: &str = include_str!("../../../docs/ha.md");
+const PAGE: &str = include_str!("../../../docs/operate/ha.md");
 
 /// Columns of the table.
 #[derive(Debug, Clone, Copy)]
@@ -21,7 +21,7 @@ enum Down {
 /// The cell in the row that begins with `operation`.
 fn cell(operation: &str, down: Down) -> String {
     let row = PAGE.lines().find(|line| line.starts_with(&format!("| {operation} |")));
-    assert!(row.is_some(), "no row {operation:?} in docs/ha.md");
+    assert!(row.is_some(), "no row {operation:?} in docs/operate/ha.md");
     row.unwrap().split('|').nth(1 + down as usize).unwrap().trim().to_owned()
 }
 

@@ -111,7 +111,7 @@ async fn a_recovery_that_is_killed_leaves_the_old_or_the_new_and_can_be_run_agai
             ["recover", "--data", &at, "--cluster-id", old, "--i-accept-data-loss", "--output", "json"];
         let done = killed_at(step, &args, dir.path());
         if !data.join("raft").exists() {
-            // Killed between the two renames. docs/recovery.md says to do this.
+            // Killed between the two renames. docs/operate/recovery.md says to do this.
             let aside = named(&data, "raft.before-recover-").unwrap();
             std::fs::rename(aside, data.join("raft")).unwrap();
         }

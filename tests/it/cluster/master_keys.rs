@@ -1,4 +1,4 @@
-//! The drill of docs/master-keys.md, and checks that no use of a master key escapes `keys reseal`.
+//! The drill of docs/operate/master-keys.md, and checks that no use of a master key escapes `keys reseal`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -365,7 +365,7 @@ async fn a_reseal_knows_every_column_with_secrets() {
     assert_eq!(found.iter().map(String::as_str).collect::<BTreeSet<_>>(), known);
 }
 
-/// Before you add a file here, see docs/contributing.md, "Store a secret".
+/// Before you add a file here, see docs/develop/contributing.md, "Store a secret".
 #[test]
 fn only_known_files_read_a_master_key_or_seal_with_one() {
     let rules: [(&[&str], &[&str]); 3] = [

@@ -38,7 +38,10 @@ async fn a_node_with_another_state_after_a_restore_reports_it_and_is_repaired() 
     cluster.start_node("node3");
     let differs = |answer: &NodeAnswer| answer.status == 503 && answer.json()["code"] == "state_differs";
     let said = cluster.until("node3", "says that it differs", differs).await;
-    assert!(said["cluster"]["state_differs"].as_str().unwrap().contains("docs/recovery.md"), "{said}");
+    assert!(
+        said["cluster"]["state_differs"].as_str().unwrap().contains("docs/operate/recovery.md"),
+        "{said}"
+    );
     let whole = |answer: &NodeAnswer| answer.status == 200 && answer.json()["cluster"]["voter"] == true;
     cluster.until("node3", "serves again with a vote", whole).await;
 

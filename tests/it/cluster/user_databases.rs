@@ -202,7 +202,7 @@ fn kid(token: &str) -> String {
 }
 
 /// Kills all nodes, removes their disks, and creates a new cluster of three from the archive, as
-/// docs/recovery.md says.
+/// docs/operate/recovery.md says.
 async fn made_anew(cluster: &mut ProcessCluster, archive: &std::path::Path) {
     for name in NAMES {
         cluster.kill9(name);

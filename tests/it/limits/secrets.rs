@@ -61,10 +61,10 @@ async fn what_a_server_says_is_not_repeated() {
     assert!(!format!("{lines:?}").contains(PASSWORD), "{lines:?}");
 }
 
-/// docs/configuration.md lists the rights of a Redis user. Each of them is needed.
+/// docs/install/configuration.md lists the rights of a Redis user. Each of them is needed.
 #[tokio::test]
 async fn the_documented_rights_are_enough() {
-    const MANUAL: &str = include_str!("../../../docs/configuration.md");
+    const MANUAL: &str = include_str!("../../../docs/install/configuration.md");
     let rights = MANUAL.split("A user of its own needs `").nth(1).unwrap().split('`').next().unwrap();
     let wanted: Vec<&str> = rights.split(' ').chain(["+select"]).collect();
     let up = async |rights: &[&str]| {

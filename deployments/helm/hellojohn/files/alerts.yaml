@@ -1,4 +1,4 @@
-# Alerts for one cluster of hellojohn. What each means and what to do: docs/alerts.md.
+# Alerts for one cluster of hellojohn. What each means and what to do: docs/operate/alerts.md.
 #
 # They expect the scrape job `hellojohn`, with /metrics of each node as a target.
 # Where one Prometheus watches several clusters, give each a label and add it to every aggregation.

@@ -81,7 +81,7 @@ async fn a_waiting_founder_names_the_node_that_forms_the_cluster_and_the_remedy(
     let said = async {
         loop {
             let waiting = node.status().await.waiting.unwrap_or_default();
-            if waiting.contains("n2") && waiting.contains("docs/ha.md") {
+            if waiting.contains("n2") && waiting.contains("docs/operate/ha.md") {
                 return;
             }
             tokio::task::yield_now().await;

@@ -222,14 +222,14 @@ impl PutClientArgs {
         if wanted.contains(&"profile") && !provider.tells_usernames {
             context.terminal.note(&format!(
                 "tenant {} sends no usernames to applications; if {} needs them, set its clientDefaults to compatible: \
-                 see \"Defaults of new applications\" in docs/http-api.md first",
+                 see \"Defaults of new applications\" in docs/reference/http-api.md first",
                 self.client.tenant, application.title
             ));
         }
         if provider.names_shared_endpoints {
             context.terminal.note(&format!(
                 "discovery of tenant {} names the shared endpoints, where {} means the oldest client of this name in \
-                 any tenant; see the first command of docs/applications.md",
+                 any tenant; see the first command of docs/connect/applications.md",
                 self.client.tenant, self.client.client_id
             ));
         }

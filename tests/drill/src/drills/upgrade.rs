@@ -76,7 +76,7 @@ async fn there_and_back(run: &mut DrillRun, to: &Path, from: &Path, dsn: &str) -
         if let Some(company) = &mut company {
             company.check([false; NODES]).await?;
         }
-        // As docs/upgrade.md says: the schema first, while the older release runs.
+        // As docs/operate/upgrade.md says: the schema first, while the older release runs.
         let began = Instant::now();
         migrate(to, dsn).await?;
         run.note(format!("migrated in {} s", began.elapsed().as_secs()));

@@ -1,4 +1,4 @@
-//! The programs of `docs/clients.md`, run unchanged. A code block whose fence names a file is a program.
+//! The programs of `docs/connect/clients.md`, run unchanged. A code block whose fence names a file is a program.
 
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -13,7 +13,7 @@ use super::fixture::{CALLBACK, NOWHERE, RelyingPartyFixture, site};
 use super::runtimes::ProgramRuntime;
 use crate::harness::cluster::PATIENCE;
 
-const GUIDE: &str = include_str!("../../../../docs/clients.md");
+const GUIDE: &str = include_str!("../../../../docs/connect/clients.md");
 /// Every program of the guide must be listed here, unless it is a file of `configs/services/`.
 const PROGRAMS: [&str; 4] = ["Api.java", "spa.mjs", "web.mjs", "web.py"];
 

@@ -1,4 +1,4 @@
-//! Counts what a fault cost, and judges it. docs/drills.md explains each figure.
+//! Counts what a fault cost, and judges it. docs/develop/drills.md explains each figure.
 
 #[cfg(test)]
 mod tests;

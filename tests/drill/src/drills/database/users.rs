@@ -147,7 +147,7 @@ impl DrillUsers {
         ErrandFlows { client: &self.client, errand }
     }
 
-    /// Repeats a failed refresh with the same token, as docs/clients.md asks. Each attempt counts as a request.
+    /// Repeats a failed refresh with the same token, as docs/connect/clients.md asks. Each attempt counts as a request.
     async fn refresh(&self, tokens: &ApplicationTokens) -> RequestResult<()> {
         let result = patiently(|| self.flows(Errand::Refresh).refresh(&tokens.refresh)).await;
         // Keeps the session, so that the last check still uses it.

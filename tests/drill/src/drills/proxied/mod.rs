@@ -42,7 +42,7 @@ struct Event {
     killed: Option<Instant>,
 }
 
-/// Needs the proxy and curl. The nodes get the settings of docs/load-balancers.md.
+/// Needs the proxy and curl. The nodes get the settings of docs/install/load-balancers.md.
 pub(super) fn prepare(setup: &mut Setup, proxy: &Proxy) -> Result<(), String> {
     proxy.find()?;
     proxies::find("curl")?;

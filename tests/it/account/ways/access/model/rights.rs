@@ -1,4 +1,4 @@
-//! What a credential may do, by `docs/grants.md` and `docs/apis.md`. Nothing here calls the product. Times are in seconds.
+//! What a credential may do, by `docs/connect/grants.md` and `docs/connect/apis.md`. Nothing here calls the product. Times are in seconds.
 
 use std::collections::BTreeSet;
 
