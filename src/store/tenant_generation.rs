@@ -253,7 +253,7 @@ impl Database {
                         Outage::OtherGeneration,
                         NAME,
                         "it has people of a tenant of this name of whose deletion it was not told; nothing is removed and nobody let in \
-                         until you run `hellojohn databases earlier-users`: docs/operate/operations.md, \"Tenants that are deleted\"",
+                         until you run `hellojohn databases earlier-users`: docs/operate/deleted-tenants.md",
                     ));
                 }
             }

@@ -137,23 +137,6 @@ fn every_setting_and_metric_that_the_manual_names_exists() {
     check_code(r"^(hellojohn_[a-z_]*[a-z])(?:$|\{)", 20, |name| words.contains(name));
 }
 
-/// A code block whose fence names a template shows that file. The test rewrites a stale page and fails once.
-#[test]
-fn the_examples_of_the_manual_are_the_templates() {
-    let root = Path::new(ROOT);
-    let path = root.join("docs/connect/clients.md");
-    let page = std::fs::read_to_string(&path).unwrap();
-    let block = Regex::new(r"(?s)(```\w+ (configs/services/\S+)\n).*?```").unwrap();
-    assert_eq!(block.find_iter(&page).count(), 4);
-    let current = block.replace_all(&page, |found: &regex::Captures<'_>| {
-        format!("{}{}```", &found[1], std::fs::read_to_string(root.join(&found[2])).unwrap())
-    });
-    if current != page {
-        std::fs::write(&path, current.as_bytes()).unwrap();
-        panic!("docs/connect/clients.md was stale and is rewritten; commit it");
-    }
-}
-
 fn help_of(words: &[&str]) -> Option<String> {
     let arguments: Vec<OsString> =
         ["hellojohn"].iter().chain(words).chain(&["--help"]).map(OsString::from).collect();

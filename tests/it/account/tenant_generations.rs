@@ -245,7 +245,7 @@ async fn another_cluster_removes_nobody_and_one_that_was_restored_goes_on() {
         )
         .await;
     assert_eq!((login().await, world.count(PEOPLE).await), (503, 1));
-    // The remedy in docs/operate/operations.md for people who are to stay.
+    // The remedy in docs/operate/deleted-tenants.md for people who are to stay.
     world.sql("DELETE FROM tenant_lives WHERE tenant = 'acme'").await;
     assert_eq!((login().await, world.count(PEOPLE).await), (200, 1));
     world.end().await;

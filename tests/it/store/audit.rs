@@ -74,7 +74,7 @@ async fn a_page_is_a_walk_along_an_index() {
     }
 }
 
-/// The size of a row that docs/operate/operations.md gives, including indexes.
+/// The size of a row that docs/operate/audit-log.md gives, including indexes.
 #[tokio::test]
 async fn a_row_takes_less_than_a_kibibyte() {
     let db = TestDb::new().await;

@@ -1,4 +1,4 @@
-// The single-page application of docs/connect/clients.md, and of a browser what it needs: storage, an address, and fetch() by the rules of CORS.
+// The single-page application of docs/connect/login-examples.md, and of a browser what it needs: storage, an address, and fetch() by the rules of CORS.
 import assert from 'node:assert/strict'
 import { visit } from './person.mjs'
 import { ISSUER, PAGE } from './settings.mjs'

@@ -1,4 +1,4 @@
-//! The programs of `docs/connect/clients.md`, run unchanged. A code block whose fence names a file is a program.
+//! The programs of the manual, run unchanged. A code block whose fence names a file is a program.
 
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -13,8 +13,12 @@ use super::fixture::{CALLBACK, NOWHERE, RelyingPartyFixture, site};
 use super::runtimes::ProgramRuntime;
 use crate::harness::cluster::PATIENCE;
 
-const GUIDE: &str = include_str!("../../../../docs/connect/clients.md");
-/// Every program of the guide must be listed here, unless it is a file of `configs/services/`.
+const GUIDE: &str = concat!(
+    include_str!("../../../../docs/connect/clients.md"),
+    include_str!("../../../../docs/connect/login-examples.md"),
+    include_str!("../../../../docs/connect/token-checks.md"),
+);
+/// Every program of the guide must be listed here.
 const PROGRAMS: [&str; 4] = ["Api.java", "spa.mjs", "web.mjs", "web.py"];
 
 /// The names and texts of the programs.
@@ -24,7 +28,7 @@ fn programs() -> Vec<(&'static str, &'static str)> {
         let (info, code) = block.split_once('\n')?;
         Some((info.split_once(' ')?.1, code))
     });
-    named.filter(|(name, _)| !name.starts_with("configs/services/")).collect()
+    named.collect()
 }
 
 /// Writes the programs of a language into a directory.
