@@ -12,7 +12,7 @@ headline() { printf '  %s\n' "$@" | sed '1s/^ /-/' >>"${HJ_HEADLINES:-/dev/null}
 readme_section() { printf '## %s\n\n%s\n' "$1" "$(cat)" >"${HJ_README_SECTION:-/dev/null}"; }
 
 # missed MESSAGE: a bound on speed or size is missed. It ends the script, so call it once, after the section is printed.
-# scripts/bench puts the message on the page, as "A bound was missed: MESSAGE."
+# scripts/bench ends its run with "A bound was missed: MESSAGE." The section must show the figure.
 missed() {
   if quick; then
     note "not judged in a quick run: $*"

@@ -230,12 +230,12 @@ def main() -> None:
         figures = storm() if sys.argv[1] == "storm" else beside_libsodium()
     except HTTPError as error:
         sys.exit(f"{error.url}: {error.read().decode()}")
-    print("\n| figure | measured | limit |\n|---|---:|---:|")
-    for name, value, limit in figures:
-        print(
-            f"| {name} | {round(value, 2 if value < 100 else 0):,g} | {'' if limit is None else f'{limit:,}'} |"
-        )
-    missed = [name for name, value, limit in figures if limit is not None and value > limit]
+    print("\n| figure | measured |\n|---|---:|")
+    for name, value, _ in figures:
+        print(f"| {name} | {round(value, 2 if value < 100 else 0):,g} |")
+    missed = [
+        f"{name} is above {limit:,}" for name, value, limit in figures if limit is not None and value > limit
+    ]
     if missed and not QUICK:
         print(f"missed: {'; '.join(missed)}", file=sys.stderr)
         sys.exit(MISSED)
