@@ -2,6 +2,7 @@
 
 use super::setting::{Fallback, Setting};
 use super::table::SECTIONS;
+use super::tests::inputs;
 
 const INTRODUCTION: &str = "\
 # Settings
@@ -23,7 +24,8 @@ This page lists every setting of a node. You can give each as an environment var
 Run `hellojohn config check` to validate your settings.
 ";
 
-const TABLE_HEAD: &str = "| Environment variable, YAML key | Default | Description |\n|---|---|---|\n";
+const TABLE_HEAD: &str =
+    "| Environment variable, YAML key | Default | Range | Description |\n|---|---|---|---|\n";
 
 fn render_page() -> String {
     let mut page = String::from(INTRODUCTION);
@@ -44,8 +46,28 @@ fn render_row(setting: &Setting) -> String {
         Fallback::Required { .. } => "**required**".to_owned(),
         Fallback::Unset { means } => format!("unset ({means})"),
     };
-    let cells = [names.as_str(), default.as_str(), setting.doc()].map(|cell| cell.replace('|', "\\|"));
+    let range = find_range(setting).unwrap_or_default();
+    let cells = [names.as_str(), default.as_str(), range.as_str(), setting.doc()]
+        .map(|cell| cell.replace('|', "\\|"));
     format!("| {} |\n", cells.join(" | "))
+}
+
+/// Only a setting's parser knows its range. It names the range when it refuses ten years, which is no number or size either.
+fn find_range(setting: &Setting) -> Option<String> {
+    let errors = super::load(&inputs(&[(*setting.env.first()?, "3650d")])).err()?;
+    let error = errors.list().iter().find(|error| error.key.as_deref() == Some(setting.key))?;
+    let (_, range) = error.remedy.split_once(" from ").filter(|_| error.reason.ends_with(" range"))?;
+    let (least, most) = range.split(',').next()?.split_once(" to ")?;
+    Some(format!("`{least}` to `{most}`"))
+}
+
+#[test]
+fn the_settings_page_has_the_ranges_of_durations_numbers_and_sizes() {
+    let range_of = |key: &str| find_range(super::table::by_key(key).unwrap());
+    assert_eq!(range_of("auth.lock_duration").as_deref(), Some("`1s` to `1h`"));
+    assert_eq!(range_of("argon2.iterations").as_deref(), Some("`1` to `64`"));
+    assert_eq!(range_of("http.max_header_bytes").as_deref(), Some("`8192` to `1048576`"));
+    assert_eq!(range_of("server.addr"), None);
 }
 
 /// If the page is stale, the test rewrites it and fails: review the change and commit it.
