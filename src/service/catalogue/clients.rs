@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use hellojohn_cluster::{AppliedWrite, ProposeError};
-use hellojohn_control::documents::{Client, ClientPatch, ClientType, NewClientSecret, SecretHash};
+use hellojohn_control::documents::{Client, ClientPatch, ClientType, NewClientSecret, SecretHash, Tenant};
 use hellojohn_control::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
 use hellojohn_control::{
     ClientId, Command, Outcome, Reject, Sealed, Slug, TenantEntry, is_application_origin, is_below_localhost,
@@ -78,6 +78,21 @@ fn check_urls(patch: &ClientPatch, format: u16) -> Result<()> {
         return Err(errors::from_reject(Reject::UpgradePending { needed: ACCESS_FORMAT, format }));
     }
     Ok(())
+}
+
+/// An API knows its clients by name, so a later client of that name could introspect its tokens.
+///
+/// # Errors
+/// `validation_failed` if an API names the client.
+pub(super) fn check_runs_no_api(tenant: &Tenant, client_id: &ClientId) -> Result<()> {
+    match tenant.settings.apis.iter().find(|(_, api)| api.clients.contains(client_id)) {
+        Some((name, _)) => Err(Error::invalid_field(
+            format!("settings.apis.{name}.clients"),
+            "client_in_use",
+            format!("the client {client_id} runs the API {name}; take it out of the API's clients first"),
+        )),
+        None => Ok(()),
+    }
 }
 
 impl CatalogueService {
@@ -379,7 +394,7 @@ impl CatalogueService {
     /// Removes a client, then revokes the refresh tokens that are bound to it.
     ///
     /// # Errors
-    /// `client_not_found`, `precondition_failed`, and the cluster's refusals.
+    /// `client_not_found`, `validation_failed` while it runs an API, `precondition_failed`, and the cluster's refusals.
     pub async fn delete_client(
         &self,
         context: &WriteContext,
@@ -389,6 +404,12 @@ impl CatalogueService {
     ) -> Result<DeletedDocument> {
         context.principal.rights.check_tenant(slug)?;
         let entry = self.tenant_to_delete(context, slug)?;
+        if let Some(entry) = &entry
+            && entry.clients.contains_key(client_id)
+            && !self.was_done(context)
+        {
+            check_runs_no_api(&entry.tenant, client_id)?;
+        }
         let command = Command::DeleteClient { slug: slug.clone(), client_id: client_id.clone() };
         let written = self.write(context, command).await.map_err(|e| self.refused(e))?;
         match (written.outcome, entry) {

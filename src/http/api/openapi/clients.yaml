@@ -73,9 +73,10 @@ paths:
       operationId: deleteClient
       summary: Delete a client
       tags: [clients]
+      description: A client that an API names in `clients` is refused (`client_in_use`).
       security: [{administrator: []}]
       x-gated: true
-      x-codes: [tenant_not_found, client_not_found, precondition_failed, upgrade_pending, tenant_db_missing, tenant_db_error]
+      x-codes: [tenant_not_found, client_not_found, validation_failed, precondition_failed, upgrade_pending, tenant_db_missing, tenant_db_error]
       parameters:
         - name: soft
           in: query

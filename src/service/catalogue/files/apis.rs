@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::Command;
 use hellojohn_control::documents::{ClientPatch, Patch, is_same_resource};
-use hellojohn_domain::tenant_files::client_document;
+use hellojohn_domain::tenant_files::{TENANT_DOCUMENT, client_document};
 use serde_json::{Map, Value};
 
 use super::draft::TenantDraft;
 use crate::Result;
+use crate::catalogue::clients::check_runs_no_api;
 
 impl TenantDraft<'_> {
     /// Takes an API out of the clients whose files lack it. The tenant's step can then remove its URL.
@@ -39,6 +40,16 @@ impl TenantDraft<'_> {
                 });
                 self.report(&client_document(name.as_str()), written)?;
             }
+        }
+        Ok(())
+    }
+
+    /// Follows the tenant's step, so that one apply can delete a client and take it out of its API.
+    pub(super) fn refuse_deleted_clients_of_apis(&mut self) -> Result<()> {
+        let Some(before) = self.before.clone() else { return Ok(()) };
+        let after = self.entry()?;
+        for name in before.clients.keys().filter(|name| !after.clients.contains_key(*name)) {
+            self.report(TENANT_DOCUMENT, check_runs_no_api(&after.tenant, name))?;
         }
         Ok(())
     }

@@ -142,6 +142,8 @@ impl TenantDraft<'_> {
         if is_tenant_refused {
             // The issuer may be in the refused file.
             self.plan.problems.retain(|problem| problem.code != "unknown_issuer");
+        } else {
+            self.refuse_deleted_clients_of_apis()?;
         }
         // A refused client would make these fail for a reason that is none.
         if self.plan.problems.is_empty() {

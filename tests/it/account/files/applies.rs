@@ -148,3 +148,18 @@ async fn a_tenants_administrator_has_the_limits_of_single_writes() {
     assert_has(&files.run("apply DIR --prune", 3).await.err, &["settings.smtp, by removing it"]);
     files.world.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_apply_deletes_no_client_that_an_api_still_names() {
+    const API: &str = "settings:\n  apis:\n    orders:\n      resource: https://orders.example\n";
+    let files = Checkout::new().await;
+    files.write("shop/tenant.yaml", format!("{API}      clients: [till]\n"));
+    files.write("shop/clients/till.yaml", "{}");
+    files.write("shop/clients/kiosk.yaml", "{}");
+    files.run("apply DIR", 0).await;
+    files.remove("shop/clients/till.yaml");
+    assert_has(&files.run("apply DIR --prune", 2).await.err, &["the client till runs the API orders"]);
+    files.write("shop/tenant.yaml", API);
+    files.run("apply DIR --prune", 0).await;
+    files.world.end().await;
+}

@@ -105,3 +105,15 @@ async fn an_api_has_no_reserved_scope_and_no_ambiguous_rule() {
     }
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_client_stays_while_an_api_names_it() {
+    const SERVER: &str = "/v1/admin/tenants/acme/clients/server";
+    let world = world_with_apis().await;
+    world.set(json!({"apis": {"wiki": {"clients": ["server"]}}})).await;
+    let refused = world.ask("DELETE", SERVER, &world.root(), json!(null)).await;
+    assert_eq!(refused.json()["errors"][0]["code"], "client_in_use", "{}", refused.text());
+    world.set(json!({"apis": {"wiki": {"clients": []}}})).await;
+    assert!(world.ask("DELETE", SERVER, &world.root(), json!(null)).await.status.is_success());
+    world.end().await;
+}
