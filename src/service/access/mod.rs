@@ -31,7 +31,7 @@ pub(crate) use self::grant::{AllowedGrant, Grant, GrantWidening};
 pub(crate) use self::login_age::longest_login_age;
 pub(crate) use self::login_methods::{has_sso_only_provider, is_in_sso_only_domain};
 pub(crate) use self::lost_access::{end_lost_access, without_access};
-pub(crate) use self::password_api::{check_password_api, check_secret};
+pub(crate) use self::password_api::{check_password_api, check_secret, passes_tokens_on};
 pub use self::point::AccessPoint;
 pub use self::refusal::AccessRefusal;
 use crate::login::SocialLogins;

@@ -51,6 +51,6 @@ pub(crate) fn check_secret(client: &Client, caller: Option<&PresentedClient>, no
 }
 
 /// Whether the client's tokens reach parties that the user does not trust with the password.
-pub(super) fn passes_tokens_on(client: &Client) -> bool {
+pub(crate) fn passes_tokens_on(client: &Client) -> bool {
     client.proxy.is_some() || client.saml.is_some() || client.is_agent()
 }

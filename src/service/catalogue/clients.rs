@@ -14,9 +14,11 @@ use hellojohn_store::pg::refresh_tokens::RevokedSessions;
 
 use super::new_documents::{complete_client, protect_public_client, share_usernames};
 use super::token_revocation::{
-    DeletedDocument, TokenCleanup, revoke_all, revoke_client_tokens, wait_for_revocation,
+    DeletedDocument, TokenCleanup, revoke_all, revoke_client_tokens, revoke_passed_on_tokens,
+    wait_for_revocation,
 };
 use super::{CHECKED_ATTEMPTS, CatalogueService, errors, tenant_admin_rules, unexpected};
+use crate::access::passes_tokens_on;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::long_work::parse_message;
 use crate::user_store::UserStores;
@@ -199,13 +201,15 @@ impl CatalogueService {
         let Some((before, old)) = view.tenant(slug).zip(view.client(slug, client_id)) else {
             return Ok(false);
         };
-        if patch.enabled.is_keep() && patch.providers.is_keep() && patch.access.is_keep()
-            || self.was_done(context)
-        {
+        let keeps_access = patch.enabled.is_keep() && patch.providers.is_keep() && patch.access.is_keep();
+        if keeps_access && !passes_tokens_on(old) || self.was_done(context) {
             return Ok(false);
         }
         // The write itself says what is wrong with a patch.
         let Ok(new) = old.merged(patch, view.format()) else { return Ok(false) };
+        if passes_tokens_on(old) && !passes_tokens_on(&new) {
+            Box::pin(revoke_passed_on_tokens(stores, &before.tenant, old.id, self.plane.now())).await?;
+        }
         let (changes_access, mut after) =
             (new.providers != old.providers || new.access != old.access, TenantEntry::clone(before));
         after.clients.insert(client_id.clone(), Arc::new(new));

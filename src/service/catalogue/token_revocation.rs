@@ -77,6 +77,23 @@ pub(super) async fn revoke_client_tokens(
     revoke_client(stores, &stores.database(tenant)?, &tenant.slug, client, now).await
 }
 
+/// Revokes the families that get all rights of their user once the client is no proxy, agent or SAML client. Does nothing
+/// without a database.
+pub(super) async fn revoke_passed_on_tokens(
+    stores: &UserStores,
+    tenant: &Tenant,
+    client: Uuid,
+    now: Timestamp,
+) -> Result<()> {
+    if stores.has_no_database(tenant) {
+        return Ok(());
+    }
+    let (database, slug) = (stores.database(tenant)?, &tenant.slug);
+    let families = revoke_all(stores, &database, slug, RevokedSessions::WithUserRights(client), now).await?;
+    tracing::info!(target: "audit", action = "client.tokens.revoke", tenant = %slug, %client, families, "tokens revoked");
+    Ok(())
+}
+
 /// Revokes every live family of the tenant. If the tenant is `deleted`, its database records that. Does nothing without a
 /// database.
 pub(super) async fn revoke_tenant_tokens(

@@ -47,6 +47,8 @@ impl FromRow<'_, PgRow> for PresentedToken {
 pub enum RevokedSessions {
     /// Those of a client document. The nil UUID stands for browser sessions that belong to no client.
     OfClient(Uuid),
+    /// The families of a client document that are limited neither to their scope nor to a resource.
+    WithUserRights(Uuid),
     /// Those of the tenant.
     OfTenant,
 }
@@ -135,6 +137,11 @@ const SPARE: &str = "DELETE FROM logout_outbox o USING token_families f WHERE f.
 const REVOKE_OF_PAIR: &str = revoke_several!("$4", "$5", " AND user_id = $2 AND client_id = $3 ORDER BY id");
 
 const REVOKE_BY_CLIENT: &str = revoke_several!("$3", "$4", " AND client_uuid = $2 ORDER BY id LIMIT 5000");
+const REVOKE_WITH_USER_RIGHTS: &str = revoke_several!(
+    "$3",
+    "$4",
+    " AND client_uuid = $2 AND grant_type = 'login' AND cardinality(resources) = 0 ORDER BY id LIMIT 5000"
+);
 
 // Offline access survives the end of the browser session (OpenID Connect Core §11).
 const REVOKE_OF_BROWSER_SESSION: &str = revoke_several!(
@@ -369,11 +376,14 @@ impl RefreshTokens<'_> {
     pub async fn revoke_some(&mut self, of: RevokedSessions, now: Timestamp) -> Result<u64, StoreError> {
         let (client, reason, statements) = match of {
             RevokedSessions::OfClient(client) => {
-                let statements = [REVOKE_BY_CLIENT, browser_sessions::END_BY_CLIENT];
+                let statements = vec![REVOKE_BY_CLIENT, browser_sessions::END_BY_CLIENT];
                 (Some(client), RevocationReason::ClientRevoked, statements)
             }
+            RevokedSessions::WithUserRights(client) => {
+                (Some(client), RevocationReason::ClientRevoked, vec![REVOKE_WITH_USER_RIGHTS])
+            }
             RevokedSessions::OfTenant => {
-                let statements = [REVOKE_BY_TENANT, browser_sessions::END_BY_TENANT];
+                let statements = vec![REVOKE_BY_TENANT, browser_sessions::END_BY_TENANT];
                 (None, RevocationReason::TenantRevoked, statements)
             }
         };

@@ -87,3 +87,28 @@ async fn the_resource_of_a_login_lasts_through_the_second_factor_and_a_refresh()
     assert_eq!(world.post("/v1/auth/login", &login).await.status, 401);
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_token_gains_no_rights_when_its_client_stops_being_a_proxy() {
+    let world = World::with_apps().await;
+    world.make_user(ADA, true).await;
+    let elsewhere = world.login("acme", ADA).await;
+    // The family of a public client records that it is limited to its scope, so it can go on.
+    for (client, refresh_status) in [("public", 200), ("confidential", 401)] {
+        world.put_client("acme", client, json!({"client_type": client, "scopes": ["openid"]})).await;
+        let log_in = async || TokenPair::of(&world.post("/v1/auth/login", &login_at(client)).await);
+        let earlier = log_in().await;
+        world.put_client("acme", client, json!({"proxy": {"origins": ["https://site.example"]}})).await;
+        let later = log_in().await;
+        world.put_client("acme", client, json!({"name": "Site"})).await;
+        assert_eq!(world.get("/userinfo", &earlier.access).await.status, 200);
+
+        world.put_client("acme", client, json!({"proxy": null})).await;
+        for tokens in [&earlier, &later] {
+            assert!(world.get("/v1/mfa", &tokens.access).await.status.is_client_error(), "{client}");
+        }
+        assert_eq!(world.refresh(&later.refresh).await.status, refresh_status, "{client}");
+    }
+    assert_eq!(world.get("/v1/mfa", &elsewhere.access).await.status, 200);
+    world.end().await;
+}
