@@ -170,7 +170,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/applications/{id}/try", ToOpen(VisitParts::is_post), trial::try_it)
         .page(Get, "/tenants/{slug}/connect", Administrator, connect::choose)
         .form("/tenants/{slug}/connect/workload", EVERY_WRITE, workloads::connect)
-        .form("/tenants/{slug}/connect/{id}", Never, connect::connect)
+        .form("/tenants/{slug}/connect/{id}", EVERY_WRITE, connect::connect)
         .form("/tenants/{slug}/people", ToWrite(people::changes_access), people::list)
         .form("/tenants/{slug}/people/{id}", ToWrite(person::changes_access), person::show)
         .form("/tenants/{slug}/invite", ToWrite(invite::shows_links), invite::invite)

@@ -185,3 +185,16 @@ async fn saml_applications_are_connected_by_their_values_or_a_preset() {
     root.fill_in("/tenants/acme/connect/gitlab-saml", &fields).await.says(200, "git.example");
     world.end().await;
 }
+
+#[tokio::test]
+async fn an_old_login_connects_no_application() {
+    const CONNECT: &str = "/tenants/acme/connect/service";
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let form = root.visit(CONNECT).await;
+    world.clock.advance(Duration::from_secs(31 * 60));
+    root.send_to(CONNECT, &form, &[("client_id", "robot")]).await.says(403, "needs a fresh login");
+    assert!(stored(&world, "/clients/robot").await["client_id"].is_null());
+    assert_eq!(root.visit(CONNECT).await.url.path(), "/t/local/login");
+    world.end().await;
+}

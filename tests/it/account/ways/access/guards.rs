@@ -76,6 +76,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
         "/applications/{id}/access",
         "/applications/{id}/try",
         "/connect/workload",
+        "/connect/{id}",
         "/people",
         "/people/{id}",
         "/invite",
