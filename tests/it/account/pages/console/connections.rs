@@ -198,3 +198,18 @@ async fn an_old_login_connects_no_application() {
     assert_eq!(root.visit(CONNECT).await.url.path(), "/t/local/login");
     world.end().await;
 }
+
+#[tokio::test]
+async fn the_console_leaves_the_password_api_only_to_a_proxy() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    for kind in ["spa", "grafana", "gitlab-saml", "proxy"] {
+        let fields = [("client_id", kind), ("who", "everybody"), ("url", "https://site.example")];
+        root.fill_in(&format!("/tenants/acme/connect/{kind}"), &fields).await;
+        let client = stored(&world, &format!("/clients/{kind}")).await;
+        assert_eq!(client["client_id"], kind);
+        // A response leaves out the default, which is on.
+        assert_eq!(client["password_api"].as_bool().unwrap_or(true), kind == "proxy", "{kind}");
+    }
+    world.end().await;
+}
