@@ -267,3 +267,26 @@ async fn an_old_login_at_a_provider_gives_an_own_login_page_no_privileged_scope(
     drop(ada);
     mailing.end().await;
 }
+
+#[tokio::test]
+async fn a_refresh_token_outlives_an_api_only_for_those_that_allow_its_user() {
+    let world = world_with_two_apis().await;
+    let cookie = world.log_in_browser(ADA).await;
+    let ask = [with(&ASK, &[("scope", "read write")]), vec![PROD, TEST]].concat();
+    let first = TokenPair::of(&world.redeem(&world.auth_code(&cookie, &ask).await, &[]).await);
+    world.set(json!({"apis": {"test": {"everybody": false}}})).await;
+    assert_eq!(world.refresh(&first.refresh).await.status, 401);
+
+    for client in ["app", "server"] {
+        world.put_client("acme", client, json!({"resources": [PROD.1]})).await;
+    }
+    world.set(json!({"apis": {"test": null}})).await;
+    let second = TokenPair::of(&world.refresh(&first.refresh).await);
+    assert_eq!(second.claims().aud, [PROD.1]);
+    assert_eq!(second.claims().scope, "read");
+
+    world.set(json!({"apis": {"test": {"resource": TEST.1}}})).await;
+    world.put_client("acme", "app", json!({"resources": [PROD.1, TEST.1]})).await;
+    assert_eq!(world.refresh(&second.refresh).await.status, 401);
+    world.end().await;
+}
