@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use super::oauth::basic;
-use super::world::{Choice, ISSUER, World};
+use super::world::{Choice, ISSUER, PASSWORD, TokenPair, World};
 
 const GATEWAY_PASSWORD: &str = "a-password-of-resource-servers";
 const ANN: &str = "ann@example.com";
@@ -249,6 +249,28 @@ async fn a_token_for_another_audience_is_not_active() {
         let told: VerifyTokenResponse =
             call(&node.url, VERIFY_TOKEN, &[("authorization", &gateway())], &request).await.unwrap();
         assert_eq!(json!([told.active, told.audience]), expected);
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_client_that_runs_an_api_verifies_its_tokens() {
+    const ORDERS: &str = "https://orders.example";
+    let (world, node, _) = world_with_ann().await;
+    world.put_client("acme", "web", json!({"resources": [ORDERS]})).await;
+    let robot = json!({"client_type": "confidential", "grant_types": ["client_credentials"]});
+    world.put_client("acme", "robot", robot).await;
+    let caller = basic("robot", &world.secret("acme", "robot").await);
+    let metadata = [("authorization", caller.as_str()), ("tenant-id", "acme")];
+    let login = json!({"tenant_id": "acme", "client_id": "web", "email": ANN, "password": PASSWORD,
+        "resource": ORDERS});
+    for (clients, expected) in [(json!([]), json!([false, []])), (json!(["robot"]), json!([true, [ORDERS]]))]
+    {
+        let api = json!({"resource": ORDERS, "everybody": true, "clients": clients});
+        world.put_tenant("acme", json!({"settings": {"apis": {"orders": api}}})).await;
+        let token = TokenPair::of(&world.post("/v1/auth/login", &login).await).access;
+        let response = node.verify_as(&metadata, &token, "").await.unwrap();
+        assert_eq!(json!([response.active, response.audience]), expected);
     }
     world.end().await;
 }

@@ -10,6 +10,7 @@ use super::company::START;
 use super::{ACME, ADA};
 use crate::account::audit::capture;
 use crate::account::mail::Mailing;
+use crate::account::oauth::device::TestDevice;
 use crate::account::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, with};
 use crate::account::pages::PageBrowser;
 use crate::account::tenant_roles::AUDITOR;
@@ -288,5 +289,19 @@ async fn a_refresh_token_outlives_an_api_only_for_those_that_allow_its_user() {
     world.set(json!({"apis": {"test": {"resource": TEST.1}}})).await;
     world.put_client("acme", "app", json!({"resources": [PROD.1, TEST.1]})).await;
     assert_eq!(world.refresh(&second.refresh).await.status, 401);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn an_old_login_allows_no_device_to_administer() {
+    let world = World::with_apps().await;
+    let mut ada = administrator(&world).await;
+    world.put_client("acme", "app", json!({"grant_types": ["device_code", "refresh_token"]})).await;
+    world.clock.advance(11 * MINUTE);
+    for (scope, is_asked) in [("openid", true), ("sys:admin", false), ("account", false)] {
+        let device = TestDevice::start(&world, &[("scope", scope)]).await;
+        assert_eq!(Box::pin(ada.device_question(&device.user_code)).await.is_some(), is_asked, "{scope}");
+    }
+    drop(ada);
     world.end().await;
 }
