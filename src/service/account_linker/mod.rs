@@ -25,6 +25,7 @@ use hellojohn_texts::Language;
 pub(crate) use self::links::{
     find_provider_link, remove_provider_roles, unlink_directory, unlink_provider, unlink_scim,
 };
+use self::strangers::has_factor_or_link;
 use crate::access::{AccessPolicy, AccessRefusal, check_status};
 use crate::delivery::MailWriter;
 use crate::delivery::mail::Recipient;
@@ -64,6 +65,8 @@ pub(crate) struct EmailClaim<'a> {
     pub(crate) is_trusted: bool,
     /// False for a provider at which anybody can have an account.
     pub(crate) is_of_company: bool,
+    /// Whether the source becomes the only login method of the account.
+    pub(crate) is_sso_only: bool,
     /// The identity, if it is one of a provider.
     pub(crate) identity: Option<&'a ProviderIdentity>,
     /// For the mail, unless the account has a language.
@@ -94,7 +97,7 @@ pub(crate) enum LinkRefusal {
     #[error("it belongs to {0:?} there; give that account another email address, or remove its link")]
     OfFormerHolder(String),
     #[error(
-        "a stranger may have added its passkeys or links; remove them, or check them and let the user reset the password"
+        "a stranger may have added its second factors or links; remove them, or check them and set a new password"
     )]
     UnprovenOwner,
     #[error("an administrator has disabled it")]
@@ -142,13 +145,9 @@ impl AccountLinker {
         } else {
             !user.email_verified
         };
+        let was_doubted = is_unproven && user.email_verified;
         let (action, mail) = if is_unproven {
-            let was_confirmed = user.email_verified;
             self.reclaim(work, user).await?;
-            // What was added after the confirmation stays, because it may be the owner's. It may also be a stranger's.
-            if was_confirmed && has_passkey_or_link(work, user.id).await? {
-                return Ok(Err(LinkRefusal::UnprovenOwner));
-            }
             (AccountAction::Reclaim, MailKind::Reclaimed)
         } else {
             (AccountAction::LinkProvider, MailKind::Linked)
@@ -156,6 +155,14 @@ impl AccountLinker {
         // After the reclaim, because a stranger's link must not stand in the way.
         if let Some(refusal) = former_link(work, claim, user.id).await? {
             return Ok(Err(refusal));
+        }
+        // What was added after the confirmation may be the owner's or a stranger's.
+        if was_doubted && has_factor_or_link(work, user.id).await? {
+            // With `ssoOnly`, a refusal would leave the owner no login at all.
+            if !claim.is_sso_only {
+                return Ok(Err(LinkRefusal::UnprovenOwner));
+            }
+            self.remove_factors_and_links(work, user.id).await?;
         }
         if rules.ends_sessions {
             work.mail_tokens().drop_all_of_user(user.id).await?;
@@ -217,12 +224,6 @@ impl AccountLinker {
         work.mail_tokens().queue_notice(user.id, &notice, now).await?;
         Ok(true)
     }
-}
-
-async fn has_passkey_or_link(work: &mut UnitOfWork, user: UserId) -> Result<bool> {
-    let passkeys = work.passkeys().of_user(user).await?;
-    let links = work.identities().links(user).await?;
-    Ok(!passkeys.is_empty() || links.iter().any(|link| !link.is_ended))
 }
 
 /// Organisations give the email address of a former member to a successor, who must not get the account.

@@ -5,7 +5,7 @@
 //! But a mailbox must never be enough to remove the second factor of an account's true owner.
 
 use hellojohn_domain::refresh_token::RevocationReason;
-use hellojohn_domain::user::User;
+use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
 use super::{AccountLinker, unlink_provider};
@@ -40,7 +40,22 @@ impl AccountLinker {
             // Consents may be a stranger's, too.
             work.consents().delete_all_of_user(user.id).await?;
         }
-        Ok(work.users().end_doubt_of_owner(user.id).await?)
+        if work.users().owner_is_doubted(user.id).await? && !has_factor_or_link(work, user.id).await? {
+            work.users().end_doubt_of_owner(user.id).await?;
+        }
+        Ok(())
+    }
+
+    /// Removes the last things that a stranger may have left in a reclaimed account.
+    pub(super) async fn remove_factors_and_links(&self, work: &mut UnitOfWork, user: UserId) -> Result<()> {
+        remove_second_factors(work, user).await?;
+        let links = work.identities().links(user).await?;
+        for link in &links {
+            if !link.is_ended {
+                unlink_provider(work, link, self.clock.now()).await?;
+            }
+        }
+        Ok(work.users().end_doubt_of_owner(user).await?)
     }
 
     /// Gives an account with an unproven email address to the owner of the address, who has shown it without setting a password.
@@ -86,8 +101,8 @@ impl AccountLinker {
             return Ok(());
         }
         let why = format!(
-            "{} is not confirmed by a logged-in user, so anybody may have registered it; let the user reset the password, \
-             or if you know this account, select it in the list of users or add it by its id {}",
+            "{} is not confirmed by a logged-in user, so anybody may have registered it; \
+             if you know this account, select it in the list of users or add it by its id {}",
             user.label(),
             user.id
         );
@@ -101,4 +116,11 @@ impl AccountLinker {
             || self.access.is_administrator(work, user).await?
             || work.users().owner_is_known(user.id).await?))
     }
+}
+
+pub(super) async fn has_factor_or_link(work: &mut UnitOfWork, user: UserId) -> Result<bool> {
+    let links = work.identities().links(user).await?;
+    Ok(links.iter().any(|link| !link.is_ended)
+        || work.passkeys().has_key_or_number(user).await?
+        || work.totp().find(user).await?.is_some())
 }

@@ -137,6 +137,7 @@ impl LoginService {
             entry,
             kind: SourceKind::Directory,
             is_of_company: true,
+            is_sso_only: false,
             name: &access.name,
             is_trusted: is_vouched,
             identity: None,

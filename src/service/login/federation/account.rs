@@ -94,6 +94,7 @@ impl<'a> ProviderLogin<'a> {
 fn is_of_company(provider: &Provider) -> bool {
     let settings = &provider.settings;
     settings.saml.is_some()
+        || settings.sso_only
         || !settings.hosted_domains.is_empty()
         || !settings.trusted_email_domains.is_empty()
         || !settings.organizations.is_empty()
@@ -242,6 +243,7 @@ impl LoginService {
             name: &provider.name,
             is_trusted: provider.settings.link_by_email,
             is_of_company: is_of_company(provider),
+            is_sso_only: provider.settings.sso_only,
             identity: Some(identity),
             language: arrival.event.requester.language,
         };

@@ -187,6 +187,7 @@ impl PeopleService {
                         entry: &caller.entry,
                         kind: SourceKind::Scim,
                         is_of_company: true,
+                        is_sso_only: false,
                         name: &caller.name,
                         is_trusted,
                         identity: None,

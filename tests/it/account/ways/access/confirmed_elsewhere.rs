@@ -47,8 +47,8 @@ async fn takeovers_and_groups_trust_only_a_password_of_the_mailboxs_owner() {
 }
 
 #[tokio::test]
-async fn no_source_takes_an_account_with_a_passkey_that_may_be_a_strangers() {
-    let (mailing, _) = Mailing::with_company(&[]).await;
+async fn no_takeover_keeps_a_passkey_that_may_be_a_strangers() {
+    let (mailing, company) = Mailing::with_company(&[]).await;
     let (world, source) = (&mailing.world, Source::new(&mailing.world, "acme", "hr").await);
     source.set(json!({"linkByEmail": true, "domains": ["company.example"]})).await;
     register_and_confirm(&mailing, ADA).await;
@@ -58,6 +58,15 @@ async fn no_source_takes_an_account_with_a_passkey_that_may_be_a_strangers() {
     world.sql(add_passkey).await;
     source.expect(409, "POST", "Users", &json!({"userName": ADA})).await;
     assert_eq!(world.count("SELECT count(*) FROM users WHERE password_hash IS NULL").await, 0);
+    assert!(mailing.reset_by_mail(ADA).await);
+    source.expect(409, "POST", "Users", &json!({"userName": ADA})).await;
+
+    let mut enforced = company.settings();
+    enforced["ssoOnly"] = json!(true);
+    world.set(json!({"socialProviders": {"corp": enforced}})).await;
+    company.log_in(world, ADA, &[]).await;
+    assert_eq!(world.count("SELECT count(*) FROM passkeys").await, 0);
+    assert_eq!(source.create("Users", json!({"userName": ADA})).await, world.id_of(ADA).await);
     mailing.end().await;
 }
 
