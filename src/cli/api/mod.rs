@@ -300,6 +300,7 @@ fn takes_key(call: &ApiCall<'_>) -> bool {
     call.method != Method::GET
         && control.iter().any(|area| path.starts_with(area))
         && !path.ends_with("/revoke")
+        && !call.path.ends_with("?soft=true")
         && !path.contains("/user-store/")
 }
 

@@ -210,6 +210,18 @@ async fn an_unknown_outcome_is_repeated_only_where_that_is_the_same_write() {
     assert_eq!(keys[1], keys[2]);
 }
 
+/// A node refuses the key there, because only the user database is written.
+#[tokio::test]
+async fn a_soft_deletion_has_no_idempotency_key() {
+    let server = ScriptedServer::start().await;
+    for (query, has_key) in [("?soft=true", false), ("", true)] {
+        server.says([ok(&json!({}))]);
+        server.api().delete(&format!("/v1/admin/tenants/acme/clients/web{query}")).await.unwrap();
+        let seen = server.seen.lock().unwrap();
+        assert_eq!(seen.last().unwrap().headers.contains_key("idempotency-key"), has_key);
+    }
+}
+
 /// A dead leader that a follower still names: the call begins again, and finds the new one.
 #[tokio::test]
 async fn a_leader_that_is_gone_leads_back_to_the_first_node() {
