@@ -8,7 +8,7 @@ use std::io::IsTerminal as _;
 use hellojohn_config::observability::LogLevel;
 use hellojohn_config::{LogFormat, ObservabilityConfig};
 use tracing::{Metadata, Subscriber};
-use tracing_subscriber::filter::{FilterExt as _, LevelFilter, filter_fn};
+use tracing_subscriber::filter::{FilterExt as _, LevelFilter, dynamic_filter_fn};
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::registry::LookupSpan;
@@ -62,8 +62,9 @@ where
     let filter = EnvFilter::try_new(format!("{AUDIT}=info,{openraft}{}", with_crate_names(level)))
         .unwrap_or_else(|_| EnvFilter::new("info"));
     let wants_retries = level.as_str().contains("openraft");
+    // Dynamic, so that each event is asked about. A cached answer loses the event that follows a refused `log_enabled!`.
     // Without a hint, the level of the other filter would no longer switch off events before they are built.
-    let retries = filter_fn(move |event| wants_retries || !is_raft_retry(event))
+    let retries = dynamic_filter_fn(move |event, _| wants_retries || !is_raft_retry(event))
         .with_max_level_hint(LevelFilter::TRACE);
     let filter = filter.and(retries);
     let lines: Box<dyn Layer<Registry> + Send + Sync> = match format {
@@ -198,6 +199,29 @@ mod tests {
         assert_eq!(lines("warn,hellojohn::service::login=debug"), 1);
         assert_eq!(lines("warn,hellojohn::mail=debug"), 1);
         assert_eq!(lines("warn,hellojohn::store=debug"), 0);
+    }
+
+    /// sqlx asks so after each statement, as soon as any module has the level debug.
+    #[test]
+    fn a_refused_question_about_a_level_loses_no_later_line() {
+        let text = captured("info,hellojohn_service=debug", "text", || {
+            let callsite = tracing::info_span!("any").metadata().unwrap().callsite();
+            let (fields, kind) =
+                (tracing::field::FieldSet::new(&[], callsite), tracing::metadata::Kind::EVENT);
+            let question = tracing::Metadata::new(
+                "log",
+                "sqlx::query",
+                tracing::Level::DEBUG,
+                None,
+                None,
+                None,
+                fields,
+                kind,
+            );
+            tracing::dispatcher::get_default(|current| current.enabled(&question));
+            tracing::info!(target: "audit", "after the question");
+        });
+        assert!(text.contains("after the question"), "{text}");
     }
 
     /// `LOG_LEVEL=warn` keeps security events.
