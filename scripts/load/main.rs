@@ -137,8 +137,6 @@ impl LoadOptions {
 
 fn main() -> ExitCode {
     let cli = LoadCli::parse();
-    // Only the first call counts, and there is no other.
-    drop(rustls::crypto::ring::default_provider().install_default());
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return failed(&format!("no runtime: {error}")),

@@ -79,10 +79,7 @@ fn verifier_of(authorities: Option<&Secret>) -> Result<Arc<dyn ClientCertVerifie
     for certificate in CertificateDer::pem_slice_iter(authorities.expose_bytes()) {
         roots.add(certificate.map_err(|_| TlsError::ClientCa)?).map_err(|_| TlsError::ClientCa)?;
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider)
-        .build()
-        .map_err(|_| TlsError::ClientCa)
+    WebPkiClientVerifier::builder(Arc::new(roots)).build().map_err(|_| TlsError::ClientCa)
 }
 
 /// rustls fixes a listener's verifier at its start. This one asks the verifier of the newest CAs.

@@ -62,8 +62,6 @@ fn run_process(
     reader: Option<ConfigReader>,
     stop: CancellationToken,
 ) -> Result<(), BootError> {
-    // Fails when a provider is installed already. Code that needs ring names it.
-    let _installed = rustls::crypto::ring::default_provider().install_default();
     let metrics = recorder()?;
     let product = runtime(Builder::new_multi_thread().thread_name("hellojohn"))?;
     let traces = Traces::of(&config, product.handle()).map_err(BootError::Traces)?;

@@ -1,4 +1,4 @@
-//! TLS of the listeners (`SERVER_TLS_*`, `GRPC_TLS_*`): rustls with ring.
+//! TLS of the listeners (`SERVER_TLS_*`, `GRPC_TLS_*`).
 
 use std::sync::Arc;
 
@@ -75,14 +75,15 @@ impl ServerTls {
         verifier: Arc<dyn ClientCertVerifier>,
     ) -> Result<Self, TlsError> {
         let is_mutual = verifier.offer_client_auth();
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let current =
-            Arc::new(Current(ArcSwap::from_pointee(certified(prefix, &provider, certificates, key)?)));
-        let mut config = ServerConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .map_err(|error| TlsError::Pair(prefix, error))?
-            .with_client_cert_verifier(verifier)
-            .with_cert_resolver(Arc::clone(&current) as _);
+        let builder = ServerConfig::builder();
+        let current = Arc::new(Current(ArcSwap::from_pointee(certified(
+            prefix,
+            builder.crypto_provider(),
+            certificates,
+            key,
+        )?)));
+        let mut config =
+            builder.with_client_cert_verifier(verifier).with_cert_resolver(Arc::clone(&current) as _);
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         if is_mutual {
             // A resumed session shows no certificate, so it would outlive its CA.

@@ -196,7 +196,7 @@ fn existing_ca(dir: &Path) -> Result<Option<Issuer<'static, KeyPair>>, Certifica
         .map_err(|error| refused(format!("{CA_CERT} is not a certificate ({error})")))?;
     let secret = PrivateKeyDer::from_pem_slice(key.as_bytes())
         .map_err(|error| refused(format!("{CA_KEY} is not a private key ({error})")))?;
-    CertifiedKey::from_der(vec![der.clone()], secret, &rustls::crypto::ring::default_provider())
+    CertifiedKey::from_der(vec![der.clone()], secret, rustls::ClientConfig::builder().crypto_provider())
         .map_err(|error| refused(format!("{CA_KEY} is not the key of {CA_CERT} ({error})")))?;
     let pair = KeyPair::from_pem(&key).map_err(|error| refused(format!("{CA_KEY}: {error}")))?;
     let issuer =

@@ -209,7 +209,6 @@ fn a_seed_file_with_an_unknown_key_is_refused_before_anything_is_asked() {
 /// A node that does not run is unavailable, and the credentials are not printed.
 #[test]
 fn a_dead_node_is_exit_5_and_no_credential_is_shown() {
-    drop(rustls::crypto::ring::default_provider().install_default());
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let url = format!("http://127.0.0.1:{port}");
     let env = [
@@ -229,7 +228,6 @@ fn a_dead_node_is_exit_5_and_no_credential_is_shown() {
 
 #[test]
 fn the_status_of_a_dead_node_is_a_row_and_exit_5() {
-    drop(rustls::crypto::ring::default_provider().install_default());
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let ran = ran(&format!("hellojohn cluster status --url http://127.0.0.1:{port}/"), &[]);
     assert_eq!((ran.code, ran.err.as_str()), (5, ""));

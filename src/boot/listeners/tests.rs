@@ -291,12 +291,7 @@ fn certificate() -> (Arc<rustls::ServerConfig>, TlsConnector) {
     let (cert, key) = (Secret::new(made.cert.pem()), Secret::new(made.signing_key.serialize_pem()));
     let mut roots = RootCertStore::empty();
     roots.add(made.cert.der().clone()).unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let client = ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .unwrap()
-        .with_root_certificates(roots)
-        .with_no_client_auth();
+    let client = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
     (ServerTls::new(&cert, &key).unwrap().config(), TlsConnector::from(Arc::new(client)))
 }
 

@@ -47,8 +47,6 @@ impl Traces {
     /// Fails where [`Self::of`] would, and starts no thread.
     pub(super) fn check(config: &Config, runtime: &Handle) -> reqwest::Result<()> {
         let Some(url) = &config.observability.traces_url else { return Ok(()) };
-        // Fails only if the process has a provider already.
-        drop(rustls::crypto::ring::default_provider().install_default());
         OtlpExporter::new(url, Vec::new(), runtime.clone()).map(drop)
     }
 

@@ -123,8 +123,6 @@ impl ApiClient {
         patience: RetryLimits,
         rng: Arc<dyn Rng>,
     ) -> Result<Self, CallError> {
-        // Fails only if the process has a provider already.
-        drop(rustls::crypto::ring::default_provider().install_default());
         // With these options only a machine without CA certificates fails, and plain HTTP needs none.
         let http = match http_client(patience).build() {
             Ok(http) => http,

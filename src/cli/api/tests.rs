@@ -55,8 +55,6 @@ impl Drop for ScriptedServer {
 
 impl ScriptedServer {
     async fn start() -> Self {
-        // Fails only if the process has a provider already.
-        drop(rustls::crypto::ring::default_provider().install_default());
         let (seen, script) = (RequestLog::default(), Script::default());
         let router = Router::new().fallback(answer).with_state((Arc::clone(&seen), Arc::clone(&script)));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

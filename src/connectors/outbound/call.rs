@@ -60,8 +60,6 @@ pub struct OutboundClient {
 impl OutboundClient {
     /// Makes calls to addresses that `reach` allows.
     pub fn new(reach: AllowedAddresses) -> Self {
-        // Fails only if the process has a provider already, which is fine.
-        drop(rustls::crypto::ring::default_provider().install_default());
         let reach = Arc::new(reach);
         let client = Client::builder()
             .dns_resolver(Arc::new(Guard(Arc::clone(&reach))))

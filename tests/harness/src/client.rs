@@ -78,8 +78,6 @@ impl NodeClient {
 
     /// As [`Self::new`], with further settings such as a CA.
     pub fn built_with(builder: reqwest::ClientBuilder, base: &str) -> Result<Self, String> {
-        // Fails only if the process has a provider already.
-        drop(rustls::crypto::ring::default_provider().install_default());
         let http = builder
             .no_proxy()
             .connect_timeout(Duration::from_millis(300))

@@ -27,8 +27,6 @@ pub async fn call<Q: Message, A: Message + Default>(
     metadata: &[(&str, &str)],
     message: &Q,
 ) -> Result<A, String> {
-    // Fails only if the process has a provider already.
-    drop(rustls::crypto::ring::default_provider().install_default());
     let failed = |error: reqwest::Error| format!("{error:?}");
     // Loading the system's CAs would take longer than the call.
     let client =

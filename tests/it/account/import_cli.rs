@@ -34,8 +34,6 @@ async fn faulty(State(faults): State<Faults>, request: Request, next: Next) -> R
 }
 
 pub(super) async fn serve(router: Router, faults: &[u16]) -> (String, Faults) {
-    // Refused only when there is one already.
-    drop(rustls::crypto::ring::default_provider().install_default());
     let faults: Faults = Arc::new(Mutex::new(faults.iter().copied().collect()));
     let router = router.layer(from_fn_with_state(Arc::clone(&faults), faulty));
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

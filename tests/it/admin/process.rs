@@ -32,8 +32,6 @@ async fn a_process_serves_until_it_is_stopped_and_then_ends_without_fault() {
             ("HTTP_SHUTDOWN_GRACE", "5s"),
         ],
     );
-    // The process installs it too; the second call changes nothing.
-    let _installed = rustls::crypto::ring::default_provider().install_default();
     let process = std::thread::spawn(move || run_until(settings, CancellationToken::new()));
     let client = Client::builder().timeout(Duration::from_secs(5)).build().unwrap();
     let ready = format!("http://{addr}/readyz");

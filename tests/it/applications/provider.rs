@@ -56,8 +56,6 @@ impl ProviderNode {
         .map(|(name, value)| (name.to_owned(), value))
         .into();
         let authority = Certificate::from_pem(&std::fs::read(file("certs/ca.pem")).unwrap()).unwrap();
-        // Fails only if the process has a provider already.
-        drop(rustls::crypto::ring::default_provider().install_default());
         let client =
             Client::builder().tls_certs_merge([authority.clone()]).timeout(PATIENCE).build().unwrap();
         let process = start_process(BINARY, &["serve", "--env"], &environment, Path::new(&file("node.log")));

@@ -63,8 +63,6 @@ impl Browser {
             .into();
         let log = home.path().join("chromedriver.log");
         let driver = start_process("chromedriver", &[&format!("--port={port}")], &environment, &log);
-        // Fails only if the process has a provider already.
-        drop(rustls::crypto::ring::default_provider().install_default());
         let client = Client::builder().timeout(PATIENCE).build().unwrap();
         let root = format!("http://127.0.0.1:{port}");
         let deadline = Instant::now() + PATIENCE;

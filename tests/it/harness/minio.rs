@@ -30,7 +30,6 @@ pub(crate) async fn start_minio(programs: &Path, data: &Path, bucket: &str) -> (
         .kill_on_drop(true)
         .spawn()
         .unwrap();
-    drop(rustls::crypto::ring::default_provider().install_default());
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
     let health = format!("http://{api}/minio/health/cluster");
     let ready = async {

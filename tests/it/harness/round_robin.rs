@@ -64,8 +64,6 @@ impl RoundRobin {
     }
 
     async fn start(nodes: Vec<String>) -> Self {
-        // Fails only if the process has a provider already.
-        drop(rustls::crypto::ring::default_provider().install_default());
         let client = Client::builder()
             .redirect(reqwest::redirect::Policy::none())
             .pool_max_idle_per_host(0)

@@ -44,8 +44,6 @@ impl UserAgent {
 
     /// A browser that trusts these authorities, too.
     pub(crate) fn trusting(authorities: &[Certificate], email: &str, password: &str) -> Self {
-        // Fails only if the process has a provider already.
-        drop(rustls::crypto::ring::default_provider().install_default());
         let client = Client::builder()
             .redirect(reqwest::redirect::Policy::none())
             .timeout(Duration::from_secs(20))

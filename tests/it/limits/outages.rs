@@ -101,7 +101,6 @@ async fn a_redis_that_is_full_or_may_not_be_written_to_counts_for_nothing() {
 /// `rediss://` accepts only a server with a certificate of the configured authority, and shows its own.
 #[tokio::test]
 async fn over_tls_only_a_verified_server_is_asked() {
-    drop(rustls::crypto::ring::default_provider().install_default());
     let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: String| {
         let path = directory.path().join(name);

@@ -55,8 +55,6 @@ pub(super) struct S3Transport {
 
 impl S3Transport {
     pub(super) fn new(is_https: bool, timeout: Duration, max_answer: usize) -> Result<Self, S3Fault> {
-        // Fails only if the process has a provider already.
-        drop(rustls::crypto::ring::default_provider().install_default());
         let mut client = Client::builder().redirect(Policy::none()).no_proxy().connect_timeout(CONNECT);
         if !is_https {
             client = client.tls_certs_only([]);

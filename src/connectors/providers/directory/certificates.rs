@@ -22,9 +22,7 @@ pub(super) struct DirectoryCertificates {
 impl DirectoryCertificates {
     /// `None` unless all certificates of `ca` can be read.
     pub(super) fn parse(ca: &str) -> Option<Self> {
-        let (roots, provider) = (trusted_roots(ca)?, rustls::crypto::ring::default_provider());
-        let chains =
-            WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(provider)).build().ok()?;
+        let chains = WebPkiServerVerifier::builder(Arc::new(trusted_roots(ca)?)).build().ok()?;
         Some(Self { pinned: pem_blocks(ca)?.into_iter().map(CertificateDer::from).collect(), chains })
     }
 }

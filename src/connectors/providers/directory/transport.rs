@@ -110,9 +110,7 @@ fn connector(access: &DirectoryAccess) -> DirectoryResult<TlsConnector> {
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         Arc::new(roots)
     });
-    let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(unusable)?;
+    let tls = ClientConfig::builder();
     let tls = match &access.settings.ca {
         Some(ca) => {
             let verifier =
