@@ -14,7 +14,7 @@ use hellojohn_http::grpc;
 use hellojohn_http::server::forward::ForwardedRequests;
 use hellojohn_http::server::response_cache::ListenerService;
 use hellojohn_http::server::successor;
-use hellojohn_service::catalogue::AuditCopy;
+use hellojohn_service::control_plane::AuditCopy;
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio_util::sync::CancellationToken;
@@ -240,7 +240,7 @@ fn start_console(
     let (state, metrics) = (assembled.services.state.clone(), process.metrics.clone());
     spawn(life, "job history".to_owned(), async move {
         let note = || async {
-            let status = state.catalogue.plane().node().status().await;
+            let status = state.control_plane.plane().node().status().await;
             state.history.note(state.clock.now(), status.leader_id, status.term, || metrics.render());
             Ok::<(), Infallible>(())
         };
@@ -279,9 +279,9 @@ fn start_jobs(process: &ProcessHandles, life: &Lifecycle, assembled: &Assembled)
         plane: assembled.plane.clone(),
         quorum: Arc::clone(&assembled.services.quorum),
         health: state.health.clone(),
-        catalogue: state.catalogue.clone(),
+        control_plane: state.control_plane.clone(),
         login_service: login_service.clone(),
-        people: state.people.clone(),
+        users: state.users.clone(),
         pictures: state.pictures.clone(),
         stores: state.stores.clone(),
         audit: AuditCopy::new(assembled.plane.clone(), state.stores.clone()),

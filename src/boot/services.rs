@@ -33,8 +33,8 @@ use hellojohn_service::access::{AccessPolicy, AdminPolicy};
 use hellojohn_service::account_linker::AccountLinker;
 use hellojohn_service::api_authorizer::ApiAuthorizer;
 use hellojohn_service::authenticator::Authenticator;
-use hellojohn_service::catalogue::{CatalogueService, CatalogueSettings};
 use hellojohn_service::console::{ConsoleService, ConsoleTickets};
+use hellojohn_service::control_plane::{ControlPlaneService, ControlPlaneSettings};
 use hellojohn_service::delivery::sent_codes::SentCodes;
 use hellojohn_service::delivery::{
     LogoutOutbox, LogoutSender, MailOutbox, MailSamples, MailSender, MailSettings, MailWriter, Outbox,
@@ -48,13 +48,13 @@ use hellojohn_service::login::{AccountSettings, LoginParts, LoginService, Social
 use hellojohn_service::oauth::{OAuthParts, OAuthService, OAuthSettings};
 use hellojohn_service::own_account::{OwnAccountParts, OwnAccountService};
 use hellojohn_service::passkey_ceremonies::PasskeyCeremonies;
-use hellojohn_service::people::{PeopleParts, PeopleService};
 use hellojohn_service::pictures::PictureService;
 use hellojohn_service::quorum_watch::QuorumWatch;
 use hellojohn_service::second_factors::{FactorParts, SecondFactors};
 use hellojohn_service::sessions::{SessionParts, Sessions};
 use hellojohn_service::tokens::{TokenIssuer, TokenLifetimes};
 use hellojohn_service::user_store::UserStores;
+use hellojohn_service::users::{UserService, UserServiceParts};
 use hellojohn_service::webhooks::WebhookService;
 use hellojohn_store::Pools;
 
@@ -165,7 +165,7 @@ impl Services {
             refresh: config.jwt.refresh_ttl,
             refresh_idle: config.jwt.refresh_idle_ttl,
         };
-        let defaults = CatalogueSettings {
+        let defaults = ControlPlaneSettings {
             grace_seconds: config.control_plane.key_rotation_grace_seconds.map(seconds),
             lifetimes,
             client_defaults: config.oauth.client_defaults,
@@ -183,7 +183,8 @@ impl Services {
         let social =
             Arc::new(SocialLogins::new(&config, sealing.clone(), outbound.clone(), Arc::clone(&clock))?);
         let access = AccessPolicy::new(policy, Arc::clone(&social), Arc::clone(&clock));
-        let catalogue = CatalogueService::new(plane.clone(), sealing.clone(), defaults, access.clone());
+        let control_plane =
+            ControlPlaneService::new(plane.clone(), sealing.clone(), defaults, access.clone());
         let authenticator = Authenticator::new(
             plane.clone(),
             stores.clone(),
@@ -275,7 +276,7 @@ impl Services {
             settings: Arc::clone(&settings),
             clock: Arc::clone(&clock),
         });
-        let people = PeopleService::new(PeopleParts {
+        let users = UserService::new(UserServiceParts {
             login: login_service.clone(),
             factors,
             linker,
@@ -361,7 +362,7 @@ impl Services {
         let edge_with = |origins, domains, forwards| {
             Edge::new(EdgeParts {
                 settings: edge_settings.clone(),
-                gate: Arc::new(catalogue.clone()),
+                gate: Arc::new(control_plane.clone()),
                 authorizer: authorizer.clone(),
                 origins,
                 domains,
@@ -379,11 +380,11 @@ impl Services {
         let console_edge = edge_with(Arc::new(Origins::new(BTreeSet::new(), None)), None, true);
         let state = AppState::from(AppParts {
             events,
-            catalogue,
+            control_plane,
             login_service,
             own_account,
             pictures,
-            people,
+            users,
             oauth,
             console,
             inner_edge: console_edge.clone(),

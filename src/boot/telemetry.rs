@@ -92,7 +92,7 @@ fn is_raft_retry(event: &Metadata<'_>) -> bool {
     }
 }
 
-/// A filter of version 0.1 keeps its meaning. That version was one crate, so its targets began with `hellojohn::`.
+/// A filter with the module names of a release keeps its meaning. Version 0.1 was one crate, so its targets began with `hellojohn::`.
 fn with_crate_names(level: &LogLevel) -> String {
     let mut filter = level.as_str().to_owned();
     for name in ["cluster", "config", "crypto", "domain", "http", "service", "store", "texts"] {
@@ -100,6 +100,9 @@ fn with_crate_names(level: &LogLevel) -> String {
     }
     for name in ["mail", "outbound", "providers", "saml"] {
         filter = filter.replace(&format!("hellojohn::{name}"), &format!("hellojohn_connectors::{name}"));
+    }
+    for (old, new) in [("catalogue", "control_plane"), ("people", "users")] {
+        filter = filter.replace(&format!("_service::{old}"), &format!("_service::{new}"));
     }
     filter
 }
@@ -199,6 +202,8 @@ mod tests {
         assert_eq!(lines("warn,hellojohn::service::login=debug"), 1);
         assert_eq!(lines("warn,hellojohn::mail=debug"), 1);
         assert_eq!(lines("warn,hellojohn::store=debug"), 0);
+        let log = || tracing::debug!(target: "hellojohn_service::control_plane::keys", "of a renamed module");
+        assert_eq!(captured("warn,hellojohn_service::catalogue=debug", "text", log).lines().count(), 1);
     }
 
     /// sqlx asks so after each statement, as soon as any module has the level debug.

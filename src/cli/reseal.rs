@@ -1,7 +1,7 @@
 //! `hellojohn keys reseal`: asks the leader for one step after the other, until all secrets have the new master keys.
 
 use clap::Args;
-use hellojohn_service::catalogue::{OlderBackup, ResealStep};
+use hellojohn_service::control_plane::{OlderBackup, ResealStep};
 use serde_json::json;
 
 use super::connection::ApiConnection;

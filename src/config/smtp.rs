@@ -54,9 +54,9 @@ section! {
 
 impl SmtpConfig {
     /// `people` is true when the node has a user database.
-    pub(super) fn validate(&self, people: bool, intake: &mut SectionReader<'_>) {
+    pub(super) fn validate(&self, users: bool, intake: &mut SectionReader<'_>) {
         let Some(host) = &self.host else {
-            if people {
+            if users {
                 intake.warn(
                     "smtp.host",
                     "is not set: tenants without their own mail server send no mail, so nobody there can verify an \

@@ -16,15 +16,15 @@ use hellojohn_control::{TenantEntry, View};
 use hellojohn_domain::rng::OsRng;
 use hellojohn_http::api::health::HealthState;
 use hellojohn_service::Result;
-use hellojohn_service::catalogue::{AuditCopy, CatalogueService};
+use hellojohn_service::control_plane::{AuditCopy, ControlPlaneService};
 use hellojohn_service::delivery::{LogoutOutbox, MailOutbox, SmsOutbox};
 use hellojohn_service::events::EventFeed;
 use hellojohn_service::limits::RateLimiter;
 use hellojohn_service::login::LoginService;
-use hellojohn_service::people::PeopleService;
 use hellojohn_service::pictures::PictureService;
 use hellojohn_service::quorum_watch::QuorumWatch;
 use hellojohn_service::user_store::UserStores;
+use hellojohn_service::users::UserService;
 use hellojohn_service::webhooks::WebhookService;
 pub use identity_file::IdentityFile;
 use metrics_exporter_prometheus::PrometheusHandle;
@@ -37,11 +37,11 @@ pub struct JobParts {
     pub quorum: Arc<QuorumWatch>,
     pub health: HealthState,
     /// Tenants, clients and keys.
-    pub catalogue: CatalogueService,
+    pub control_plane: ControlPlaneService,
     /// Logins.
     pub login_service: LoginService,
     /// The accounts of people.
-    pub people: PeopleService,
+    pub users: UserService,
     /// Uploaded pictures and logos.
     pub pictures: PictureService,
     /// The user databases.
@@ -103,7 +103,7 @@ pub const JOBS: &[Job] = jobs! {
     // Creates the global signing keys, finishes rotations and removes keys whose grace is over. The leader's duty.
     "keys", secs(1), secs(30), View, |node| tend_keys(node);
     // Adds, promotes and removes members where they follow CLUSTER_NODES. The leader's duty.
-    "members", secs(1), secs(30), None, |node| node.catalogue.follow_node_list();
+    "members", secs(1), secs(30), None, |node| node.control_plane.follow_node_list();
     // Note when this node last heard a leader, and tell nodes with an expired certificate that the others have a quorum.
     "quorum", secs(1), secs(5), None, |node| done(async { node.quorum.observe(); });
     "quorum sign", secs(2), secs(3), None, |node| node.quorum.exchange_signs();
@@ -116,16 +116,16 @@ pub const JOBS: &[Job] = jobs! {
     "own events", Duration::from_millis(150), secs(30), None, |node| done(async { node.events.tend_own_databases() });
     // Revokes tokens of tenants and clients that were deleted or disabled while the database was down, and takes away the
     // roles of removed sources. It also stops the events of tenants that have switched them off. The leader's duty.
-    "cleanup", secs(30), minutes(10), None, |node| node.catalogue.revoke_orphans(&node.stores);
+    "cleanup", secs(30), minutes(10), None, |node| node.control_plane.revoke_orphans(&node.stores);
     // Revokes the tokens that a change of `access` or of a group has left over. The leader's duty.
-    "access", secs(30), minutes(10), None, |node| node.catalogue.revoke_lost_access(&node.stores);
+    "access", secs(30), minutes(10), None, |node| node.control_plane.revoke_lost_access(&node.stores);
     // Removes the members that the deletion of a group has left over. The leader's duty.
-    "groups", secs(15), minutes(10), None, |node| node.catalogue.finish_group_deletions(&node.stores);
+    "groups", secs(15), minutes(10), None, |node| node.control_plane.finish_group_deletions(&node.stores);
     // Delete expired rows. The interval is short because a sealed successor must not stay long after its overlap; most
     // rows are due less often. The last of them opens the database of every tenant where this node leads, so it is rare.
-    "sweep", secs(5), secs(60), None, |node| node.catalogue.sweep_global(&node.stores);
-    "sweep used", secs(5), minutes(2), None, |node| node.catalogue.sweep_used(&node.stores);
-    "sweep tenants", minutes(5), minutes(10), None, |node| node.catalogue.sweep_tenants(&node.stores);
+    "sweep", secs(5), secs(60), None, |node| node.control_plane.sweep_global(&node.stores);
+    "sweep used", secs(5), minutes(2), None, |node| node.control_plane.sweep_used(&node.stores);
+    "sweep tenants", minutes(5), minutes(10), None, |node| node.control_plane.sweep_tenants(&node.stores);
     // Connects to Redis, where nodes share their rate limits. Requests never connect.
     "limits", Duration::from_millis(500), secs(5), None, |node| done(node.limits.tend());
     // Send what waits in the outboxes. The limits are for taking messages; sending goes on in the background.
@@ -143,18 +143,18 @@ pub const JOBS: &[Job] = jobs! {
     // Fetches the metadata of SAML providers and applications, each once an hour.
     "saml metadata", minutes(5), minutes(10), None, |node| node.login_service.saml().refresh_metadata();
     // Removes deleted pictures from the bucket. The leader's duty.
-    "pictures", minutes(1), minutes(10), None, |node| node.catalogue.clean_bucket(&node.stores, &node.pictures);
+    "pictures", minutes(1), minutes(10), None, |node| node.control_plane.clean_bucket(&node.stores, &node.pictures);
     // Reads the time of the last good backup, for its metric and the console.
-    "last backup", secs(30), secs(30), None, |node| node.catalogue.look_up_last_backup(&node.stores);
+    "last backup", secs(30), secs(30), None, |node| node.control_plane.look_up_last_backup(&node.stores);
     // Record the identities of databases that have none, and add restores to the list of changes. The leader's duty.
-    "identity", secs(2), secs(30), None, |node| node.catalogue.record_global_identity(&node.stores);
-    "own identities", secs(15), minutes(10), None, |node| node.catalogue.record_own_identities(&node.stores);
-    "restores", secs(10), secs(30), None, |node| node.catalogue.record_restores(&node.stores);
+    "identity", secs(2), secs(30), None, |node| node.control_plane.record_global_identity(&node.stores);
+    "own identities", secs(15), minutes(10), None, |node| node.control_plane.record_own_identities(&node.stores);
+    "restores", secs(10), secs(30), None, |node| node.control_plane.record_restores(&node.stores);
     "identity file", secs(2), secs(10), None, |node| node.identity_file.update(&node.plane);
     // Moves tenants to another database, one after the other. The leader's duty.
-    "moves", secs(1), minutes(24 * 60), None, |node| node.catalogue.run_moves(&node.stores);
+    "moves", secs(1), minutes(24 * 60), None, |node| node.control_plane.run_moves(&node.stores);
     // Lets roles follow the groups of SCIM sources.
-    "scim", secs(20), minutes(10), None, |node| node.people.follow_scim_groups();
+    "scim", secs(20), minutes(10), None, |node| node.users.follow_scim_groups();
     // Drops what this process derived from an older view: opened keys and connection pools of tenants.
     "view", secs(60), secs(10), View, |node| done(async move { follow_view(node) });
     // Folds recorded values into the histograms.
@@ -177,8 +177,8 @@ async fn done(work: impl Future<Output = ()>) -> Result<()> {
 
 async fn tend_keys(node: &JobParts) -> Result<()> {
     // First, because it works without PostgreSQL, which the other may wait for.
-    let tended = node.catalogue.tend_keys(node.plane.now()).await;
-    let kept = node.catalogue.keep_master_keys(&node.stores).await;
+    let tended = node.control_plane.tend_keys(node.plane.now()).await;
+    let kept = node.control_plane.keep_master_keys(&node.stores).await;
     tended.and(kept)
 }
 

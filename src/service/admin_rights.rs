@@ -14,9 +14,9 @@ use super::{Code, Error, Result};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum AdminTask {
     /// Read accounts with their sessions, roles and consents.
-    FindPeople,
+    FindUsers,
     /// Unlock an account, mail it a link for a password, reset its second factor, end its sessions.
-    HelpPeople,
+    HelpUsers,
     /// Read settings, clients, scopes, keys and security events.
     Read,
     /// Change anything else.
@@ -26,18 +26,18 @@ pub enum AdminTask {
 impl AdminTask {
     fn of(role: TenantRole) -> &'static [Self] {
         match role {
-            TenantRole::Admin => &[Self::FindPeople, Self::HelpPeople, Self::Read, Self::Manage],
-            TenantRole::Support => &[Self::FindPeople, Self::HelpPeople],
-            TenantRole::Auditor => &[Self::FindPeople, Self::Read],
+            TenantRole::Admin => &[Self::FindUsers, Self::HelpUsers, Self::Read, Self::Manage],
+            TenantRole::Support => &[Self::FindUsers, Self::HelpUsers],
+            TenantRole::Auditor => &[Self::FindUsers, Self::Read],
         }
     }
 
     fn refusal(self) -> &'static str {
         match self {
-            Self::FindPeople => {
+            Self::FindUsers => {
                 "this needs one of the roles sys:tenant-admin, sys:tenant-support and sys:tenant-auditor"
             }
-            Self::HelpPeople => "this needs the role sys:tenant-admin or sys:tenant-support",
+            Self::HelpUsers => "this needs the role sys:tenant-admin or sys:tenant-support",
             Self::Read => "this needs the role sys:tenant-admin or sys:tenant-auditor",
             Self::Manage => "this needs the role sys:tenant-admin",
         }

@@ -39,7 +39,7 @@ use crate::{break_glass, client_ip};
 
 /// The person that a verified access token speaks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TokenPerson {
+pub struct TokenUser {
     /// The tenant.
     pub tenant: Slug,
     /// The account.
@@ -111,7 +111,7 @@ impl Authenticator {
     ///
     /// # Errors
     /// `invalid_token`.
-    pub fn read_person(&self, bearer: &str) -> Result<TokenPerson> {
+    pub fn read_person(&self, bearer: &str) -> Result<TokenUser> {
         let view = self.plane.view();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         let VerifiedToken { claims, .. } = verify_for_us(&view, token, self.clock.now())?;
@@ -180,7 +180,7 @@ impl Authenticator {
             AccessRefusal::NoAdministrator => Error::new(Code::Forbidden).context(refusal.explanation()),
             _ => invalid_token(refusal.explanation()),
         };
-        let TokenPerson { tenant, user, session, token_id: jti, .. } = person_in(claims)?;
+        let TokenUser { tenant, user, session, token_id: jti, .. } = person_in(claims)?;
         // Before the look-up, because the database of a suspended tenant may be gone.
         check_tenant(&entry.tenant).map_err(refused)?;
         let status =
@@ -368,12 +368,12 @@ fn find_key_set<'a>(
 ///
 /// # Errors
 /// `invalid_token` for a token without a person: that of a client, or a break-glass token.
-pub fn person_of(principal: &Principal) -> Result<TokenPerson> {
+pub fn person_of(principal: &Principal) -> Result<TokenUser> {
     let Principal { tenant, subject, session_id, token_id, expires_at, .. } = principal;
     person(tenant, subject, session_id.as_deref(), token_id, *expires_at)
 }
 
-pub(super) fn person_in(claims: &AccessClaims) -> Result<TokenPerson> {
+pub(super) fn person_in(claims: &AccessClaims) -> Result<TokenUser> {
     let AccessClaims { tid, sub, sid, jti, exp, .. } = claims;
     person(tid, sub, sid.as_deref(), jti, Timestamp::from_secs(*exp))
 }
@@ -384,10 +384,10 @@ fn person(
     session: Option<&str>,
     jti: &str,
     end: Timestamp,
-) -> Result<TokenPerson> {
+) -> Result<TokenUser> {
     let nobody = || invalid_token("the token speaks for no person");
     let session = session.and_then(|sid| sid.parse().ok()).map(FamilyId);
-    Ok(TokenPerson {
+    Ok(TokenUser {
         tenant: Slug::parse(tenant).map_err(|_| nobody())?,
         user: subject.parse().map_err(|_| nobody())?,
         session: session.ok_or_else(nobody)?,

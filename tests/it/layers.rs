@@ -213,7 +213,7 @@ fn the_layers_hold() {
 
 /// A plain semaphore lets one tenant take every place. These files of `src/service/` have a reason for one.
 const PLAIN_SEMAPHORES: &[(&str, &str)] = &[
-    ("catalogue/mod.rs", "keys are made in turn; archives and waits for an index have no tenant"),
+    ("control_plane/mod.rs", "keys are made in turn; archives and waits for an index have no tenant"),
     ("database_visits.rs", "a tenant has one visit at a time"),
     ("events/fan_out.rs", "each tenant has its own"),
     ("events/mod.rs", "a tenant gets one turn and an eighth of the long polls"),

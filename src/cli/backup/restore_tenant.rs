@@ -9,7 +9,7 @@ use hellojohn_cluster::offline::Archive;
 use hellojohn_config::Config;
 use hellojohn_control::Slug;
 use hellojohn_control::image::TenantImage;
-use hellojohn_service::catalogue::{RestoredTenant, TenantRestore};
+use hellojohn_service::control_plane::{RestoredTenant, TenantRestore};
 use hellojohn_store::maintenance::{DumpSchema, TenantCopy, TenantFence};
 use hellojohn_store::{PoolSettings, Pools, TenantGeneration};
 use serde_json::json;

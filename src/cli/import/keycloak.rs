@@ -6,7 +6,7 @@ use clap::Args;
 use hellojohn_control::Slug;
 use hellojohn_control::validate::DocumentErrors;
 use hellojohn_service::keycloak::{ConvertedRealm, RealmKey, convert_realm, find_signing_key};
-use hellojohn_service::people::import_file::LineStatus;
+use hellojohn_service::users::import_file::LineStatus;
 use serde_json::{Value, json};
 use url::Url;
 

@@ -11,7 +11,7 @@ use hellojohn_domain::email::Email;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::Payload;
 use hellojohn_service::account_fields::FieldErrors;
-use hellojohn_service::catalogue::TenantInput;
+use hellojohn_service::control_plane::TenantInput;
 use hellojohn_service::json;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};

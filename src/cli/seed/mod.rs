@@ -3,10 +3,10 @@
 //! The whole file is checked first. Then tenants, scopes and clients are written through the leader's API, and people
 //! into PostgreSQL. Nothing that exists is changed, so a seed may run any number of times.
 
-mod catalogue;
+mod control_plane;
 mod file;
-mod people;
 mod report;
+mod users;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -23,9 +23,9 @@ use hellojohn_domain::rng::Rng;
 use hellojohn_service::account_fields::password_policy_of;
 use hellojohn_service::login::AccountSettings;
 use hellojohn_store::{Database, Dsn, PoolSettings, Pools, TenantGeneration};
-use people::PeopleSeeder;
-pub use people::generate_password;
 pub use report::SeedReport;
+use users::UserSeeder;
+pub use users::generate_password;
 
 use super::admin::mint;
 use super::api::ApiClient;
@@ -135,7 +135,7 @@ impl Seeder<'_> {
     pub async fn seed(self, seed: &SeedFile, report: &mut SeedReport) -> Result<(), CommandError> {
         let global = if seed.tenants.iter().any(|tenant| !tenant.users.is_empty() && tenant.dsn().is_none()) {
             let pools = migrate::global_pool(self.config)?;
-            people::check_schema(migrate::global(&pools)?, "run 'hellojohn migrate'").await?;
+            users::check_schema(migrate::global(&pools)?, "run 'hellojohn migrate'").await?;
             Some(pools)
         } else {
             None
@@ -155,14 +155,14 @@ impl Seeder<'_> {
     ) -> Result<(), CommandError> {
         let mut sown = Vec::new();
         for tenant in &seed.tenants {
-            sown.push(catalogue::seed_tenant(self.api, tenant, report).await?);
+            sown.push(control_plane::seed_tenant(self.api, tenant, report).await?);
         }
         let mut means = if seed.tenants.iter().any(|tenant| !tenant.users.is_empty()) {
-            self.people_seeder().await?
+            self.user_seeder().await?
         } else {
             return Ok(());
         };
-        let cluster = catalogue::fetch_cluster_id(self.api).await?;
+        let cluster = control_plane::fetch_cluster_id(self.api).await?;
         for (tenant, sown) in seed.tenants.iter().zip(sown) {
             if tenant.users.is_empty() {
                 continue;
@@ -190,7 +190,7 @@ impl Seeder<'_> {
                     let database = migrate::global(pools)?;
                     if own.is_some() {
                         let remedy = format!("POST /v1/admin/tenants/{}/user-store/migrate", tenant.slug);
-                        people::check_schema(database, &remedy).await?;
+                        users::check_schema(database, &remedy).await?;
                     }
                     seed_people(database, tenant, &sown.generation(cluster), &sown, &mut means, report).await
                 }
@@ -204,7 +204,7 @@ impl Seeder<'_> {
         Ok(())
     }
 
-    async fn people_seeder(&self) -> Result<PeopleSeeder, CommandError> {
+    async fn user_seeder(&self) -> Result<UserSeeder, CommandError> {
         let argon2 = &self.config.argon2;
         let params = HashParams::new(argon2.memory_kib, argon2.iterations, argon2.parallelism)
             .map_err(|error| CommandError::usage(error.to_string()))?;
@@ -215,7 +215,7 @@ impl Seeder<'_> {
             .map_err(|error| CommandError::failed(error.to_string()))?;
         let blacklist = blacklist(self.config.password.blacklist_path.as_deref())?;
         let policy = AccountSettings::new(self.config, Blacklist::default()).password_policy;
-        Ok(PeopleSeeder {
+        Ok(UserSeeder {
             hasher: Arc::new(hasher),
             policy,
             blacklist,
@@ -230,13 +230,13 @@ async fn seed_people(
     database: &Database,
     tenant: &file::SeedTenant,
     life: &TenantGeneration,
-    seeded: &catalogue::SeededTenant,
-    means: &mut PeopleSeeder,
+    seeded: &control_plane::SeededTenant,
+    means: &mut UserSeeder,
     report: &mut SeedReport,
 ) -> Result<(), CommandError> {
     let default_groups = seeded.default_groups();
     let policy = password_policy_of(&means.policy, seeded.password_rules()?.as_ref());
-    let place = people::TenantPeople {
+    let place = users::TenantUsers {
         database,
         tenant: &tenant.slug,
         tenant_name: &seeded.name,
@@ -245,7 +245,7 @@ async fn seed_people(
         policy,
     };
     for user in &tenant.users {
-        people::seed_person(&place, user, means, report).await?;
+        users::seed_person(&place, user, means, report).await?;
     }
     Ok(())
 }

@@ -9,8 +9,8 @@ use clap::Args;
 use hellojohn_config::text_file;
 use hellojohn_control::Slug;
 use hellojohn_crypto::password::FirebaseProject;
-use hellojohn_service::people::MAX_IMPORT;
-use hellojohn_service::people::import_file::{
+use hellojohn_service::users::MAX_IMPORT;
+use hellojohn_service::users::import_file::{
     ColumnChoice, Columns, DryRunMemory, LineProblem, LineStatus, UserRecord, UserRecords,
 };
 use serde_json::Value;

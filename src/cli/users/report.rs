@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
-use hellojohn_service::people::import_file::LineProblem;
+use hellojohn_service::users::import_file::LineProblem;
 use serde::Serialize;
 use serde_json::{Value, json};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hellojohn_control::Slug;
 use hellojohn_domain::rng;
-use hellojohn_service::people::import_file::LineResult;
+use hellojohn_service::users::import_file::LineResult;
 use serde_json::{Value, json};
 
 use crate::cli::api::{ApiAnswer, ApiClient, CallError};

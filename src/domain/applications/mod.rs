@@ -121,8 +121,8 @@ fn text_at<'a>(document: &'a Value, pointer: &str) -> &'a str {
 }
 
 /// The scopes that a client needs and the catalogue lacks, as the API takes them.
-pub fn missing_scopes(catalogue: &Value, wanted: &[&str]) -> Vec<Value> {
-    let known = catalogue.get("scopes").and_then(Value::as_array).into_iter().flatten();
+pub fn missing_scopes(scope_list: &Value, wanted: &[&str]) -> Vec<Value> {
+    let known = scope_list.get("scopes").and_then(Value::as_array).into_iter().flatten();
     let known: Vec<&str> = known.map(|scope| text_at(scope, "/name")).collect();
     let described = |name: &&str| match *name {
         "roles" => json!({"name": name, "description": "See your roles"}),

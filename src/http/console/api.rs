@@ -67,7 +67,7 @@ impl VisitParts {
     }
 
     /// A path of the API that takes the tenant of this page in its query.
-    pub(super) fn people_api(&self, path: &str, more: &[(&str, &str)]) -> String {
+    pub(super) fn users_api(&self, path: &str, more: &[(&str, &str)]) -> String {
         with_query(&format!("/v1/admin{path}"), &[&[("tenant_id", self.slug.as_str())], more].concat())
     }
 
@@ -97,7 +97,7 @@ impl VisitParts {
     pub(super) async fn read_tenant(&self) -> Result<Arc<TenantEntry>, ApiProblem> {
         Box::pin(self.exchange(Method::GET, &self.tenant_api(""), &Value::Null, WriteCondition::None))
             .await?;
-        Ok(Arc::clone(self.rights().tenant(&self.app().catalogue.plane().view(), &self.tenant()?)?))
+        Ok(Arc::clone(self.rights().tenant(&self.app().control_plane.plane().view(), &self.tenant()?)?))
     }
 
     async fn get(&self, path: &str) -> Result<Value, ApiProblem> {
@@ -172,7 +172,7 @@ impl VisitParts {
         // The visitor was let in a moment ago, so the leader is of a release that does not know the console's tokens.
         if status == StatusCode::UNAUTHORIZED
             && !is_read
-            && self.app().catalogue.plane().view().format() < APPLICATIONS_FORMAT
+            && self.app().control_plane.plane().view().format() < APPLICATIONS_FORMAT
         {
             let detail = "an older node leads; use the command line until the upgrade is complete";
             return Err(Error::new(Code::UpgradePending).detail(detail).into());

@@ -206,7 +206,7 @@ pub(super) async fn activity(visit: Visit) -> Shown {
 
 /// Whether a field of the patch needs a recent login, or the client can administer.
 pub(super) fn changes_access(visit: &VisitParts, patch: &Value) -> bool {
-    let view = visit.app().catalogue.plane().view();
+    let view = visit.app().control_plane.plane().view();
     let client = visit.tenant().ok().and_then(|slug| view.tenant(&slug)?.clients.get(visit.id.as_str()));
     client.is_none_or(|client| administers(client)) || Client::patch_class(patch).needs_recent_login()
 }

@@ -64,7 +64,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
         Err(problem) => return Err(problem),
     };
     let given = FILTERS.map(|name| (name, visit.value(name)));
-    let (query, view) = (with_query("", &given), visit.app().catalogue.plane().view());
+    let (query, view) = (with_query("", &given), visit.app().control_plane.plane().view());
     let entry =
         Slug::parse(visit.value("tenant_id")).ok().and_then(|slug| visit.rights().tenant(&view, &slug).ok());
     let page = AuditView {

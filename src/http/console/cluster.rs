@@ -6,8 +6,8 @@ use axum::http::Method;
 use futures::future::join_all;
 use hellojohn_cluster::{Handover, MemberStatus};
 use hellojohn_control::Timestamp;
-use hellojohn_service::catalogue::LastBackup;
 use hellojohn_service::console::{LeaderChange, Minute};
+use hellojohn_service::control_plane::LastBackup;
 use serde::{Deserialize as _, Serialize};
 use serde_json::json;
 
@@ -64,7 +64,7 @@ pub(super) async fn hand_over(visit: Visit) -> Shown {
 async fn ask_nodes(visit: &Visit) -> Result<ClusterPage, ApiProblem> {
     visit.rights().check_installation()?;
     let app = visit.app();
-    let node = app.catalogue.plane().node();
+    let node = app.control_plane.plane().node();
     let members = node.members();
     let mut names: Vec<String> = members.iter().map(|member| member.name.clone()).collect();
     // A node that has not joined yet knows no members.
@@ -93,7 +93,7 @@ async fn ask_nodes(visit: &Visit) -> Result<ClusterPage, ApiProblem> {
             ("keys", answers.values().any(ReportedReadiness::serves_keys)),
         ],
         has_no_spare_voter,
-        last_backup: app.catalogue.last_backup(),
+        last_backup: app.control_plane.last_backup(),
         nodes: nodes.collect(),
         database: DatabaseCards::of(reports.iter().flatten()),
         charts: charts(reports.iter().flatten().flat_map(|report| &report.minutes), now),

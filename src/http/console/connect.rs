@@ -101,7 +101,7 @@ async fn form_values(visit: &Visit, entry: &TenantEntry, usual_id: &str) -> Resu
 
 /// A service has no users, and older formats have no `access`.
 fn asks_for_access(visit: &Visit) -> bool {
-    visit.id != "service" && visit.app().catalogue.plane().view().format() >= ACCESS_FORMAT
+    visit.id != "service" && visit.app().control_plane.plane().view().format() >= ACCESS_FORMAT
 }
 
 /// Adds who may use the application, and with which providers.
@@ -117,7 +117,7 @@ pub(super) async fn create(visit: &Visit, client: &Value) -> Result<Value, ApiPr
     let path = visit.tenant_api(&format!("/clients/{}", segment(visit.value("client_id"))));
     let mut client = client.clone();
     // Programs have no other way to a protected site.
-    if client["proxy"].is_null() && visit.app().catalogue.plane().view().format() >= GRANTS_FORMAT {
+    if client["proxy"].is_null() && visit.app().control_plane.plane().view().format() >= GRANTS_FORMAT {
         client["password_api"] = json!(false);
     }
     Ok(visit.call(Method::PUT, &path, &client, WriteCondition::Absent).await?.body)

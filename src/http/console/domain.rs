@@ -42,7 +42,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     let page = DomainPage {
         form: editor.view_in_tenant(problem.as_ref()).await?,
         login_page: format!("{}/t/{}/login", visit.public_url(), visit.slug),
-        issuer: visit.app().catalogue.plane().view().issuer_of(&entry),
+        issuer: visit.app().control_plane.plane().view().issuer_of(&entry),
         applications: entry.clients.len(),
         sites: entry
             .clients

@@ -269,7 +269,7 @@ impl<'a> Editor<'a> {
         problem: Option<&ApiProblem>,
     ) -> FormView {
         let document = serde_json::to_value(document).unwrap_or_default();
-        let tenants = self.visit.app().catalogue.plane().view();
+        let tenants = self.visit.app().control_plane.plane().view();
         let entry = self.visit.tenant().ok().and_then(|slug| tenants.tenant(&slug).cloned());
         let mut errors = LabelledError::all_of(problem, self.visit.requester.language, &self.above);
         let mut fields = BTreeMap::new();

@@ -7,7 +7,7 @@ use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::Group;
 use hellojohn_domain::config_warnings::{ConfigWarning, find_warnings};
 use hellojohn_domain::email::Email;
-use hellojohn_service::people::CountedRole;
+use hellojohn_service::users::CountedRole;
 use hellojohn_service::{AdminTask, Error, WriteCondition};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -71,7 +71,7 @@ pub(super) async fn list(visit: Visit) -> Shown {
     let entry = visit.tenant_entry().await?;
     let counted = MAX_COUNTED.to_string();
     let path = visit
-        .people_api("/rbac/roles", &[("cursor", visit.value("cursor")), ("count_up_to", counted.as_str())]);
+        .users_api("/rbac/roles", &[("cursor", visit.value("cursor")), ("count_up_to", counted.as_str())]);
     let roles: PageOf<CountedRole> = visit.read(&path).await?;
     let line = |role: CountedRole| RoleLine {
         group: entry.tenant.settings.groups.get(&role.name).cloned(),
@@ -160,7 +160,7 @@ pub(super) fn split_addresses(pasted: &str) -> BTreeSet<&str> {
 pub(super) async fn find_user(visit: &Visit, address: &str) -> Result<Option<UserItem>, ApiProblem> {
     let Ok(email) = Email::parse(address) else { return Ok(None) };
     // The search matches beginnings, and a whole address comes first.
-    let path = visit.people_api("/users", &[("q", email.key()), ("limit", "1"), ("summary", "true")]);
+    let path = visit.users_api("/users", &[("q", email.key()), ("limit", "1"), ("summary", "true")]);
     let page: PageOf<UserItem> = visit.read(&path).await?;
     Ok(page
         .items

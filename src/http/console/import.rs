@@ -4,8 +4,8 @@ use std::io::Cursor;
 
 use axum::http::Method;
 use hellojohn_control::Timestamp;
-use hellojohn_service::people::MAX_IMPORT;
-use hellojohn_service::people::import_file::{
+use hellojohn_service::users::MAX_IMPORT;
+use hellojohn_service::users::import_file::{
     Columns, DryRunMemory, ImportAnswer, LineStatus, UserRecord, UserRecords,
 };
 use hellojohn_service::{AdminTask, Error};
@@ -46,19 +46,19 @@ async fn run(visit: &Visit) -> Result<Value, ApiProblem> {
     let (file, now) = (file_of(visit.value("file")), visit.app().clock.now());
     let (records, left_out) =
         tokio::task::spawn_blocking(move || read(file, now)).await.map_err(Error::internal)??;
-    let (mut lines, mut people, mut refused) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut lines, mut users, mut refused) = (Vec::new(), Vec::new(), Vec::new());
     for UserRecord { number, user, .. } in records {
         match user {
             Ok(user) => {
                 lines.push(number);
-                people.push(user);
+                users.push(user);
             }
             Err(why) => refused.push((number, vec![why])),
         }
     }
     let (is_preview, mut new, mut unchanged) = (visit.value("import").is_empty(), Vec::new(), 0);
     let mut memory = DryRunMemory::default();
-    for (lines, users) in lines.chunks(MAX_IMPORT).zip(people.chunks(MAX_IMPORT)) {
+    for (lines, users) in lines.chunks(MAX_IMPORT).zip(users.chunks(MAX_IMPORT)) {
         let body = json!({"tenant_id": visit.slug, "users": users, "dry_run": is_preview});
         let answer = visit.send(Method::POST, "/v1/admin/users/import", &body).await?;
         let mut answer: ImportAnswer = serde_json::from_value(answer).map_err(Error::internal)?;

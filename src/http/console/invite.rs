@@ -13,7 +13,7 @@ use super::Shown;
 use super::api::ApiProblem;
 use super::groups::{change_members, find_user, split_addresses};
 use super::offered_names::OfferedNames;
-use super::people::UserLine;
+use super::users::UserLine;
 use super::visit::{Visit, VisitParts, go_to};
 use crate::api::admin::users::{InvitationLink, UserAnswer, UserBody};
 
@@ -115,7 +115,7 @@ async fn invite_user(visit: &Visit, user: &UserBody) -> Result<InvitationResult,
         "client_id": Some(visit.value("client_id")).filter(|id| !id.is_empty()),
         "show_link": visit.value("delivery") == "link",
     });
-    let path = visit.people_api(&format!("/users/{}/invite", user.id), &[]);
+    let path = visit.users_api(&format!("/users/{}/invite", user.id), &[]);
     let answer: Option<InvitationLink> = visit.write(Method::POST, &path, &body).await?;
     Ok(answer.map_or(InvitationResult::Mailed, |answer| InvitationResult::Link(answer.link)))
 }

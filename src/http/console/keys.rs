@@ -25,7 +25,7 @@ pub(super) async fn list(visit: Visit) -> Shown {
     let path = if is_own { visit.tenant_api("/keys") } else { "/v1/admin/keys".to_owned() };
     let may_read = is_own || *visit.rights() == AdminRights::Installation;
     let keys = if may_read { visit.read::<PageOf<ShownKey>>(&path).await?.items } else { Vec::new() };
-    let issuer = visit.app().catalogue.plane().view().issuer_of(&entry);
+    let issuer = visit.app().control_plane.plane().view().issuer_of(&entry);
     visit.show("keys", KeysPage { is_own, issuer, keys })
 }
 

@@ -26,7 +26,8 @@ pub(super) async fn home(visit: Visit) -> Shown {
 /// Asks for the tenant, then leads to its issuer.
 pub(super) async fn begin(visit: Visit) -> Shown {
     let (app, typed) = (visit.app(), visit.value("tenant").to_lowercase());
-    let tenant = Slug::parse(&typed).ok().filter(|slug| app.catalogue.plane().view().tenant(slug).is_some());
+    let tenant =
+        Slug::parse(&typed).ok().filter(|slug| app.control_plane.plane().view().tenant(slug).is_some());
     let Some(tenant) = tenant else {
         let problem = (!typed.is_empty()).then(|| ApiProblem::from(Error::new(Code::TenantNotFound)));
         let usual = app.settings.admin.tenants.first().map_or("", Slug::as_str);

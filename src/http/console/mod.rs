@@ -43,7 +43,6 @@ mod offered_names;
 mod offers;
 mod overview;
 pub mod own_admin_ui;
-mod people;
 mod person;
 mod provider_presets;
 mod providers;
@@ -59,6 +58,7 @@ mod tenant_apis;
 mod tenant_database;
 mod tenant_list;
 mod trial;
+mod users;
 mod visit;
 mod webhooks;
 mod workload_steps;
@@ -171,7 +171,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .page(Get, "/tenants/{slug}/connect", Administrator, connect::choose)
         .form("/tenants/{slug}/connect/workload", EVERY_WRITE, workloads::connect)
         .form("/tenants/{slug}/connect/{id}", EVERY_WRITE, connect::connect)
-        .form("/tenants/{slug}/people", ToWrite(people::changes_access), people::list)
+        .form("/tenants/{slug}/people", ToWrite(users::changes_access), users::list)
         .form("/tenants/{slug}/people/{id}", ToWrite(person::changes_access), person::show)
         .form("/tenants/{slug}/invite", ToWrite(invite::shows_links), invite::invite)
         .form("/tenants/{slug}/groups", Never, groups::list)

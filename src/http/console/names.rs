@@ -37,7 +37,7 @@ impl<'a> UserNames<'a> {
             }
         }
         let of_tenant = |(tenant, ids): (Slug, Vec<UserId>)| async move {
-            let found = visit.app().people.addresses(visit.rights(), &tenant, &ids).await.unwrap_or_default();
+            let found = visit.app().users.addresses(visit.rights(), &tenant, &ids).await.unwrap_or_default();
             found.into_iter().map(|(id, email)| (format!("{tenant}/{id}"), email)).collect::<Vec<_>>()
         };
         let asked = futures::stream::iter(wanted).map(of_tenant).buffer_unordered(AT_ONCE);
@@ -77,7 +77,7 @@ pub(super) fn client_label(client: &Client) -> &str {
 
 /// An application by its name, or by its id if it is deleted or the visitor may not see it.
 pub(super) fn name_client(visit: &Visit, tenant: &str, id: &str) -> SentencePart {
-    let (view, language) = (visit.app().catalogue.plane().view(), visit.requester.language);
+    let (view, language) = (visit.app().control_plane.plane().view(), visit.requester.language);
     let entry = Slug::parse(tenant).ok().and_then(|slug| visit.rights().tenant(&view, &slug).ok());
     match entry.and_then(|entry| entry.clients.get(id)).filter(|_| visit.rights().may(AdminTask::Read)) {
         Some(client) => SentencePart::name(

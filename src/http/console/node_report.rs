@@ -36,7 +36,7 @@ pub(super) struct NodeReport {
 impl NodeReport {
     /// The report of a node; `None` if it does not answer.
     pub(super) async fn of(app: &AppState, node: &str) -> Option<Self> {
-        let plane = app.catalogue.plane();
+        let plane = app.control_plane.plane();
         if node == plane.node().name() {
             return Some(Self::own(app).await);
         }

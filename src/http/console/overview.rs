@@ -61,7 +61,7 @@ struct TenantConcern {
 impl VisitParts {
     /// The statistics of this page's tenant. Those of a large tenant can be old, or empty before its first count.
     pub(super) async fn read_stats(&self) -> Result<TenantStats, ApiProblem> {
-        self.read(&self.people_api("/stats", &[])).await
+        self.read(&self.users_api("/stats", &[])).await
     }
 }
 

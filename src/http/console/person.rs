@@ -3,7 +3,7 @@
 use axum::http::Method;
 use hellojohn_domain::role::Role;
 use hellojohn_service::AdminTask;
-use hellojohn_service::people::{AccountLink, UserAccess, UserPasskey};
+use hellojohn_service::users::{AccountLink, UserAccess, UserPasskey};
 use hellojohn_texts::device;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -14,8 +14,8 @@ use super::events::{EventList, read_events};
 use super::groups::find_user;
 use super::names::name_client;
 use super::offered_names::OfferedNames;
-use super::people::UserLine;
 use super::sentences::SentencePart;
+use super::users::UserLine;
 use super::visit::{Visit, VisitParts, go_to};
 use crate::api::admin::consents::ConsentBody;
 use crate::api::admin::rbac::RolesAnswer;
@@ -67,7 +67,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
 
 async fn change(visit: &Visit, id: &str) -> Result<Value, ApiProblem> {
     if visit.values("email").next().is_none() {
-        let path = visit.people_api(&format!("/rbac/users/{id}/roles"), &[]);
+        let path = visit.users_api(&format!("/rbac/users/{id}/roles"), &[]);
         let roles = json!({"add": visit.role_names("add"), "remove": visit.role_names("remove")});
         return visit.send(Method::POST, &path, &roles).await;
     }
@@ -77,7 +77,7 @@ async fn change(visit: &Visit, id: &str) -> Result<Value, ApiProblem> {
             patch[name] = json!(Some(visit.value(name)).filter(|text| !text.is_empty()));
         }
     }
-    visit.send(Method::PATCH, &visit.people_api(&format!("/users/{id}"), &[]), &patch).await
+    visit.send(Method::PATCH, &visit.users_api(&format!("/users/{id}"), &[]), &patch).await
 }
 
 async fn read_page<'a>(visit: &'a Visit, id: &str) -> Result<UserView<'a>, ApiProblem> {
@@ -87,13 +87,11 @@ async fn read_page<'a>(visit: &'a Visit, id: &str) -> Result<UserView<'a>, ApiPr
             find_user(visit, &user.account.email).await?.and_then(|found| found.summary).unwrap_or_default();
     }
     let [links, factors, passkeys] =
-        ["links", "mfa", "passkeys"].map(|list| visit.people_api(&format!("/users/{id}/{list}"), &[]));
-    let sessions = visit.people_api(
-        &format!("/users/{id}/sessions"),
-        &[("limit", LATEST), ("cursor", visit.value("cursor"))],
-    );
-    let roles = visit.people_api(&format!("/rbac/users/{id}/roles"), &[]);
-    let consents = visit.people_api(&format!("/consents/by-user/{id}"), &[("active_only", "true")]);
+        ["links", "mfa", "passkeys"].map(|list| visit.users_api(&format!("/users/{id}/{list}"), &[]));
+    let sessions = visit
+        .users_api(&format!("/users/{id}/sessions"), &[("limit", LATEST), ("cursor", visit.value("cursor"))]);
+    let roles = visit.users_api(&format!("/rbac/users/{id}/roles"), &[]);
+    let consents = visit.users_api(&format!("/consents/by-user/{id}"), &[("active_only", "true")]);
     let (sessions, links, factors, passkeys, roles, consents, events) = futures::try_join!(
         visit.read::<PageOf<SessionBody>>(&sessions),
         visit.read::<UserLinks>(&links),
@@ -105,7 +103,7 @@ async fn read_page<'a>(visit: &'a Visit, id: &str) -> Result<UserView<'a>, ApiPr
     )?;
     let (check, mut access, mut allowed) = (visit.value("check"), None, Vec::new());
     if let Some(client) = entry.clients.get(check) {
-        let path = visit.people_api(&format!("/users/{id}/access"), &[("client_id", check)]);
+        let path = visit.users_api(&format!("/users/{id}/access"), &[("client_id", check)]);
         access = Some(visit.read::<UserAccess>(&path).await?);
         allowed.extend(client.access.iter().flat_map(|access| &access.allow).cloned());
     }

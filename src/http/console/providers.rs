@@ -89,7 +89,7 @@ async fn test_unsaved(visit: &Visit, body: Value) -> Result<Result<(), String>, 
     let input = serde_json::from_value(body).map_err(|_| {
         Error::bad_input(Code::InvalidParameter, "a field has a wrong value; save to see which")
     })?;
-    let draft = visit.app().catalogue.draft_tenant(visit.rights(), &visit.tenant()?, input)?;
+    let draft = visit.app().control_plane.draft_tenant(visit.rights(), &visit.tenant()?, input)?;
     Ok(visit.app().login_service.test_new_provider(&visit.administrator()?, draft, &visit.id).await?)
 }
 

@@ -231,7 +231,7 @@ impl VisitParts {
             "id": self.id,
             // A form that comes again is posted to the URL that told of the last success.
             "done": if self.is_post() { "" } else { self.value("done") },
-            "node": self.app().catalogue.plane().node().name(),
+            "node": self.app().control_plane.plane().node().name(),
             "request_id": self.requester.request_id,
             "me": user.map(|user| login.map_or(user.principal.subject.as_str(), |login| login.user.label())),
             "form_token": self.form_token(),
@@ -241,7 +241,7 @@ impl VisitParts {
             "may": {
                 "all": *rights == AdminRights::Installation,
                 "manage": rights.may(AdminTask::Manage),
-                "help": rights.may(AdminTask::HelpPeople),
+                "help": rights.may(AdminTask::HelpUsers),
                 "read": rights.may(AdminTask::Read),
             },
         })

@@ -12,8 +12,8 @@ const LISTED_TENANTS: usize = 6;
 /// A tenant's sections: the name of the text and the icon, the needed right, and the pages. The link leads to the first.
 const SECTIONS: &[(&str, AdminTask, &[&str])] = &[
     ("overview", AdminTask::Read, &["/overview"]),
-    ("users", AdminTask::FindPeople, &["/people", "/import", "/invite"]),
-    ("groups", AdminTask::FindPeople, &["/groups"]),
+    ("users", AdminTask::FindUsers, &["/people", "/import", "/invite"]),
+    ("groups", AdminTask::FindUsers, &["/groups"]),
     ("applications", AdminTask::Read, &["/applications", "/connect"]),
     ("apis", AdminTask::Read, &["/apis"]),
     ("logins", AdminTask::Read, &["/logins", "/providers"]),
@@ -72,7 +72,7 @@ impl SideBar {
         let Some(login) = visit.user.as_ref().and_then(|user| user.login.as_ref()) else {
             return Self { installation_links: vec![link("cluster", "")], ..bar };
         };
-        let view = visit.app().catalogue.plane().view();
+        let view = visit.app().control_plane.plane().view();
         if *rights == AdminRights::Installation {
             bar.installation_links = vec![link("tenants", ""), link("cluster", "")];
             bar.tenants =

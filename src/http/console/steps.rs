@@ -84,7 +84,7 @@ fn step_of(visit: &VisitParts) -> Result<&'static ConsoleStep, Error> {
     let is_meant =
         |step: &&ConsoleStep| step.name == visit.id && (step.then == CLUSTER) == visit.slug.is_empty();
     let step = STEPS.iter().find(is_meant).ok_or_else(|| Error::new(Code::RouteNotFound))?;
-    visit.rights().check_task(AdminTask::HelpPeople)?;
+    visit.rights().check_task(AdminTask::HelpUsers)?;
     Ok(step)
 }
 
@@ -130,7 +130,7 @@ pub(super) async fn take(visit: Visit) -> Shown {
     // The name comes from the account, so that no link can make one person pass for another.
     let subject = match (step.api.starts_with("/users/"), of) {
         (true, _) => {
-            let path = visit.people_api(&format!("/users/{}", segment(of)), &[]);
+            let path = visit.users_api(&format!("/users/{}", segment(of)), &[]);
             visit.read::<UserAnswer>(&path).await?.user.email
         }
         (false, of)

@@ -36,7 +36,7 @@ impl VisitParts {
     pub(super) async fn tenant_entry(&self) -> Result<Arc<TenantEntry>, ApiProblem> {
         // The call checks the rights, and waits until this node has the visitor's last write.
         self.read::<IgnoredAny>(&self.tenant_api("/groups?limit=1")).await?;
-        let view = self.app().catalogue.plane().view();
+        let view = self.app().control_plane.plane().view();
         Ok(view.tenant(&self.tenant()?).cloned().ok_or_else(|| Error::new(Code::TenantNotFound))?)
     }
 

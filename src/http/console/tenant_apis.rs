@@ -41,7 +41,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     let values = json!({
         "form": editor.view(&stored.map(ShownObject), entry.tenant.revision, problem.as_ref()),
         "name": name,
-        "issuer": visit.app().catalogue.plane().view().issuer_of(&entry),
+        "issuer": visit.app().control_plane.plane().view().issuer_of(&entry),
     });
     visit.show_again("api_settings", values, problem.as_ref())
 }

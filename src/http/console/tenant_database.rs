@@ -1,7 +1,7 @@
 //! Where a tenant's users are stored, and their move to another database.
 
 use axum::http::Method;
-use hellojohn_service::catalogue::MoveStatus;
+use hellojohn_service::control_plane::MoveStatus;
 use serde::Serialize;
 use serde_json::{Value, json};
 use uuid::Uuid;

@@ -52,7 +52,7 @@ pub(super) async fn find_tenants(visit: &Visit, limit: usize) -> Result<PageOf<T
     let limit = limit.to_string();
     let query = [("q", visit.value("q")), ("cursor", visit.value("cursor")), ("limit", limit.as_str())];
     let mut page: PageOf<TenantRow> = visit.read(&with_query("/v1/admin/tenants", &query)).await?;
-    let view = visit.app().catalogue.plane().view();
+    let view = visit.app().control_plane.plane().view();
     for row in &mut page.items {
         if let Some(entry) = view.tenant(&row.slug) {
             row.applications = entry.clients.len();
@@ -80,7 +80,7 @@ async fn create(visit: &Visit) -> Shown {
     // With an issuer and endpoints of its own, a tenant's applications cannot let in the users of another.
     let mut settings =
         json!({"issuerMode": "path", "discoveryEndpoints": "tenant", "selfRegistration": false});
-    if visit.app().catalogue.plane().view().format() >= ACCESS_FORMAT {
+    if visit.app().control_plane.plane().view().format() >= ACCESS_FORMAT {
         settings["passwordPolicy"] = json!({"refusePredictable": true});
     }
     let tenant = json!({"name": Some(name).filter(|name| !name.is_empty()), "settings": settings});

@@ -82,7 +82,7 @@ async fn lacks_user(visit: &Visit, client: &Client) -> Result<bool, ApiProblem> 
     if !needs_user || !visit.value("state").is_empty() || !visit.value("anyway").is_empty() {
         return Ok(false);
     }
-    let users: PageOf<IgnoredAny> = visit.read(&visit.people_api("/users", &[("limit", "1")])).await?;
+    let users: PageOf<IgnoredAny> = visit.read(&visit.users_api("/users", &[("limit", "1")])).await?;
     Ok(users.items.is_empty())
 }
 
@@ -97,7 +97,7 @@ async fn make_test_user(visit: &Visit, client: &Client) -> Shown {
     let role = allowed.iter().find(|name| Role::parse(name).is_ok_and(|role| !role.is_system()));
     let mut problem = None;
     if let Some(role) = role {
-        let path = visit.people_api(&format!("/rbac/users/{}/roles", made.user.id), &[]);
+        let path = visit.users_api(&format!("/rbac/users/{}/roles", made.user.id), &[]);
         problem = visit.send(Method::POST, &path, &json!({"add": [role]})).await.err();
     }
     let values = json!({"email": TEST_USER, "password": password, "user_id": made.user.id});

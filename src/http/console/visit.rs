@@ -20,7 +20,7 @@ use sha2::{Digest as _, Sha256};
 use url::form_urlencoded;
 
 use super::api::ApiProblem;
-use super::people::FILTERS;
+use super::users::FILTERS;
 use super::{ConsoleState, Shown, form};
 use crate::CredentialFlow;
 use crate::pages::language::console_language;

@@ -26,7 +26,7 @@ pub(super) async fn show(
     if !form_page.tenant.may_register() {
         return Ok(registration_closed(&form_page)?);
     }
-    let typed = TypedPerson { email: form_page.request.login_hint.as_deref(), ..TypedPerson::default() };
+    let typed = TypedUser { email: form_page.request.login_hint.as_deref(), ..TypedUser::default() };
     Ok(form_page.show("register", values(&login_service, &form_page, typed, &RegisterErrors::default()))?)
 }
 
@@ -97,7 +97,7 @@ fn check_name(params: &Params) -> Result<()> {
 
 /// What the person has typed.
 #[derive(Clone, Copy, Default)]
-struct TypedPerson<'a> {
+struct TypedUser<'a> {
     given_name: Option<&'a str>,
     family_name: Option<&'a str>,
     email: Option<&'a str>,
@@ -115,10 +115,10 @@ struct RegisterErrors {
 fn values(
     login_service: &LoginService,
     form_page: &FormPage,
-    typed: TypedPerson<'_>,
+    typed: TypedUser<'_>,
     wrong: &RegisterErrors,
 ) -> Value {
-    let TypedPerson { given_name, family_name, email } = typed;
+    let TypedUser { given_name, family_name, email } = typed;
     context! {
         given_name => given_name.unwrap_or_default(),
         family_name => family_name.unwrap_or_default(),
@@ -170,7 +170,7 @@ fn show_error(
         }
         _ => (RegisterErrors::default(), form_error(&error)),
     };
-    let typed = TypedPerson {
+    let typed = TypedUser {
         given_name: sent.given_name.as_deref(),
         family_name: sent.family_name.as_deref(),
         email: Some(&sent.email),

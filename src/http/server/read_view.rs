@@ -44,19 +44,19 @@ impl FromRequestParts<AppState> for ReadView {
                 return Err(Error::bad_input(Code::InvalidParameter, detail).into());
             }
         };
-        let catalogue = &state.catalogue;
+        let control_plane = &state.control_plane;
         // Public routes have no such check in front. After a restart, the state on disk can be older than what this
         // node served.
-        catalogue.check_knows()?;
+        control_plane.check_knows()?;
         if linearizable {
-            catalogue.linearize(WAIT).await?;
+            control_plane.linearize(WAIT).await?;
         }
         if let Some(index) = wanted
-            && !catalogue.wait_applied(index, WAIT).await
+            && !control_plane.wait_applied(index, WAIT).await
         {
             return Err(Error::index_not_reached().into());
         }
-        Ok(Self(catalogue.plane().view()))
+        Ok(Self(control_plane.plane().view()))
     }
 }
 

@@ -7,17 +7,17 @@ use axum::extract::FromRef;
 use hellojohn_config::Config;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::rng::Rng;
-use hellojohn_service::catalogue::CatalogueService;
 use hellojohn_service::console::{ConsoleService, NodeHistory};
+use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::delivery::MailSamples;
 use hellojohn_service::events::{EventFeed, ListenerHub};
 use hellojohn_service::explain::ExplainService;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::OAuthService;
 use hellojohn_service::own_account::OwnAccountService;
-use hellojohn_service::people::PeopleService;
 use hellojohn_service::pictures::PictureService;
 use hellojohn_service::user_store::UserStores;
+use hellojohn_service::users::UserService;
 use hellojohn_service::webhooks::WebhookService;
 
 use crate::Edge;
@@ -34,13 +34,13 @@ pub struct AppState(Arc<AppParts>);
 #[derive(Debug)]
 pub struct AppParts {
     /// Tenants, clients, scopes and keys.
-    pub catalogue: CatalogueService,
+    pub control_plane: ControlPlaneService,
     /// Registration, login, refresh, logout.
     pub login_service: LoginService,
     /// What people do with their own account.
     pub own_account: OwnAccountService,
     /// Administration of people's accounts.
-    pub people: PeopleService,
+    pub users: UserService,
     /// Uploaded pictures and logos.
     pub pictures: PictureService,
     /// Clients: authorize, redeem, look at and revoke tokens.
@@ -102,10 +102,10 @@ macro_rules! part {
 }
 
 part!(
-    catalogue: CatalogueService,
+    control_plane: ControlPlaneService,
     login_service: LoginService,
     own_account: OwnAccountService,
-    people: PeopleService,
+    users: UserService,
     oauth: OAuthService,
     events: EventFeed,
     stores: UserStores,

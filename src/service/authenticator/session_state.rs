@@ -5,7 +5,7 @@ use hellojohn_crypto::jwt::{TokenError, UnverifiedToken};
 use hellojohn_domain::user::UserStatus;
 use hellojohn_store::pg::token_status::ClaimedSession;
 
-use super::{Authenticator, TokenPerson, person_in, principal_of, token_refused, verify_for_any_audience};
+use super::{Authenticator, TokenUser, person_in, principal_of, token_refused, verify_for_any_audience};
 use crate::access::AccessPoint;
 use crate::{Code, Result, client_ip};
 
@@ -21,7 +21,7 @@ pub(crate) enum TokenSessionState {
 
 #[derive(Debug)]
 pub(crate) struct LiveTokenSession {
-    pub(crate) person: TokenPerson,
+    pub(crate) person: TokenUser,
     pub(crate) client_id: String,
     /// Whether the token could list the user's sessions.
     pub(crate) is_owner: bool,
@@ -50,7 +50,7 @@ impl Authenticator {
             Err(error) if error.code() == Code::InvalidToken => error,
             Err(error) => return Err(error),
         };
-        let TokenPerson { tenant, user, session, token_id: jti, .. } = person;
+        let TokenUser { tenant, user, session, token_id: jti, .. } = person;
         let claimed = ClaimedSession { tenant, jti, session, user };
         // The database of a suspended tenant may be gone.
         let Ok(status) = self.stores.token_status(&verified.entry.tenant, claimed).await else {

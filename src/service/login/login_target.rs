@@ -92,13 +92,13 @@ impl LoginService {
     /// The client of a request, if it allows logins with a password.
     ///
     /// # Errors
-    /// As [`Self::client_for_people`], and what the access policy refuses.
+    /// As [`Self::client_for_users`], and what the access policy refuses.
     pub(super) fn client_for_password_login(
         &self,
         tenant: &Slug,
         client_id: &ClientId,
     ) -> Result<TenantClient> {
-        let tenant_client = self.client_for_people(tenant, client_id)?;
+        let tenant_client = self.client_for_users(tenant, client_id)?;
         self.0.access.check_method(
             &tenant_client.entry,
             Some(&tenant_client.client),
@@ -111,7 +111,7 @@ impl LoginService {
     ///
     /// # Errors
     /// `tenant_not_found`, `client_not_found`, `unauthorized_client`.
-    pub(crate) fn client_for_people(&self, tenant: &Slug, client_id: &ClientId) -> Result<TenantClient> {
+    pub(crate) fn client_for_users(&self, tenant: &Slug, client_id: &ClientId) -> Result<TenantClient> {
         let view = self.0.plane.view();
         let entry = view.tenant(tenant).cloned().ok_or(Code::TenantNotFound)?;
         let client = entry.clients.get(client_id).cloned().ok_or(Code::ClientNotFound)?;
@@ -125,7 +125,7 @@ impl LoginService {
     /// The target of a browser login. The caller must check whether it allows the login.
     ///
     /// # Errors
-    /// As [`Self::client_for_people`].
+    /// As [`Self::client_for_users`].
     pub(super) fn browser_target(
         &self,
         tenant: &Slug,
@@ -133,7 +133,7 @@ impl LoginService {
         return_to: Option<ReturnTo>,
     ) -> Result<BrowserTarget> {
         if let Some(client_id) = client_id {
-            let TenantClient { entry, client, .. } = self.client_for_people(tenant, client_id)?;
+            let TenantClient { entry, client, .. } = self.client_for_users(tenant, client_id)?;
             return Ok(BrowserTarget { entry, client: Some(client), return_to });
         }
         let entry = self.0.plane.view().tenant(tenant).cloned().ok_or(Code::TenantNotFound)?;

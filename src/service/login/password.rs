@@ -71,7 +71,7 @@ impl LoginService {
         resource: Option<&str>,
         credentials: &Credentials,
     ) -> Result<LoginOutcome> {
-        let tenant_client = self.client_for_people(&credentials.tenant, client_id)?;
+        let tenant_client = self.client_for_users(&credentials.tenant, client_id)?;
         check_password_api(&tenant_client.client, caller, self.0.clock.now())?;
         if resource.is_some() {
             check_secret(&tenant_client.client, caller, self.0.clock.now())?;

@@ -13,7 +13,7 @@ use super::{ClientProof, OAuthService, PresentedClient, TenantHint};
 use crate::access::{AccessPoint, AccessRequest, FactSource, Grant};
 use crate::login::TenantClient;
 use crate::sessions::start::may_refresh;
-use crate::tokens::{join_scopes, person_claims};
+use crate::tokens::{join_scopes, user_claims};
 use crate::{Code, Error, Result};
 
 /// The caller.
@@ -143,7 +143,7 @@ impl OAuthService {
         let view = self.0.plane.view();
         let entry = Slug::parse(&claims.tid).ok().and_then(|slug| view.tenant(&slug));
         let username = entry.zip(user.as_ref());
-        let username = username.and_then(|(entry, user)| person_claims::preferred_username(entry, user));
+        let username = username.and_then(|(entry, user)| user_claims::preferred_username(entry, user));
         Ok(Some(Introspection {
             active: true,
             scope: Some(claims.scope),
@@ -205,7 +205,7 @@ impl OAuthService {
             active: true,
             scope: Some(join_scopes(allowed.grant.scope())),
             client_id: Some(family.client_id.as_str().to_owned()),
-            username: person_claims::preferred_username(entry, &user),
+            username: user_claims::preferred_username(entry, &user),
             exp: Some(row.expires_at.secs()),
             iat: Some(row.created_at.secs()),
             sub: Some(family.user_id.to_string()),

@@ -140,7 +140,7 @@ impl OAuthService {
         let role = role.filter(|_| counts).ok_or_else(|| {
             Error::new(Code::Forbidden).detail("the client is no service account: give it an admin_role")
         })?;
-        AdminRights::Tenant(tenant.clone(), vec![role]).check_task(AdminTask::FindPeople)
+        AdminRights::Tenant(tenant.clone(), vec![role]).check_task(AdminTask::FindUsers)
     }
 }
 

@@ -5,7 +5,7 @@ use hellojohn_control::{ScopeName, TenantEntry};
 use hellojohn_domain::consent::OFFLINE_SCOPE;
 
 use super::Params;
-use crate::catalogue::new_documents::has_usual_scopes;
+use crate::control_plane::new_documents::has_usual_scopes;
 use crate::tokens::allowed_scopes;
 use crate::tokens::resources::{allows_scope_at_any, find_allowed};
 use crate::{Code, Error, Result};

@@ -6,8 +6,8 @@ use serde_json::{Map, Value};
 use super::OAuthService;
 use crate::access::AccessPoint;
 use crate::authenticator::TokenOwner;
-use crate::tokens::person_claims;
 use crate::tokens::rights_claims::RightsClaims;
+use crate::tokens::user_claims;
 use crate::{Code, Error, Result};
 
 /// The scope that a token must have.
@@ -29,7 +29,7 @@ impl OAuthService {
         }
         let scope: Vec<ScopeName> =
             principal.scopes.iter().filter_map(|scope| ScopeName::parse(scope).ok()).collect();
-        let mut told = person_claims::claims(&entry, &scope, &user);
+        let mut told = user_claims::claims(&entry, &scope, &user);
         let client = principal.client_id.as_deref().and_then(|client_id| entry.clients.get(client_id));
         let client = client.ok_or_else(|| Error::internal("a live token is of an unknown client"))?;
         let claims = RightsClaims::of(&entry, client, &scope);

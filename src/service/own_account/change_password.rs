@@ -15,7 +15,7 @@ use crate::access::{
 };
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::authenticator::{TokenPerson, person_of};
+use crate::authenticator::{TokenUser, person_of};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::audited::AuditedResult;
 use crate::login::login_target::LoginTarget;
@@ -32,7 +32,7 @@ const NEW: &str = "new_password";
 
 /// Who changes the password, and in which session.
 struct PasswordOwner<'a> {
-    person: &'a TokenPerson,
+    person: &'a TokenUser,
     goal: &'a LoginTarget,
     browser: Option<&'a BrowserSession>,
     /// The scope of their access token, which may be narrower than that of the session; empty at a browser.
@@ -70,7 +70,7 @@ impl OwnAccountService {
         let person = person_of(principal)?;
         let client_id = principal.client_id.as_deref().and_then(|id| ClientId::parse(id).ok());
         let goal = LoginTarget::Tokens(
-            self.0.login.client_for_people(&person.tenant, &client_id.ok_or(Code::InvalidToken)?)?,
+            self.0.login.client_for_users(&person.tenant, &client_id.ok_or(Code::InvalidToken)?)?,
             None,
         );
         let scope = principal.scopes.iter().filter_map(|scope| ScopeName::parse(scope).ok()).collect();

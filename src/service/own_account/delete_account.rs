@@ -7,7 +7,7 @@ use hellojohn_domain::user::User;
 
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::authenticator::{TokenPerson, person_of};
+use crate::authenticator::{TokenUser, person_of};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::audited::AuditedResult;
 use crate::login::parse_password;
@@ -40,7 +40,7 @@ impl OwnAccountService {
     async fn confirm_and_delete(
         &self,
         event: &AccountEvent<'_>,
-        person: &TokenPerson,
+        person: &TokenUser,
         typed: &SecretString,
         proof: Option<&SecondFactorProof>,
     ) -> AuditedResult<()> {
@@ -66,7 +66,7 @@ impl OwnAccountService {
         &self,
         event: &AccountEvent<'_>,
         tenant: &Tenant,
-        person: &TokenPerson,
+        person: &TokenUser,
         verified: &User,
         proof: Option<&SecondFactorProof>,
     ) -> AuditedResult<()> {

@@ -14,7 +14,7 @@ use hellojohn_store::UnitOfWork;
 
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::authenticator::TokenPerson;
+use crate::authenticator::TokenUser;
 use crate::second_factors::SecondFactor;
 use crate::second_factors::both_factors::has_both_factors;
 use crate::second_factors::recovery_code::RecoveryCodeKind;
@@ -28,7 +28,7 @@ pub type NewRecoveryCodes = Vec<SecretString>;
 pub(super) struct FreshAccount {
     pub(super) work: UnitOfWork,
     pub(super) entry: Arc<TenantEntry>,
-    pub(super) person: TokenPerson,
+    pub(super) person: TokenUser,
     pub(super) user: User,
     pub(super) had_factor: bool,
 }
@@ -51,7 +51,7 @@ impl OwnAccountService {
         &self,
         work: &mut UnitOfWork,
         entry: &TenantEntry,
-        person: &TokenPerson,
+        person: &TokenUser,
     ) -> Result<()> {
         let login = self.0.factors.session_authentication(work, person, self.0.clock.now()).await?;
         if self.0.access.may_add_login_method(entry, &login.amr) {
@@ -65,7 +65,7 @@ impl OwnAccountService {
     pub(super) async fn require_fresh_login(
         &self,
         work: &mut UnitOfWork,
-        person: &TokenPerson,
+        person: &TokenUser,
         has_factor: bool,
     ) -> Result<()> {
         let now = self.0.clock.now();
@@ -133,7 +133,7 @@ impl OwnAccountService {
         &self,
         mut work: UnitOfWork,
         (tenant, user): (&Tenant, &User),
-        person: &TokenPerson,
+        person: &TokenUser,
         events: &[AccountEvent<'_>],
     ) -> Result<()> {
         self.end_other_logins(&mut work, person).await?;
@@ -164,7 +164,7 @@ impl OwnAccountService {
         Ok(())
     }
 
-    pub(super) async fn end_other_logins(&self, work: &mut UnitOfWork, person: &TokenPerson) -> Result<()> {
+    pub(super) async fn end_other_logins(&self, work: &mut UnitOfWork, person: &TokenUser) -> Result<()> {
         let (now, reason) = (self.0.clock.now(), RevocationReason::MfaChanged);
         work.refresh_tokens().revoke_others_of_user(person.user, person.session, now, reason).await?;
         drop_pending_logins_and_trust(work, person.user).await

@@ -14,7 +14,7 @@ use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, event};
 use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, Grant, GrantWidening};
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::TokenPerson;
+use crate::authenticator::TokenUser;
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::second_factors::SecondFactor as _;
 use crate::second_factors::passkey::PasskeyKind;
@@ -107,7 +107,7 @@ impl OwnAccountService {
     pub(super) async fn add_factor_to_session(
         &self,
         work: &mut UnitOfWork,
-        person: &TokenPerson,
+        person: &TokenUser,
         user: &User,
         amr: &'static [&'static str],
     ) -> Result<()> {

@@ -35,7 +35,7 @@ pub use tiles::ApplicationTile;
 
 use crate::access::AccessPolicy;
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::authenticator::{TokenPerson, person_of};
+use crate::authenticator::{TokenUser, person_of};
 use crate::delivery::sent_codes::SentCodes;
 use crate::limits::RateLimiter;
 use crate::login::{AccountSettings, LoginService, SocialLogins};
@@ -91,7 +91,7 @@ impl OwnAccountService {
     }
 
     /// The person behind a token, and a unit of work in the database of their tenant.
-    async fn begin(&self, principal: &Principal) -> Result<(TokenPerson, UnitOfWork)> {
+    async fn begin(&self, principal: &Principal) -> Result<(TokenUser, UnitOfWork)> {
         let person = person_of(principal)?;
         let view = self.0.plane.view();
         let entry = view.tenant(&person.tenant).ok_or(Code::InvalidToken)?;
@@ -104,7 +104,7 @@ impl OwnAccountService {
 fn event<'a>(
     requester: &'a Requester,
     action: AccountAction,
-    person: &'a TokenPerson,
+    person: &'a TokenUser,
     principal: &'a Principal,
 ) -> AccountEvent<'a> {
     let account = (&person.tenant, person.user);

@@ -12,7 +12,7 @@ use hellojohn_store::UnitOfWork;
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::authenticator::{TokenPerson, person_of};
+use crate::authenticator::{TokenUser, person_of};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::audited::{AuditedError, AuditedResult};
 use crate::login::parse_password;
@@ -95,7 +95,7 @@ impl OwnAccountService {
     async fn check_and_enrol_totp(
         &self,
         event: &AccountEvent<'_>,
-        person: &TokenPerson,
+        person: &TokenUser,
         said: &Reauthentication,
     ) -> AuditedResult<NewTotpSecret> {
         let account = LimitedAccount::User(&person.tenant, person.user);
@@ -140,7 +140,7 @@ impl OwnAccountService {
     }
 
     /// Requires a recent login, so that a stolen token alone cannot add a second factor.
-    async fn require_recent_login(&self, work: &mut UnitOfWork, person: &TokenPerson) -> AuditedResult<()> {
+    async fn require_recent_login(&self, work: &mut UnitOfWork, person: &TokenUser) -> AuditedResult<()> {
         let now = self.0.clock.now();
         if now.since(self.0.factors.session_authentication(work, person, now).await?.auth_time)
             <= RECENT_LOGIN
@@ -188,7 +188,7 @@ impl OwnAccountService {
     async fn activate_totp(
         &self,
         event: &AccountEvent<'_>,
-        person: &TokenPerson,
+        person: &TokenUser,
         code: &TotpCode,
         form: RecoveryCodeForm,
         completes_login: bool,
@@ -306,7 +306,7 @@ impl OwnAccountService {
     async fn confirm_both_factors(
         &self,
         event: &AccountEvent<'_>,
-        person: &TokenPerson,
+        person: &TokenUser,
         typed: &SecretString,
         proof: &SecondFactorProof,
     ) -> AuditedResult<ConfirmedAccount> {

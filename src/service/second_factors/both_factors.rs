@@ -10,7 +10,7 @@ use hellojohn_store::UnitOfWork;
 
 use super::VerifiedFactor;
 use crate::audit::AccountEvent;
-use crate::authenticator::TokenPerson;
+use crate::authenticator::TokenUser;
 use crate::login::audited::AuditedResult;
 use crate::second_factors::{SecondFactorProof, SecondFactors};
 use crate::{Code, Result};
@@ -40,7 +40,7 @@ impl SecondFactors {
         &self,
         mut work: UnitOfWork,
         tenant: &Tenant,
-        person: &TokenPerson,
+        person: &TokenUser,
         user: &User,
         proof: Option<&SecondFactorProof>,
         event: &AccountEvent<'_>,
@@ -95,7 +95,7 @@ impl SecondFactors {
     pub(crate) async fn session_authentication(
         &self,
         work: &mut UnitOfWork,
-        person: &TokenPerson,
+        person: &TokenUser,
         now: Timestamp,
     ) -> Result<Authentication> {
         let live = work.sessions().authentication(person.user, person.session, now).await?;

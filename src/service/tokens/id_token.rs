@@ -6,7 +6,7 @@ use hellojohn_crypto::jwt::{IdClaims, TokenType, at_hash};
 use hellojohn_crypto::secret::SecretString;
 use serde_json::{Map, Value};
 
-use super::{AccessToken, AuthorizedGrant, IssueError, TokenIssuer, acr_of, default_alg, person_claims};
+use super::{AccessToken, AuthorizedGrant, IssueError, TokenIssuer, acr_of, default_alg, user_claims};
 
 /// The scope that asks for an ID token (OpenID Connect Core §3.1.2.1).
 const OPENID: &str = "openid";
@@ -28,7 +28,7 @@ impl TokenIssuer {
         if !scope.iter().any(|scope| ScopeName::as_str(scope) == OPENID) {
             return Ok(None);
         }
-        let mut person = person_claims::standard_claims(entry, scope, user);
+        let mut person = user_claims::standard_claims(entry, scope, user);
         // Many applications read roles only from the ID token.
         person.extend(rights);
         let alg = id_alg(entry, client);

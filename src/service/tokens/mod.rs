@@ -7,10 +7,10 @@ mod id_token;
 mod keycloak_claims;
 mod logout_token;
 pub mod paseto;
-pub(super) mod person_claims;
 mod refresh_cookie;
 pub(super) mod resources;
 pub(super) mod rights_claims;
+pub(super) mod user_claims;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! Writes to the control plane: their differences, and their revert.
 
-use hellojohn_service::catalogue::AuditCopy;
+use hellojohn_service::control_plane::AuditCopy;
 use serde_json::{Value, json};
 
 use super::import_cli::{ran, serve};

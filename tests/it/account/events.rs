@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_domain::event::EventType;
-use hellojohn_service::catalogue::AuditCopy;
+use hellojohn_service::control_plane::AuditCopy;
 use serde_json::{Value, json};
 use sqlx::Executor as _;
 
@@ -265,7 +265,7 @@ async fn a_cursor_that_would_miss_events_is_gone() {
     assert_eq!(status(&cursor).await, 410, "events were off");
 
     world.login("acme", ANN).await;
-    world.state.catalogue.delete_tenant(&context(), &slug("acme"), &world.state.stores).await.unwrap();
+    world.state.control_plane.delete_tenant(&context(), &slug("acme"), &world.state.stores).await.unwrap();
     world.clock.advance(Duration::from_secs(1));
     set(json!({})).await;
     assert_eq!(
@@ -339,7 +339,7 @@ async fn the_cleanup_switches_off_what_no_node_saw_end() {
     page(&world, "").await;
     world.register("acme", ANN).await;
     world.put_tenant("acme", json!({"settings": {"events": {"enabled": false}}})).await;
-    world.state.catalogue.revoke_orphans(&world.state.stores).await.unwrap();
+    world.state.control_plane.revoke_orphans(&world.state.stores).await.unwrap();
     world.register("acme", "bob@example.com").await;
     assert_eq!(world.count("SELECT count(*) FROM pending_events").await, 0);
     world.end().await;

@@ -62,9 +62,9 @@ async fn a_tenant_key_is_good_for_its_own_tenant_only() {
 async fn a_rotated_key_verifies_until_its_grace_ends() {
     let world = World::new().await;
     let old = world.session("acme", "ann@example.com").await;
-    let catalogue = &world.state.catalogue;
+    let catalogue = &world.state.control_plane;
     let rotation =
-        hellojohn_service::catalogue::RotationOptions { grace_seconds: Some(60), ..Default::default() };
+        hellojohn_service::control_plane::RotationOptions { grace_seconds: Some(60), ..Default::default() };
     catalogue.rotate_keys(&super::world::context(), KeySet::Global, rotation).await.unwrap();
     let new = world.login("acme", "ann@example.com").await;
     assert_ne!(part(&old.access, 0)["kid"], part(&new.access, 0)["kid"]);

@@ -75,7 +75,7 @@ async fn the_catalogue_is_the_same() {
     let path = "/v1/admin/tenants/acme/clients/server/secret";
     let key = IdempotencyKey::new("k-1".into(), "POST".into(), path.into(), "00".into());
     let (context, server) = (context().with_idempotency_key(Some(key)), ClientId::parse("server").unwrap());
-    let catalogue = &world.state.catalogue;
+    let catalogue = &world.state.control_plane;
     let again = catalogue.rotate_client_secret(&context, &slug("acme"), &server, 3600, None).await.unwrap();
     assert!(context.was_replayed());
     assert_eq!(again.secret.unwrap().expose(), held["client_secrets"][1]);

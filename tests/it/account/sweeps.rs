@@ -64,7 +64,7 @@ async fn two_nodes_at_once_do_a_portion_once() {
     // Neither starts again before the job is due.
     plant(&world.db, 10, 0).await;
     for state in [&world.state, &twin.state] {
-        state.catalogue.sweep_global(&state.stores).await.unwrap();
+        state.control_plane.sweep_global(&state.stores).await.unwrap();
         assert!(of_denials(one).await.is_none());
     }
     assert_eq!(world.count(DENIALS).await, 10);
@@ -81,7 +81,7 @@ async fn a_run_goes_on_until_nothing_is_left() {
     let turn = global.sweep(&sweep, world.clock.now()).await.unwrap();
     assert_eq!(turn, JobTurn::Done { rows: 1000, more: true });
     assert!(of_denials(global).await.is_some(), "due again at once");
-    world.state.catalogue.sweep_global(&world.state.stores).await.unwrap();
+    world.state.control_plane.sweep_global(&world.state.stores).await.unwrap();
     assert_eq!(world.count(DENIALS).await, 3);
     world.end().await;
 }
@@ -138,7 +138,7 @@ async fn rows_that_somebody_holds_are_skipped() {
     assert!(began.elapsed() < Duration::from_secs(3), "{:?}", began.elapsed());
     sqlx::raw_sql("ROLLBACK").execute(&mut holder).await.unwrap();
     make_due(&world.db).await;
-    world.state.catalogue.sweep_global(&world.state.stores).await.unwrap();
+    world.state.control_plane.sweep_global(&world.state.stores).await.unwrap();
     assert_eq!(world.count(DENIALS).await, 0);
     world.end().await;
 }
@@ -158,7 +158,7 @@ async fn sweeps_go_on_without_a_leader() {
         plant(db, 10, 3).await;
     }
     world.lose_the_leader().await;
-    let (catalogue, stores) = (&world.state.catalogue, &world.state.stores);
+    let (catalogue, stores) = (&world.state.control_plane, &world.state.stores);
     catalogue.sweep_global(stores).await.unwrap();
     catalogue.sweep_tenants(stores).await.unwrap();
     let left = [denials(&world.db).await, denials(&used).await, denials(&unused).await];
@@ -182,7 +182,7 @@ async fn overlaps_in_databases_of_tenants_are_cleared_soon() {
     };
     assert_eq!(kept().await, 1);
     world.clock.advance(Duration::from_secs(10));
-    let (catalogue, stores) = (&world.state.catalogue, &world.state.stores);
+    let (catalogue, stores) = (&world.state.control_plane, &world.state.stores);
     catalogue.sweep_global(stores).await.unwrap();
     assert_eq!(kept().await, 1);
     catalogue.sweep_used(stores).await.unwrap();
@@ -199,7 +199,7 @@ async fn the_leader_sweeps_all_databases_of_tenants_that_live() {
         world.put_tenant(tenant, json!({"settings": {"userStore": {"dsn": dsn}}})).await;
     }
     plant(&own, 10, 3).await;
-    let (catalogue, stores) = (&world.state.catalogue, &world.state.stores);
+    let (catalogue, stores) = (&world.state.control_plane, &world.state.stores);
     assert!(catalogue.sweep_tenants(stores).await.is_err());
     assert_eq!(denials(&own).await, 3);
     assert!(catalogue.revoke_orphans(stores).await.is_err());
@@ -213,7 +213,7 @@ async fn a_sweep_that_fails_keeps_no_other_from_running() {
     plant(&world.db, 10, 0).await;
     world.sql("ALTER TABLE refresh_tokens RENAME COLUMN overlap_until TO hidden").await;
     world.sql("ALTER TABLE known_devices RENAME COLUMN expires_at TO hidden").await;
-    let (catalogue, stores) = (&world.state.catalogue, &world.state.stores);
+    let (catalogue, stores) = (&world.state.control_plane, &world.state.stores);
     catalogue.sweep_global(stores).await.unwrap_err();
     assert_eq!(world.count(DENIALS).await, 0);
     let due = async || {
@@ -233,7 +233,7 @@ async fn a_sweep_that_fails_keeps_no_other_from_running() {
 async fn a_clock_that_was_set_back_puts_nothing_off() {
     let world = World::new().await;
     let global = world.state.stores.pools().global().unwrap();
-    world.state.catalogue.sweep_global(&world.state.stores).await.unwrap();
+    world.state.control_plane.sweep_global(&world.state.stores).await.unwrap();
     assert!(global.due_sweeps(None).await.unwrap().is_empty());
     world.sql("UPDATE jobs SET next_at = clock_timestamp() + interval '50 minutes'").await;
     assert!(global.due_sweeps(None).await.unwrap().is_empty());

@@ -49,7 +49,7 @@ const PEOPLE: &str = "SELECT count(*) FROM users WHERE tenant = 'acme'";
 
 impl World {
     async fn delete_acme(&self) {
-        let (catalogue, stores) = (&self.state.catalogue, &self.state.stores);
+        let (catalogue, stores) = (&self.state.control_plane, &self.state.stores);
         catalogue.delete_tenant(&context(), &slug("acme"), stores).await.unwrap();
     }
 

@@ -92,14 +92,19 @@ async fn an_admin_tenant_may_not_have_its_own_database() {
     let patch = serde_json::from_value(patch).unwrap();
     let error = world
         .state
-        .catalogue
+        .control_plane
         .put_tenant(&context(), &slug("local"), patch, &world.state.stores)
         .await
         .unwrap_err();
     assert_eq!(error.code(), Code::ValidationFailed);
     assert!(format!("{error:?}").contains("ADMIN_TENANTS"), "{error:?}");
     let patch = serde_json::from_value(json!({"settings": {"userStore": null}})).unwrap();
-    world.state.catalogue.put_tenant(&context(), &slug("local"), patch, &world.state.stores).await.unwrap();
+    world
+        .state
+        .control_plane
+        .put_tenant(&context(), &slug("local"), patch, &world.state.stores)
+        .await
+        .unwrap();
     world.end().await;
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use hellojohn_service::catalogue::AuditCopy;
+use hellojohn_service::control_plane::AuditCopy;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 

@@ -24,7 +24,7 @@ use hellojohn_domain::password_policy::Blacklist;
 use hellojohn_domain::rng::OsRng;
 use hellojohn_http::server::state::AppState;
 use hellojohn_raft::{KeyFingerprints, Node, NodeMode, NodeSettings, NowFn, RaftTimers};
-use hellojohn_service::catalogue::TenantInput;
+use hellojohn_service::control_plane::TenantInput;
 use hellojohn_service::oauth::OAuthService;
 use hellojohn_service::{Principal, WriteCondition, WriteContext};
 use hellojohn_store::{Dsn, PoolSettings, Pools};
@@ -148,7 +148,7 @@ impl World {
 
     pub(super) async fn create_tenants(&self) {
         self.wait_for_leader().await;
-        self.state.catalogue.tend_keys(self.clock.now()).await.unwrap();
+        self.state.control_plane.tend_keys(self.clock.now()).await.unwrap();
         for tenant in ["acme", "local"] {
             self.put_tenant(tenant, json!({})).await;
             self.put_client(tenant, "web", json!({"scopes": ["openid", "profile", "email"]})).await;
@@ -161,7 +161,7 @@ impl World {
             self.wait_for_newest_format().await;
         }
         let input: TenantInput = serde_json::from_value(patch).unwrap();
-        let (catalogue, stores) = (&self.state.catalogue, &self.state.stores);
+        let (catalogue, stores) = (&self.state.control_plane, &self.state.stores);
         Box::pin(catalogue.put_tenant(&context(), &slug(tenant), input, stores)).await.unwrap();
     }
 
@@ -175,7 +175,7 @@ impl World {
     pub(super) async fn put_client(&self, tenant: &str, client: &str, patch: Value) {
         let patch: ClientPatch = serde_json::from_value(patch).unwrap();
         let client = ClientId::parse(client).unwrap();
-        let (catalogue, stores) = (&self.state.catalogue, &self.state.stores);
+        let (catalogue, stores) = (&self.state.control_plane, &self.state.stores);
         Box::pin(catalogue.put_client(&context(), &slug(tenant), &client, patch, None, stores))
             .await
             .unwrap();

@@ -59,7 +59,8 @@ async fn every_refusal_has_one_form() {
         ("POST", "/v1/admin/keys/rotate", "{\"prepublishSeconds\":4294967295}", 422, "validation_failed"),
     ] {
         let request = [("x-request-id", "req-7")];
-        let router = node.router_behind(std::sync::Arc::new(node.assembled.services.state.catalogue.clone()));
+        let router =
+            node.router_behind(std::sync::Arc::new(node.assembled.services.state.control_plane.clone()));
         let answer =
             crate::harness::node::send(&router, method, path, Some("admin"), &request, body.to_owned()).await;
         assert_eq!((answer.status, answer.code().as_str()), (status, code), "{method} {path}");

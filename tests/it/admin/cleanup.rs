@@ -7,7 +7,7 @@ use hellojohn_control::documents::ClientPatch;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::sealed::Sealer;
 use hellojohn_domain::rng::OsRng;
-use hellojohn_service::catalogue::TokenCleanup;
+use hellojohn_service::control_plane::TokenCleanup;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_store::pg::live_clients::LiveSessions;
 use hellojohn_store::{Dsn, PoolSettings, Pools};
@@ -77,7 +77,7 @@ async fn the_job_revokes_what_a_deletion_had_to_leave_and_nothing_else() {
     }
     let unreachable = unreachable_stores(&node);
     let (catalogue, stores) =
-        (&node.assembled.services.state.catalogue, &node.assembled.services.state.stores);
+        (&node.assembled.services.state.control_plane, &node.assembled.services.state.stores);
     let (acme, web) = (Slug::parse("acme").unwrap(), ClientId::parse("web").unwrap());
     let deleted = catalogue.delete_client(&write_context(), &acme, &web, &unreachable).await.unwrap();
     assert_eq!(deleted.cleanup, TokenCleanup::Pending);

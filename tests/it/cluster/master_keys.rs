@@ -379,10 +379,10 @@ fn only_known_files_read_a_master_key_or_seal_with_one() {
             &[
                 "crypto/",
                 "cluster/",
-                "service/catalogue/clients.rs",
+                "service/control_plane/clients.rs",
                 "service/delivery/mail/mod.rs",
                 "service/delivery/sms.rs",
-                "service/people/import_access.rs",
+                "service/users/import_access.rs",
                 "service/second_factors/totp.rs",
             ],
         ),

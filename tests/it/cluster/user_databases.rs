@@ -13,7 +13,7 @@ use crate::harness::postgres::TestDb;
 const ANN: &str = "ann@example.test";
 
 /// A person's id and tokens.
-struct PersonTokens {
+struct UserTokens {
     id: String,
     access: String,
     refresh: String,
@@ -47,7 +47,7 @@ async fn log_in(api: &NodeApi, tenant: &str, email: &str, password: &str) -> Val
 }
 
 /// Registers at one node, logs in at the next, refreshes at the third, and checks the token at all of them.
-async fn use_every_node(cluster: &ProcessCluster, tenant: &str, email: &str, password: &str) -> PersonTokens {
+async fn use_every_node(cluster: &ProcessCluster, tenant: &str, email: &str, password: &str) -> UserTokens {
     let [one, two, three] = nodes(cluster);
     let body = in_tenant(tenant, email, password);
     let registered = one.post("/v1/auth/register", body).await.expect(201).json();
@@ -55,7 +55,7 @@ async fn use_every_node(cluster: &ProcessCluster, tenant: &str, email: &str, pas
     let exchanged = json!({"refresh_token": text(&login, "refresh_token")});
     let refreshed = three.post("/v1/auth/refresh", exchanged).await.expect(200).json();
     let id = text(&registered["user"], "id");
-    let session = PersonTokens {
+    let session = UserTokens {
         id,
         access: text(&refreshed, "access_token"),
         refresh: text(&refreshed, "refresh_token"),
@@ -65,7 +65,7 @@ async fn use_every_node(cluster: &ProcessCluster, tenant: &str, email: &str, pas
 }
 
 /// Every node accepts the access token.
-async fn is_known(cluster: &ProcessCluster, session: &PersonTokens) {
+async fn is_known(cluster: &ProcessCluster, session: &UserTokens) {
     for api in nodes(cluster) {
         let me = api.bearer(&session.access).get("/v1/me").await.expect(200).json();
         assert_eq!(me["user"]["id"], session.id);

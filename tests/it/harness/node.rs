@@ -170,10 +170,10 @@ impl TestNode {
         let assembled = assemble(Arc::new(config(root.path(), extra)), &process).await.unwrap();
         // Only a process has the task that checks it.
         assembled.services.schema.set(None);
-        let gate = Arc::new(assembled.services.state.catalogue.clone());
+        let gate = Arc::new(assembled.services.state.control_plane.clone());
         let router = router(&assembled, gate);
         let node = Self { assembled, stop, router, _root: root };
-        let catalogue = &node.assembled.services.state.catalogue;
+        let catalogue = &node.assembled.services.state.control_plane;
         // The leader raises the format by itself, with a write that must not come between those of a test.
         until("the node leads, and has its keys and the newest format", || async {
             // Has no effect until the node leads.
@@ -188,7 +188,7 @@ impl TestNode {
     /// A node with the defaults of a cluster that this release formed.
     pub(crate) async fn compatible() -> Self {
         let node = Self::with(&[("CLIENT_DEFAULTS", "compatible")]).await;
-        let catalogue = &node.assembled.services.state.catalogue;
+        let catalogue = &node.assembled.services.state.control_plane;
         until("the cluster has an RSA key", || async {
             let _tended = catalogue.tend_keys(catalogue.plane().now()).await;
             catalogue.plane().view().global_keys().active(Alg::Rs256).is_some()

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{ArgGroup, Args};
 use hellojohn_control::Slug;
 use hellojohn_control::databases::MovePhase;
-use hellojohn_service::catalogue::MoveStatus;
+use hellojohn_service::control_plane::MoveStatus;
 use hellojohn_store::Dsn;
 use serde_json::json;
 

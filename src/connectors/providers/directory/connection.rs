@@ -12,7 +12,7 @@ use tokio::net::UnixStream;
 
 use super::transport::{self, BUSY, UNAVAILABLE, unreachable};
 use super::{
-    DirectoryAccess, DirectoryError, DirectoryPerson, DirectoryResult, DirectoryVerdict, filter,
+    DirectoryAccess, DirectoryError, DirectoryResult, DirectoryUser, DirectoryVerdict, filter,
     password_policy,
 };
 
@@ -121,9 +121,9 @@ impl DirectoryConnection<'_> {
         &mut self,
         names: &[String],
         known_entry: Option<&str>,
-    ) -> DirectoryResult<Vec<DirectoryPerson>> {
+    ) -> DirectoryResult<Vec<DirectoryUser>> {
         for name in names {
-            let mut found = self.people(&filter::people_named(&self.access.settings, name)).await?;
+            let mut found = self.users(&filter::people_named(&self.access.settings, name)).await?;
             if let Some(entry_id) = known_entry
                 && found.is_empty()
             {
@@ -138,16 +138,16 @@ impl DirectoryConnection<'_> {
         Ok(Vec::new())
     }
 
-    pub(super) async fn find_entries(&mut self, entry_ids: &[&str]) -> DirectoryResult<Vec<DirectoryPerson>> {
-        self.people(&filter::people_among(&self.access.settings, entry_ids)).await
+    pub(super) async fn find_entries(&mut self, entry_ids: &[&str]) -> DirectoryResult<Vec<DirectoryUser>> {
+        self.users(&filter::people_among(&self.access.settings, entry_ids)).await
     }
 
-    async fn people(&mut self, filter: &str) -> DirectoryResult<Vec<DirectoryPerson>> {
+    async fn users(&mut self, filter: &str) -> DirectoryResult<Vec<DirectoryUser>> {
         let base = filter::base(&self.access.settings, self.access.settings.user_search_base.as_ref());
-        let entries = self.search(&base, filter, DirectoryPerson::attributes()).await?;
-        let people: Option<_> =
-            entries.iter().filter(|entry| !entry.dn.is_empty()).map(DirectoryPerson::of).collect();
-        people.ok_or_else(|| {
+        let entries = self.search(&base, filter, DirectoryUser::attributes()).await?;
+        let users: Option<_> =
+            entries.iter().filter(|entry| !entry.dn.is_empty()).map(DirectoryUser::of).collect();
+        users.ok_or_else(|| {
             DirectoryError::Unusable(
                 "bindDn may read none of objectGUID, entryUUID, nsUniqueId and ipaUniqueID".to_owned(),
             )

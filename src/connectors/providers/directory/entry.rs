@@ -38,7 +38,7 @@ const LOCKED_FOR_GOOD: &str = "000001010000Z";
 
 /// A person in a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DirectoryPerson {
+pub struct DirectoryUser {
     /// The attribute that identifies the entry, and its value in hexadecimal.
     pub entry_id: String,
     pub dn: String,
@@ -60,7 +60,7 @@ pub struct DirectoryPerson {
     pub(super) primary_group: Option<String>,
 }
 
-impl DirectoryPerson {
+impl DirectoryUser {
     /// What a search asks for.
     pub(super) fn attributes() -> Vec<&'static str> {
         [&IDS[..], DESCRIBING].concat()

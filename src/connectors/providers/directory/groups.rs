@@ -10,14 +10,14 @@ use ldap3::SearchEntry;
 
 use super::connection::{DirectoryConnection, MAX_ENTRIES};
 use super::entry::first_text;
-use super::{DirectoryError, DirectoryPerson, DirectoryResult, filter};
+use super::{DirectoryError, DirectoryResult, DirectoryUser, filter};
 
 /// Deepest nesting of groups.
 const MAX_DEPTH: usize = 16;
 
 impl DirectoryConnection<'_> {
     /// A part of the groups would take roles away, so too many are an error.
-    pub(super) async fn add_groups(&mut self, person: &mut DirectoryPerson) -> DirectoryResult<()> {
+    pub(super) async fn add_groups(&mut self, person: &mut DirectoryUser) -> DirectoryResult<()> {
         let settings = &self.access.settings;
         if settings.group_roles.is_empty() {
             return Ok(());
@@ -41,7 +41,7 @@ impl DirectoryConnection<'_> {
     }
 
     /// In Active Directory, a chain also counts if it leads through groups outside the base.
-    fn wider_base(&self, person: &DirectoryPerson, base: &str) -> Option<String> {
+    fn wider_base(&self, person: &DirectoryUser, base: &str) -> Option<String> {
         let settings = &self.access.settings;
         if !person.is_of_active_directory() || settings.group_search_filter.is_some() {
             return None;
@@ -56,7 +56,7 @@ impl DirectoryConnection<'_> {
     async fn nested_groups(
         &mut self,
         base: &str,
-        person: &DirectoryPerson,
+        person: &DirectoryUser,
     ) -> DirectoryResult<Vec<SearchEntry>> {
         let (mut members, mut seen, mut groups) = (vec![person.dn.clone()], BTreeSet::new(), Vec::new());
         for _ in 0..=MAX_DEPTH {
@@ -78,7 +78,7 @@ impl DirectoryConnection<'_> {
     async fn groups_with(
         &mut self,
         base: &str,
-        person: &DirectoryPerson,
+        person: &DirectoryUser,
         members: &[String],
     ) -> DirectoryResult<Vec<SearchEntry>> {
         let (settings, name) = (&self.access.settings, person.login_name.as_ref().unwrap_or(&person.dn));

@@ -19,7 +19,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-pub use entry::DirectoryPerson;
+pub use entry::DirectoryUser;
 use hellojohn_config::value::net::Network;
 use hellojohn_control::documents::Directory;
 use hellojohn_control::{Slug, Timestamp};
@@ -67,7 +67,7 @@ pub enum DirectoryError {
 /// What a directory says of a name and a password.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DirectoryVerdict {
-    Accepted(Box<DirectoryPerson>),
+    Accepted(Box<DirectoryUser>),
     /// Several entries fit the name equally well. These are the DNs of two.
     Ambiguous(Vec<String>),
     /// The reason is for the audit.
@@ -149,15 +149,15 @@ impl DirectoryClient {
         access: &DirectoryAccess,
         entry_ids: &[&str],
         with_groups: bool,
-    ) -> DirectoryResult<Vec<DirectoryPerson>> {
+    ) -> DirectoryResult<Vec<DirectoryUser>> {
         let limit = if with_groups { GROUPS_LIMIT } else { BATCH_LIMIT };
         self.ask(access, limit, |mut connection| async move {
-            let mut people = connection.find_entries(entry_ids).await?;
-            people.retain(|person| !person.is_disabled);
-            for person in people.iter_mut().filter(|_| with_groups) {
+            let mut users = connection.find_entries(entry_ids).await?;
+            users.retain(|person| !person.is_disabled);
+            for person in users.iter_mut().filter(|_| with_groups) {
                 connection.add_groups(person).await?;
             }
-            Ok(people)
+            Ok(users)
         })
         .await
     }
@@ -167,7 +167,7 @@ impl DirectoryClient {
         &self,
         access: &DirectoryAccess,
         name: Option<&str>,
-    ) -> DirectoryResult<Option<DirectoryPerson>> {
+    ) -> DirectoryResult<Option<DirectoryUser>> {
         self.ask(access, LOGIN_LIMIT, |mut connection| async move {
             let mut found =
                 connection.find_named(&[name.unwrap_or("hellojohn-test").to_owned()], None).await?;

@@ -6,7 +6,7 @@
 use hellojohn_control::documents::{ClientPatch, GroupPatch};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_service::catalogue::TenantInput;
+use hellojohn_service::control_plane::TenantInput;
 use hellojohn_service::json;
 use hellojohn_service::{Error, Result};
 use serde::Deserialize;

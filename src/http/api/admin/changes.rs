@@ -8,7 +8,7 @@ use hellojohn_control::audit::{AuditRecord, ChangedMember, DocumentFate};
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::audit::SYSTEM;
 use hellojohn_domain::change_id::{ChangeId, InvalidChangeId};
-use hellojohn_service::catalogue::{CatalogueService, RevertObstacle};
+use hellojohn_service::control_plane::{ControlPlaneService, RevertObstacle};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, WriteContext};
 use hellojohn_store::pg::control_audit::ChangeQuery;
@@ -113,7 +113,7 @@ pub(super) struct ChangeFilter {
 
 pub(super) async fn list(
     ReadView(view): ReadView,
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Caller(caller): Caller,
     Query(filter): Query<ChangeFilter>,
@@ -127,31 +127,31 @@ pub(super) async fn list(
         before: page.after(str::parse)?,
         ..ChangeQuery::default()
     };
-    let changes = catalogue.changes(&caller.rights, query, page.limit + 1, &stores).await?;
+    let changes = control_plane.changes(&caller.rights, query, page.limit + 1, &stores).await?;
     let undone =
-        catalogue.undone_changes(changes.last().map_or(u64::MAX, |oldest| oldest.seq), &stores).await?;
+        control_plane.undone_changes(changes.last().map_or(u64::MAX, |oldest| oldest.seq), &stores).await?;
     let items = changes.into_iter().map(|change| ShownChange::marked(change, &undone)).collect();
     Ok(AdminAnswer::list(view.applied_index(), page.answer(items, |item: &ShownChange| &item.id)))
 }
 
 pub(super) async fn get(
     ReadView(view): ReadView,
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Caller(caller): Caller,
     Segment(id): Segment<ChangeId>,
 ) -> ApiResult<AdminAnswer<ShownChange>> {
-    let change = catalogue.find_change(&caller.rights, id, &stores).await?;
-    let undone = catalogue.undone_changes(change.seq, &stores).await?;
+    let change = control_plane.find_change(&caller.rights, id, &stores).await?;
+    let undone = control_plane.undone_changes(change.seq, &stores).await?;
     Ok(AdminAnswer::list(view.applied_index(), ShownChange::marked(change, &undone)))
 }
 
 pub(super) async fn revert(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(id): Segment<ChangeId>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<ShownChange>> {
-    let (change, index) = catalogue.revert(&context, id, &stores).await?;
+    let (change, index) = control_plane.revert(&context, id, &stores).await?;
     Ok(AdminAnswer::list(index, change.into()))
 }

@@ -9,7 +9,7 @@ use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::catalogue::{CatalogueService, StoredClient};
+use hellojohn_service::control_plane::{ControlPlaneService, StoredClient};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, Error, WriteCondition, WriteContext};
 use serde::Deserialize;
@@ -78,7 +78,7 @@ pub(super) async fn get(
 }
 
 pub(super) async fn put(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
@@ -86,7 +86,7 @@ pub(super) async fn put(
     JsonBody(body): JsonBody<Object>,
 ) -> ApiResult<AdminAnswer<ShownClient>> {
     let (patch, secret) = body::client(body, &client_id)?;
-    Ok(shown(Box::pin(catalogue.put_client(&context, &slug, &client_id, patch, secret, &stores)).await?))
+    Ok(shown(Box::pin(control_plane.put_client(&context, &slug, &client_id, patch, secret, &stores)).await?))
 }
 
 #[derive(Debug, Deserialize)]
@@ -97,7 +97,7 @@ pub(super) struct DeleteClientQuery {
 }
 
 pub(super) async fn delete(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
@@ -110,26 +110,26 @@ pub(super) async fn delete(
             let detail = "?soft=true takes no Idempotency-Key; it may be repeated as it is";
             return Err(Error::bad_input(Code::InvalidHeader, detail).into());
         }
-        catalogue.revoke_client_tokens(&by, &slug, &client_id, context.precondition, &stores).await?;
-        return Ok(revoked(&catalogue));
+        control_plane.revoke_client_tokens(&by, &slug, &client_id, context.precondition, &stores).await?;
+        return Ok(revoked(&control_plane));
     }
-    Ok(deletion_answer(&catalogue.delete_client(&context, &slug, &client_id, &stores).await?))
+    Ok(deletion_answer(&control_plane.delete_client(&context, &slug, &client_id, &stores).await?))
 }
 
 pub(super) async fn revoke(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
-    catalogue.revoke_client_tokens(&by, &slug, &client_id, WriteCondition::None, &stores).await?;
-    Ok(revoked(&catalogue))
+    control_plane.revoke_client_tokens(&by, &slug, &client_id, WriteCondition::None, &stores).await?;
+    Ok(revoked(&control_plane))
 }
 
-fn revoked(catalogue: &CatalogueService) -> Response {
+fn revoked(control_plane: &ControlPlaneService) -> Response {
     let mut response = StatusCode::NO_CONTENT.into_response();
-    set_applied(response.headers_mut(), catalogue.plane().view().applied_index());
+    set_applied(response.headers_mut(), control_plane.plane().view().applied_index());
     response
 }
 
@@ -145,7 +145,7 @@ pub(super) struct NewSecret {
 }
 
 pub(super) async fn rotate_secret(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
     Extracted(context): Extracted<WriteContext>,
@@ -153,7 +153,9 @@ pub(super) async fn rotate_secret(
 ) -> ApiResult<AdminAnswer<ShownClient>> {
     let NewSecret { overlap_seconds, client_secret } = body;
     Ok(shown(
-        catalogue.rotate_client_secret(&context, &slug, &client_id, overlap_seconds, client_secret).await?,
+        control_plane
+            .rotate_client_secret(&context, &slug, &client_id, overlap_seconds, client_secret)
+            .await?,
     ))
 }
 

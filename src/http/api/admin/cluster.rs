@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Response};
 use hellojohn_cluster::{Handover, MemberStatus};
 use hellojohn_config::cluster::NodeName;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, Error, WriteContext};
 use hellojohn_store::DatabaseServers;
@@ -44,10 +44,10 @@ pub(super) struct ClusterBody {
 
 pub(super) async fn get(
     ReadView(_): ReadView,
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
 ) -> ApiResult<AdminAnswer<ClusterBody>> {
-    let plane = catalogue.plane().clone();
+    let plane = control_plane.plane().clone();
     let status = plane.node().status().await;
     let hashed = {
         let plane = plane.clone();
@@ -89,32 +89,32 @@ pub(super) struct NewMember {
 }
 
 pub(super) async fn add(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<NewMember>,
 ) -> ApiResult<AdminAnswer<Option<MemberStatus>>> {
     let name = NodeName::parse(&body.name)
         .ok_or_else(|| Error::invalid_field("name", "invalid", "must be the NODE_ID of a node"))?;
-    let settled = catalogue.add_member(&context, name.as_str()).await?;
+    let settled = control_plane.add_member(&context, name.as_str()).await?;
     Ok(AdminAnswer::list(settled.index, settled.member).created(settled.created))
 }
 
 pub(super) async fn promote(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Segment(name): Segment<NodeName>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<Option<MemberStatus>>> {
-    let settled = catalogue.promote_member(&context, name.as_str()).await?;
+    let settled = control_plane.promote_member(&context, name.as_str()).await?;
     Ok(AdminAnswer::list(settled.index, settled.member))
 }
 
 /// 204 when the member has left; 200 with its status while the change is not complete.
 pub(super) async fn remove(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Segment(name): Segment<NodeName>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<Response> {
-    let settled = catalogue.remove_member(&context, name.as_str()).await?;
+    let settled = control_plane.remove_member(&context, name.as_str()).await?;
     Ok(match settled.member {
         Some(member) => AdminAnswer::list(settled.index, member).into_response(),
         None => {
@@ -133,10 +133,10 @@ pub(super) struct Format {
 
 /// Raises the format. After that, the previous release can no longer read the state.
 pub(super) async fn raise_format(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<Format>> {
-    let raised = catalogue.raise_format(&context).await?;
+    let raised = control_plane.raise_format(&context).await?;
     Ok(AdminAnswer::list(raised.index, Format { format: raised.format }))
 }
 
@@ -148,7 +148,7 @@ pub(super) struct StepDown {
 }
 
 pub(super) async fn step_down(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Extracted(by): Extracted<Administrator>,
     Extracted(context): Extracted<WriteContext>,
@@ -159,12 +159,12 @@ pub(super) async fn step_down(
         return Err(Error::bad_input(Code::InvalidHeader, detail).into());
     }
     let to = body.to.as_deref();
-    let obstacle = match to.filter(|to| *to != catalogue.plane().node().name()) {
-        Some(to) => successor::obstacle(catalogue.plane(), to, !database_works(&stores).await).await,
+    let obstacle = match to.filter(|to| *to != control_plane.plane().node().name()) {
+        Some(to) => successor::obstacle(control_plane.plane(), to, !database_works(&stores).await).await,
         None => None,
     };
-    let handed = catalogue.hand_over(&context, &by, &stores, to, obstacle).await?;
-    Ok(AdminAnswer::list(catalogue.plane().view().applied_index(), handed))
+    let handed = control_plane.hand_over(&context, &by, &stores, to, obstacle).await?;
+    Ok(AdminAnswer::list(control_plane.plane().view().applied_index(), handed))
 }
 
 /// Whether people can log in through this node's global database, if it has one.

@@ -9,13 +9,13 @@ use hellojohn_domain::consent::Consent;
 use hellojohn_domain::exported_values;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::{ConsentKey, ConsentSearch, PeopleService};
+use hellojohn_service::users::{ConsentKey, ConsentSearch, UserService};
 use hellojohn_service::{Code, Error, Principal};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::tenant_or_own::TenantOrOwn;
-use super::{FIND_PEOPLE, MANAGE};
+use super::{FIND_USERS, MANAGE};
 use crate::server::extract::{
     Caller, Extracted, JsonBody, OptionalQueryTenant, Page, PathParam as _, Query, Segment,
 };
@@ -28,8 +28,8 @@ pub fn surface() -> Surface<AppState> {
     use Verb::{Delete, Get, Post};
     Surface::new()
         .route(Post, "/v1/admin/consents/upsert", User, MANAGE, upsert)
-        .route(Get, "/v1/admin/consents", User, FIND_PEOPLE, list)
-        .route(Get, "/v1/admin/consents/by-user/{user_id}", User, FIND_PEOPLE, of_user)
+        .route(Get, "/v1/admin/consents", User, FIND_USERS, list)
+        .route(Get, "/v1/admin/consents/by-user/{user_id}", User, FIND_USERS, of_user)
         .route(Post, "/v1/admin/consents/revoke", User, MANAGE, revoke)
         .route(Delete, "/v1/admin/consents/{user_id}/{client_id}", User, MANAGE, delete)
 }
@@ -77,13 +77,13 @@ impl ConsentFilter {
 
 /// The person and the client of a request.
 fn pair(
-    people: &PeopleService,
+    users: &UserService,
     caller: &Principal,
     tenant: Option<Slug>,
     user: UserId,
     client: ClientId,
 ) -> Result<ConsentKey, Error> {
-    let (tenant, name) = people.tenant_meant(tenant, Some(&client), caller)?;
+    let (tenant, name) = users.tenant_meant(tenant, Some(&client), caller)?;
     Ok(ConsentKey { tenant, user, client_id: name.unwrap_or(client) })
 }
 
@@ -132,18 +132,18 @@ fn answer(page: &Page, consents: Vec<Consent>) -> Response {
 }
 
 async fn upsert(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     Caller(caller): Caller,
     JsonBody(body): JsonBody<UpsertBody>,
 ) -> ApiResult<Response> {
-    let pair = pair(&people, &caller, body.tenant_id, body.user_id, body.client_id)?;
-    let consent = people.upsert_consent(&by, &pair, &body.scopes).await?.into();
+    let pair = pair(&users, &caller, body.tenant_id, body.user_id, body.client_id)?;
+    let consent = users.upsert_consent(&by, &pair, &body.scopes).await?.into();
     Ok(Json(ConsentAnswer { consent }).into_response())
 }
 
 async fn list(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     OptionalQueryTenant(tenant): OptionalQueryTenant,
     Caller(caller): Caller,
@@ -152,45 +152,45 @@ async fn list(
 ) -> ApiResult<Response> {
     let client_id = filter.client_id.as_deref().map(ClientId::parse_input).transpose()?;
     let user = filter.user_id.as_deref().map(UserId::parse_input).transpose()?;
-    let (tenant, client_id) = people.tenant_meant(tenant, client_id.as_ref(), &caller)?;
+    let (tenant, client_id) = users.tenant_meant(tenant, client_id.as_ref(), &caller)?;
     let wanted = ConsentSearch { user, client_id, active_only: filter.is_active_only()? };
-    let consents = people.list_consents(&by, &tenant, &wanted, after(&page)?, page.limit + 1).await?;
+    let consents = users.list_consents(&by, &tenant, &wanted, after(&page)?, page.limit + 1).await?;
     Ok(answer(&page, consents))
 }
 
 async fn of_user(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(user): Segment<UserId>,
     Query(filter): Query<ConsentFilter>,
     page: Page,
 ) -> ApiResult<Response> {
-    let consents = people
+    let consents = users
         .list_consents_of_user(&by, &tenant, user, filter.is_active_only()?, after(&page)?, page.limit + 1)
         .await?;
     Ok(answer(&page, consents))
 }
 
 async fn revoke(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     Caller(caller): Caller,
     JsonBody(body): JsonBody<PairBody>,
 ) -> ApiResult<StatusCode> {
-    let pair = pair(&people, &caller, body.tenant_id, body.user_id, body.client_id)?;
-    people.revoke_consent(&by, &pair).await?;
+    let pair = pair(&users, &caller, body.tenant_id, body.user_id, body.client_id)?;
+    users.revoke_consent(&by, &pair).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 async fn delete(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     OptionalQueryTenant(tenant): OptionalQueryTenant,
     Segment(user): Segment<UserId>,
     Segment(client_id): Segment<ClientId>,
     Extracted(by): Extracted<Administrator>,
     Caller(caller): Caller,
 ) -> ApiResult<StatusCode> {
-    people.delete_consent(&by, &pair(&people, &caller, tenant, user, client_id)?).await?;
+    users.delete_consent(&by, &pair(&users, &caller, tenant, user, client_id)?).await?;
     Ok(StatusCode::NO_CONTENT)
 }

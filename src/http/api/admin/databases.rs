@@ -4,7 +4,7 @@ use axum::extract::{FromRequest as _, Request, State};
 use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::WriteContext;
-use hellojohn_service::catalogue::{CatalogueService, KnownDatabase, MoveStatus, RestoredTenant};
+use hellojohn_service::control_plane::{ControlPlaneService, KnownDatabase, MoveStatus, RestoredTenant};
 use hellojohn_service::user_store::UserStores;
 use serde::{Deserialize, Serialize};
 
@@ -36,12 +36,12 @@ pub(crate) struct KnownDatabases {
 
 async fn list(
     ReadView(view): ReadView,
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
 ) -> ApiResult<AdminAnswer<KnownDatabases>> {
     Ok(AdminAnswer::list(
         view.applied_index(),
-        KnownDatabases { items: catalogue.known_databases(&view, &stores) },
+        KnownDatabases { items: control_plane.known_databases(&view, &stores) },
     ))
 }
 
@@ -52,21 +52,22 @@ struct AcceptBody {
 }
 
 async fn accept(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<AcceptBody>,
 ) -> ApiResult<AdminAnswer<KnownDatabase>> {
-    let (database, index) = Box::pin(catalogue.accept_database(&context, body.tenant_id, &stores)).await?;
+    let (database, index) =
+        Box::pin(control_plane.accept_database(&context, body.tenant_id, &stores)).await?;
     Ok(AdminAnswer::list(index, database))
 }
 
 async fn move_status(
     ReadView(view): ReadView,
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Segment(slug): Segment<Slug>,
 ) -> ApiResult<AdminAnswer<MoveStatus>> {
-    Ok(AdminAnswer::list(view.applied_index(), catalogue.move_status(&slug)?))
+    Ok(AdminAnswer::list(view.applied_index(), control_plane.move_status(&slug)?))
 }
 
 #[derive(Debug, Deserialize)]
@@ -78,14 +79,14 @@ struct MoveBody {
 }
 
 async fn begin_move(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<MoveBody>,
 ) -> ApiResult<AdminAnswer<MoveStatus>> {
-    let index = Box::pin(catalogue.begin_move(&context, &slug, body.dsn, &stores)).await?;
-    Ok(AdminAnswer::list(index, catalogue.move_status(&slug)?))
+    let index = Box::pin(control_plane.begin_move(&context, &slug, body.dsn, &stores)).await?;
+    Ok(AdminAnswer::list(index, control_plane.move_status(&slug)?))
 }
 
 #[derive(Debug, Deserialize)]
@@ -94,17 +95,17 @@ struct CancelQuery {
 }
 
 async fn cancel_move(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Segment(slug): Segment<Slug>,
     Query(query): Query<CancelQuery>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<MoveStatus>> {
-    let index = catalogue.cancel_move(&context, &slug, query.force.as_deref() == Some("1")).await?;
-    Ok(AdminAnswer::list(index, catalogue.move_status(&slug)?))
+    let index = control_plane.cancel_move(&context, &slug, query.force.as_deref() == Some("1")).await?;
+    Ok(AdminAnswer::list(index, control_plane.move_status(&slug)?))
 }
 
 async fn restore(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
@@ -113,6 +114,6 @@ async fn restore(
     let limits = BodyLimits { max_bytes: MAX_TENANT_BYTES, ..BodyLimits::of(request.extensions()) };
     request.extensions_mut().insert(limits);
     let JsonBody(body) = JsonBody::from_request(request, &()).await?;
-    let (restored, index) = Box::pin(catalogue.restore_tenant(&context, &slug, body, &stores)).await?;
+    let (restored, index) = Box::pin(control_plane.restore_tenant(&context, &slug, body, &stores)).await?;
     Ok(AdminAnswer::list(index, restored))
 }

@@ -40,7 +40,7 @@ pub(super) async fn explain(
 
 async fn ask_nodes(app: &AppState, request_id: String) -> RefusalsByNode {
     let (plane, path) =
-        (app.catalogue.plane(), &format!("{PEER_PATH}?{}", HEXLOWER.encode(request_id.as_bytes())));
+        (app.control_plane.plane(), &format!("{PEER_PATH}?{}", HEXLOWER.encode(request_id.as_bytes())));
     let own = plane.node().name();
     let others = plane.node().members().into_iter().filter(|member| member.name != own);
     let mut answers = join_all(others.map(async |member| {

@@ -9,7 +9,7 @@ use hellojohn_control::Slug;
 use hellojohn_domain::tenant_files::{TenantFiles, TenantPlan};
 use hellojohn_service::WriteContext;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::catalogue::{ApplyRequest, CatalogueService};
+use hellojohn_service::control_plane::{ApplyRequest, ControlPlaneService};
 use hellojohn_service::user_store::UserStores;
 use serde::{Deserialize, Serialize};
 
@@ -20,12 +20,12 @@ use crate::server::read_view::{ReadView, set_applied};
 
 pub(super) async fn export(
     ReadView(view): ReadView,
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Caller(caller): Caller,
     Segment(slug): Segment<Slug>,
 ) -> ApiResult<AdminAnswer<TenantFiles>> {
-    let files = catalogue.export_files(&caller.rights, &view, &slug, &stores).await?;
+    let files = control_plane.export_files(&caller.rights, &view, &slug, &stores).await?;
     Ok(AdminAnswer::list(view.applied_index(), files))
 }
 
@@ -44,24 +44,24 @@ pub(super) struct PlanAnswer {
 
 pub(super) async fn plan(
     ReadView(view): ReadView,
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Caller(caller): Caller,
     JsonBody(body): JsonBody<PlanBody>,
 ) -> ApiResult<AdminAnswer<PlanAnswer>> {
-    let items = catalogue.plan_files(&caller.rights, body.tenants, body.prune, &stores).await?;
+    let items = control_plane.plan_files(&caller.rights, body.tenants, body.prune, &stores).await?;
     Ok(AdminAnswer::list(view.applied_index(), PlanAnswer { items }))
 }
 
 pub(super) async fn apply(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Extracted(by): Extracted<Administrator>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<ApplyRequest>,
 ) -> ApiResult<Response> {
-    let index = catalogue.apply_files(&context, &by, &slug, body, &stores).await?;
+    let index = control_plane.apply_files(&context, &by, &slug, body, &stores).await?;
     let mut response = StatusCode::NO_CONTENT.into_response();
     set_applied(response.headers_mut(), index);
     Ok(response)

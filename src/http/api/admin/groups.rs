@@ -9,16 +9,16 @@ use hellojohn_control::documents::{Group, Patch, Tenant, source_name};
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::catalogue::{CatalogueService, DeletedDocument, TokenCleanup};
-use hellojohn_service::people::{NameChanges, PeopleService};
+use hellojohn_service::control_plane::{ControlPlaneService, DeletedDocument, TokenCleanup};
 use hellojohn_service::user_store::UserStores;
+use hellojohn_service::users::{NameChanges, UserService};
 use hellojohn_service::{Code, WriteContext};
 use hellojohn_store::pg::role_holders::RoleHolder;
 use serde::{Deserialize, Serialize};
 
 use super::answer::{AdminAnswer, deletion_answer};
 use super::body::{self, Object};
-use super::{FIND_PEOPLE, MANAGE};
+use super::{FIND_USERS, MANAGE};
 use crate::server::extract::{Caller, Extracted, JsonBody, Page, PageOf, PathParam, Segment};
 use crate::server::read_view::ReadView;
 use crate::server::state::AppState;
@@ -28,11 +28,11 @@ pub(super) fn surface() -> Surface<AppState> {
     const GROUP: &str = "/v1/admin/tenants/{slug}/groups/{name}";
     const MEMBERS: &str = "/v1/admin/tenants/{slug}/groups/{name}/members";
     Surface::new()
-        .route(Verb::Get, "/v1/admin/tenants/{slug}/groups", Plane::Control, FIND_PEOPLE, list)
-        .route(Verb::Get, GROUP, Plane::Control, FIND_PEOPLE, get)
+        .route(Verb::Get, "/v1/admin/tenants/{slug}/groups", Plane::Control, FIND_USERS, list)
+        .route(Verb::Get, GROUP, Plane::Control, FIND_USERS, get)
         .route(Verb::Put, GROUP, Plane::Control, MANAGE, put)
         .route(Verb::Delete, GROUP, Plane::Control, MANAGE, delete)
-        .route(Verb::Get, MEMBERS, Plane::User, FIND_PEOPLE, members)
+        .route(Verb::Get, MEMBERS, Plane::User, FIND_USERS, members)
         .route(Verb::Post, MEMBERS, Plane::User, MANAGE, change_members)
 }
 
@@ -97,7 +97,7 @@ async fn get(
 }
 
 async fn put(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(GroupName(name)): Segment<GroupName>,
@@ -105,29 +105,29 @@ async fn put(
     JsonBody(body): JsonBody<Object>,
 ) -> ApiResult<AdminAnswer<NamedGroup>> {
     let patch = Patch::Set(body::group(body, name.as_str())?);
-    let (tenant, created, index) = catalogue.write_group(&context, &slug, &name, patch, &stores).await?;
+    let (tenant, created, index) = control_plane.write_group(&context, &slug, &name, patch, &stores).await?;
     Ok(answer(index, &tenant, name)?.created(created))
 }
 
 async fn delete(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(GroupName(name)): Segment<GroupName>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<Response> {
-    let (.., index) = catalogue.write_group(&context, &slug, &name, Patch::Clear, &stores).await?;
+    let (.., index) = control_plane.write_group(&context, &slug, &name, Patch::Clear, &stores).await?;
     Ok(deletion_answer(&DeletedDocument { index, cleanup: TokenCleanup::Done }))
 }
 
 async fn members(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     Segment(slug): Segment<Slug>,
     Segment(GroupName(name)): Segment<GroupName>,
     page: Page,
 ) -> ApiResult<Json<PageOf<GroupMember>>> {
-    let found = people.list_members(&by, &slug, &name, page.after(str::parse)?, page.limit + 1).await?;
+    let found = users.list_members(&by, &slug, &name, page.after(str::parse)?, page.limit + 1).await?;
     let member = |RoleHolder { user, sources }| GroupMember {
         id: user.id.to_string(),
         email: user.label().to_owned(),
@@ -138,12 +138,12 @@ async fn members(
 }
 
 async fn change_members(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     Segment(slug): Segment<Slug>,
     Segment(GroupName(name)): Segment<GroupName>,
     JsonBody(GroupMemberChange { add, remove, by_email }): JsonBody<GroupMemberChange>,
 ) -> ApiResult<StatusCode> {
-    people.change_members(&by, &slug, &name, &NameChanges { add, remove }, by_email).await?;
+    users.change_members(&by, &slug, &name, &NameChanges { add, remove }, by_email).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -8,7 +8,7 @@ use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserStatus;
 use hellojohn_domain::{exported_values, pasted};
 use hellojohn_service::FieldError;
-use hellojohn_service::people::{ImportLine, ImportedAccess, SubmittedLine};
+use hellojohn_service::users::{ImportLine, ImportedAccess, SubmittedLine};
 use serde_json::{Map, Value};
 use uuid::Uuid;
 

@@ -5,8 +5,8 @@ use axum::extract::State;
 use hellojohn_control::Slug;
 use hellojohn_service::FieldError;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::import_file::{ImportAnswer, LineProblem, LineResult, LineStatus};
-use hellojohn_service::people::{ImportedLine, PeopleService, UserImport};
+use hellojohn_service::users::import_file::{ImportAnswer, LineProblem, LineResult, LineStatus};
+use hellojohn_service::users::{ImportedLine, UserImport, UserService};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -32,13 +32,13 @@ struct ImportBody {
 }
 
 async fn import(
-    State(people): State<PeopleService>,
+    State(service): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<ImportBody>,
 ) -> ApiResult<Json<ImportAnswer>> {
     let ImportBody { tenant_id: tenant, users, dry_run } = body;
     let lines = users.into_iter().map(import_line::read).collect();
-    let results = people.import_users(&by, UserImport { tenant, lines, dry_run }).await?;
+    let results = service.import_users(&by, UserImport { tenant, lines, dry_run }).await?;
     let results: Vec<LineResult> =
         results.into_iter().enumerate().map(|(index, result)| shown(index, result)).collect();
     let count = |status: LineStatus| results.iter().filter(|shown| shown.status == status).count();

@@ -4,7 +4,9 @@ use axum::extract::State;
 use hellojohn_control::documents::{Alg, KeySet, KeyState};
 use hellojohn_control::{Kid, Slug, Timestamp, View};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_service::catalogue::{ActivationTime, CatalogueService, FinishedRotation, RotationOptions};
+use hellojohn_service::control_plane::{
+    ActivationTime, ControlPlaneService, FinishedRotation, RotationOptions,
+};
 use hellojohn_service::{Code, Error, WriteContext};
 use serde::{Deserialize, Serialize};
 
@@ -62,24 +64,24 @@ struct Retiring {
 }
 
 pub(super) async fn rotate_tenant(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(wanted): OptionalJsonBody<RotateKeysBody>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
-    rotate(&catalogue, &context, KeySet::Tenant(slug), &wanted).await
+    rotate(&control_plane, &context, KeySet::Tenant(slug), &wanted).await
 }
 
 pub(super) async fn rotate_global(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(wanted): OptionalJsonBody<RotateKeysBody>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
-    rotate(&catalogue, &context, KeySet::Global, &wanted).await
+    rotate(&control_plane, &context, KeySet::Global, &wanted).await
 }
 
 async fn rotate(
-    catalogue: &CatalogueService,
+    control_plane: &ControlPlaneService,
     context: &WriteContext,
     set: KeySet,
     wanted: &RotateKeysBody,
@@ -90,7 +92,7 @@ async fn rotate(
         activate: wanted.activate,
         alg: wanted.alg,
     };
-    Ok(show_rotation(&catalogue.rotate_keys(context, set, rotation).await?))
+    Ok(show_rotation(&control_plane.rotate_keys(context, set, rotation).await?))
 }
 
 #[derive(Debug, Deserialize)]
@@ -104,30 +106,32 @@ pub(super) struct ImportKeyBody {
 }
 
 pub(super) async fn import_tenant(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<ImportKeyBody>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
-    import(&catalogue, &context, KeySet::Tenant(slug), &body).await
+    import(&control_plane, &context, KeySet::Tenant(slug), &body).await
 }
 
 pub(super) async fn import_global(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<ImportKeyBody>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
-    import(&catalogue, &context, KeySet::Global, &body).await
+    import(&control_plane, &context, KeySet::Global, &body).await
 }
 
 async fn import(
-    catalogue: &CatalogueService,
+    control_plane: &ControlPlaneService,
     context: &WriteContext,
     set: KeySet,
     body: &ImportKeyBody,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
     let rotation = RotationOptions { grace_seconds: body.grace_seconds, ..RotationOptions::default() };
-    Ok(show_rotation(&catalogue.import_key(context, set, &body.key, body.kid.as_deref(), rotation).await?))
+    Ok(show_rotation(
+        &control_plane.import_key(context, set, &body.key, body.kid.as_deref(), rotation).await?,
+    ))
 }
 
 fn show_rotation(rotated: &FinishedRotation) -> AdminAnswer<RotatedKey> {

@@ -41,8 +41,8 @@ use crate::server::state::AppState;
 use crate::{Auth, Plane, Surface, Verb};
 
 // Routes that tenant roles may call, too.
-const FIND_PEOPLE: Auth = Auth::TenantAdmin(AdminTask::FindPeople);
-const HELP_PEOPLE: Auth = Auth::TenantAdmin(AdminTask::HelpPeople);
+const FIND_USERS: Auth = Auth::TenantAdmin(AdminTask::FindUsers);
+const HELP_USERS: Auth = Auth::TenantAdmin(AdminTask::HelpUsers);
 const READ: Auth = Auth::TenantAdmin(AdminTask::Read);
 const MANAGE: Auth = Auth::TenantAdmin(AdminTask::Manage);
 
@@ -64,8 +64,8 @@ pub fn surface() -> Surface<AppState> {
     #[cfg(feature = "next-format")]
     let surface = surface.route(Post, "/v1/admin/tenants/{slug}/rename", Control, Admin, next_format::rename);
     surface
-        .route(Get, "/v1/admin/ping", User, FIND_PEOPLE, ping::ping)
-        .route(Post, "/v1/admin/explain", User, FIND_PEOPLE, explain::explain)
+        .route(Get, "/v1/admin/ping", User, FIND_USERS, ping::ping)
+        .route(Post, "/v1/admin/explain", User, FIND_USERS, explain::explain)
         .route(Get, "/v1/admin/stats", User, READ, stats::get)
         .route(Get, TENANTS, Control, READ, tenants::list)
         .route(Get, TENANT, Control, READ, tenants::get)

@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use hellojohn_control::Slug;
 use hellojohn_service::WriteContext;
-use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::control_plane::ControlPlaneService;
 use serde::Deserialize;
 
 use crate::ApiResult;
@@ -17,11 +17,11 @@ pub(super) struct Rename {
 }
 
 pub(super) async fn rename(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<Rename>,
 ) -> ApiResult<StatusCode> {
-    catalogue.rename_tenant(&context, slug, body.name).await?;
+    control_plane.rename_tenant(&context, slug, body.name).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -3,7 +3,7 @@
 use axum::extract::State;
 use hellojohn_control::documents::TenantRole;
 use hellojohn_service::AdminRights;
-use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::control_plane::ControlPlaneService;
 use serde::Serialize;
 
 use super::answer::AdminAnswer;
@@ -23,10 +23,10 @@ pub(super) struct Pong {
 
 pub(super) async fn ping(
     ReadView(view): ReadView,
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     Caller(caller): Caller,
 ) -> AdminAnswer<Pong> {
-    let node_id = catalogue.plane().node().name().to_owned();
+    let node_id = control_plane.plane().node().name().to_owned();
     let tenant_roles = match caller.rights {
         AdminRights::Tenant(_, roles) => roles,
         AdminRights::None | AdminRights::Installation => Vec::new(),

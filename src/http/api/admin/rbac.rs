@@ -5,11 +5,11 @@ use axum::extract::State;
 use hellojohn_domain::role::{Permission, Role};
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::{CountedRole, NameChanges, PeopleService};
+use hellojohn_service::users::{CountedRole, NameChanges, UserService};
 use serde::{Deserialize, Serialize};
 
 use super::tenant_or_own::TenantOrOwn;
-use super::{FIND_PEOPLE, MANAGE, READ};
+use super::{FIND_USERS, MANAGE, READ};
 use crate::server::extract::{Extracted, JsonBody, Page, PageOf, Query, Segment};
 use crate::server::state::AppState;
 use crate::{ApiResult, Plane, Surface, Verb};
@@ -19,8 +19,8 @@ pub fn surface() -> Surface<AppState> {
     const ROLES: &str = "/v1/admin/rbac/users/{user_id}/roles";
     const PERMISSIONS: &str = "/v1/admin/rbac/roles/{role}/perms";
     Surface::new()
-        .route(Verb::Get, "/v1/admin/rbac/roles", Plane::User, FIND_PEOPLE, list_roles)
-        .route(Verb::Get, ROLES, Plane::User, FIND_PEOPLE, roles)
+        .route(Verb::Get, "/v1/admin/rbac/roles", Plane::User, FIND_USERS, list_roles)
+        .route(Verb::Get, ROLES, Plane::User, FIND_USERS, roles)
         .route(Verb::Post, ROLES, Plane::User, MANAGE, change_roles)
         .route(Verb::Get, PERMISSIONS, Plane::User, READ, permissions)
         .route(Verb::Post, PERMISSIONS, Plane::User, MANAGE, change_permissions)
@@ -57,53 +57,53 @@ struct RoleListQuery {
 }
 
 async fn list_roles(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     TenantOrOwn(tenant): TenantOrOwn,
     Query(query): Query<RoleListQuery>,
     page: Page,
 ) -> ApiResult<Json<PageOf<CountedRole>>> {
-    let roles = people
+    let roles = users
         .list_roles(&by, &tenant, page.after(Role::parse)?.as_ref(), page.limit + 1, query.count_up_to)
         .await?;
     Ok(Json(page.answer(roles, |role| &role.name)))
 }
 
 async fn roles(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(id): Segment<UserId>,
 ) -> ApiResult<Json<RolesAnswer>> {
-    Ok(Json(RolesAnswer { roles: people.roles_of_user(&by, &tenant, id).await? }))
+    Ok(Json(RolesAnswer { roles: users.roles_of_user(&by, &tenant, id).await? }))
 }
 
 async fn change_roles(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<ChangeBody<Role>>,
 ) -> ApiResult<Json<RolesAnswer>> {
-    Ok(Json(RolesAnswer { roles: people.change_roles(&by, &tenant, id, &body.into()).await? }))
+    Ok(Json(RolesAnswer { roles: users.change_roles(&by, &tenant, id, &body.into()).await? }))
 }
 
 async fn permissions(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(role): Segment<Role>,
 ) -> ApiResult<Json<PermissionsAnswer>> {
-    Ok(Json(PermissionsAnswer { permissions: people.permissions_of_role(&by, &tenant, &role).await? }))
+    Ok(Json(PermissionsAnswer { permissions: users.permissions_of_role(&by, &tenant, &role).await? }))
 }
 
 async fn change_permissions(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(role): Segment<Role>,
     Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<ChangeBody<Permission>>,
 ) -> ApiResult<Json<PermissionsAnswer>> {
-    let permissions = people.change_permissions(&by, &tenant, &role, &body.into()).await?;
+    let permissions = users.change_permissions(&by, &tenant, &role, &body.into()).await?;
     Ok(Json(PermissionsAnswer { permissions }))
 }

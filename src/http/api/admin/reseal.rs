@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use hellojohn_service::WriteContext;
-use hellojohn_service::catalogue::{CatalogueService, ResealRequest, ResealStep};
+use hellojohn_service::control_plane::{ControlPlaneService, ResealRequest, ResealStep};
 use hellojohn_service::user_store::UserStores;
 
 use super::answer::AdminAnswer;
@@ -10,11 +10,11 @@ use crate::ApiResult;
 use crate::server::extract::{Extracted, OptionalJsonBody};
 
 pub(super) async fn step(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(request): OptionalJsonBody<ResealRequest>,
 ) -> ApiResult<AdminAnswer<ResealStep>> {
-    let step = catalogue.reseal(&context, &stores, &request).await?;
-    Ok(AdminAnswer::list(catalogue.plane().view().applied_index(), step))
+    let step = control_plane.reseal(&context, &stores, &request).await?;
+    Ok(AdminAnswer::list(control_plane.plane().view().applied_index(), step))
 }

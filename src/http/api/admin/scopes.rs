@@ -4,7 +4,7 @@ use axum::extract::State;
 use hellojohn_control::documents::Scope;
 use hellojohn_control::{ScopesMode, Slug};
 use hellojohn_service::WriteContext;
-use hellojohn_service::catalogue::{CatalogueService, ScopeInput};
+use hellojohn_service::control_plane::{ControlPlaneService, ScopeInput};
 use hellojohn_service::user_store::UserStores;
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +42,7 @@ pub(super) async fn get(
 }
 
 pub(super) async fn put(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Query(query): Query<PutScopesQuery>,
@@ -50,7 +50,7 @@ pub(super) async fn put(
     JsonBody(body): JsonBody<PutScopesBody>,
 ) -> ApiResult<AdminAnswer<ScopesBody>> {
     let scopes = body.scopes.into_iter().map(Scope::from).collect();
-    let (stored, index) = catalogue.put_scopes(&context, &slug, scopes, query.mode, &stores).await?;
+    let (stored, index) = control_plane.put_scopes(&context, &slug, scopes, query.mode, &stores).await?;
     let body = ScopesBody { scopes: stored.scopes.clone() };
     Ok(AdminAnswer::at(index, stored.revision, body))
 }

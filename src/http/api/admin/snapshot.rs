@@ -8,7 +8,7 @@ use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use futures::stream;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::catalogue::{CatalogueService, SavedArchive};
+use hellojohn_service::control_plane::{ControlPlaneService, SavedArchive};
 use hellojohn_service::user_store::UserStores;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -26,11 +26,11 @@ const WAITING: usize = 4;
 const STALL: Duration = Duration::from_secs(30);
 
 pub(super) async fn save(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
-    let saved = catalogue.save_archive(&by, &stores).await?;
+    let saved = control_plane.save_archive(&by, &stores).await?;
     let (index, length) = (saved.index, saved.bytes.len());
     let mut response = Body::from_stream(sent(saved)).into_response();
     let headers = response.headers_mut();

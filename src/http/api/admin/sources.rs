@@ -5,7 +5,7 @@ use axum::extract::State;
 use hellojohn_control::Slug;
 use hellojohn_service::Code;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::PeopleService;
+use hellojohn_service::users::UserService;
 use hellojohn_store::pg::source_activity::SourceActivity;
 use serde::{Deserialize, Serialize};
 
@@ -30,10 +30,10 @@ impl PathParam for SourceSegment {
 }
 
 pub(super) async fn get(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     Segment(slug): Segment<Slug>,
     Segment(SourceSegment(name)): Segment<SourceSegment>,
 ) -> ApiResult<Json<SourceActivityList>> {
-    Ok(Json(SourceActivityList { items: people.read_source_activity(&by, &slug, &name).await? }))
+    Ok(Json(SourceActivityList { items: users.read_source_activity(&by, &slug, &name).await? }))
 }

@@ -17,6 +17,6 @@ impl FromRequestParts<AppState> for TenantOrOwn {
     async fn from_request_parts(parts: &mut Parts, state: &AppState) -> ApiResult<Self> {
         let OptionalQueryTenant(named) = OptionalQueryTenant::from_request_parts(parts, state).await?;
         let Caller(caller) = Caller::from_request_parts(parts, state).await?;
-        Ok(Self(state.people.tenant_meant(named, None, &caller)?.0))
+        Ok(Self(state.users.tenant_meant(named, None, &caller)?.0))
     }
 }

@@ -6,7 +6,7 @@ use axum::extract::State;
 use axum::response::Response;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_service::WriteContext;
-use hellojohn_service::catalogue::CatalogueService;
+use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::user_store::UserStores;
 use serde::Deserialize;
 
@@ -57,7 +57,7 @@ pub(super) struct PutTenantQuery {
 }
 
 pub(super) async fn put(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Query(query): Query<PutTenantQuery>,
@@ -66,18 +66,18 @@ pub(super) async fn put(
 ) -> ApiResult<AdminAnswer<ShownTenant>> {
     let input = body::tenant(body, &slug)?;
     if query.force.as_deref() != Some("1") && stores.new_database(&slug, &input).is_some() {
-        catalogue.check_tenant(&context.principal.rights, &slug, input.clone())?;
+        control_plane.check_tenant(&context.principal.rights, &slug, input.clone())?;
         Box::pin(stores.check_database_change(&slug, &input)).await?;
     }
-    let (tenant, created, index) = catalogue.put_tenant(&context, &slug, input, &stores).await?;
+    let (tenant, created, index) = control_plane.put_tenant(&context, &slug, input, &stores).await?;
     Ok(AdminAnswer::at(index, tenant.revision, ShownTenant(tenant)).created(created))
 }
 
 pub(super) async fn delete(
-    State(catalogue): State<CatalogueService>,
+    State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<Response> {
-    Ok(deletion_answer(&catalogue.delete_tenant(&context, &slug, &stores).await?))
+    Ok(deletion_answer(&control_plane.delete_tenant(&context, &slug, &stores).await?))
 }

@@ -34,7 +34,7 @@ impl RefreshCookie {
         client_id: &ClientId,
         headers: &HeaderMap,
     ) -> Result<Option<Self>> {
-        let view = state.catalogue.plane().view();
+        let view = state.control_plane.plane().view();
         let client = view.client(tenant, client_id).filter(|client| client.refresh_cookie);
         client.map(|client| Self::admit(&state.cookies, tenant, client, headers)).transpose()
     }

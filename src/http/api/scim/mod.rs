@@ -11,7 +11,7 @@ use hellojohn_domain::scim::patch::project;
 use hellojohn_domain::scim::path::ScimPath;
 use hellojohn_domain::scim::schema::{ENTERPRISE, ScimKind};
 use hellojohn_service::audit::Requester;
-use hellojohn_service::people::{PeopleService, ScimCaller, ScimChange, ScimResource};
+use hellojohn_service::users::{ScimCaller, ScimChange, ScimResource, UserService};
 use hellojohn_service::{Code, Error, Payload, Result, json};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -73,7 +73,7 @@ struct ScimAddress {
 
 /// A request of a source.
 struct ScimRequest<'a> {
-    people: &'a PeopleService,
+    users: &'a UserService,
     caller: ScimCaller,
     /// The address of the endpoints.
     base: String,
@@ -93,7 +93,7 @@ fn admit(
         .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"))
         .ok_or_else(Error::no_credentials)?;
     let tenant = Slug::parse(&address.slug).map_err(|_| Code::InvalidToken)?;
-    let caller = state.people.scim_caller(requester, &tenant, token.trim())?;
+    let caller = state.users.scim_caller(requester, &tenant, token.trim())?;
     Ok((tenant, caller))
 }
 
@@ -111,7 +111,7 @@ async fn route(
     let query = form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes()).collect();
     let base = format!("{}/t/{tenant}/scim/v2", state.public_url_of(&tenant));
     let request = ScimRequest {
-        people: &state.people,
+        users: &state.users,
         caller,
         base,
         asked: if is_search { sent.clone() } else { query },
@@ -125,7 +125,7 @@ async fn route(
             request.search(&[kind]).await
         }
         (Some(kind), None) if method == Method::POST => {
-            let created = request.people.create_scim(&request.caller, kind, &sent).await?;
+            let created = request.users.create_scim(&request.caller, kind, &sent).await?;
             let location =
                 HeaderValue::try_from(request.location(kind, &created)).map_err(Error::internal)?;
             Ok(([(header::LOCATION, location)], respond(StatusCode::CREATED, &request.shown(kind, created)))
@@ -152,13 +152,13 @@ fn discover(base: &str, endpoint: &str, id: Option<&str>, method: &Method) -> Re
 
 impl ScimRequest<'_> {
     async fn on_resource(&self, kind: ScimKind, id: &str, method: &Method, sent: &Value) -> Result<Response> {
-        let (Self { people, caller, .. }, id) = (self, id.parse().unwrap_or_default());
+        let (Self { users, caller, .. }, id) = (self, id.parse().unwrap_or_default());
         let resource = match *method {
-            Method::GET => people.read_scim(caller, kind, id, self.wants_members()).await?,
-            Method::PUT => people.change_scim(caller, kind, id, ScimChange::Replace(sent)).await?,
-            Method::PATCH => people.change_scim(caller, kind, id, ScimChange::Patch(sent)).await?,
+            Method::GET => users.read_scim(caller, kind, id, self.wants_members()).await?,
+            Method::PUT => users.change_scim(caller, kind, id, ScimChange::Replace(sent)).await?,
+            Method::PATCH => users.change_scim(caller, kind, id, ScimChange::Patch(sent)).await?,
             Method::DELETE => {
-                return people
+                return users
                     .delete_scim(caller, kind, id)
                     .await
                     .map(|()| StatusCode::NO_CONTENT.into_response());
@@ -186,7 +186,7 @@ impl ScimRequest<'_> {
             (member(&self.asked, "filter").and_then(Value::as_str), 0, Vec::new());
         for kind in kinds {
             let page = (((start - 1 - total).max(0), room), self.wants_members());
-            let (count, found) = self.people.search_scim(&self.caller, *kind, filter, page).await?;
+            let (count, found) = self.users.search_scim(&self.caller, *kind, filter, page).await?;
             (total, room) = (total + count, room - i64::try_from(found.len()).unwrap_or(room));
             let projection = self.projection(*kind);
             shown.extend(found.into_iter().map(|resource| self.projected(*kind, resource, &projection)));

@@ -6,7 +6,7 @@ use hellojohn_control::{ClientId, Kid, Slug};
 use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
-use hellojohn_service::people::{LinkId, PasskeyId};
+use hellojohn_service::users::{LinkId, PasskeyId};
 use hellojohn_service::{Code, Error};
 use uuid::Uuid;
 

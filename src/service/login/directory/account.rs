@@ -1,6 +1,6 @@
 //! Finds or creates the account of a directory's entry, and lets its names, address and roles follow the entry.
 
-use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryPerson};
+use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryUser};
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::SourceKind;
 use hellojohn_domain::audit::truncate_visible;
@@ -34,7 +34,7 @@ impl LoginService {
         &self,
         target: &LoginTarget,
         access: &DirectoryAccess,
-        person: &mut DirectoryPerson,
+        person: &mut DirectoryUser,
         typed_name: &str,
     ) -> Result<(UnitOfWork, User, Option<AccountAction>)> {
         let refusal = match self.lock_account_of_entry(target, access, person, typed_name).await {
@@ -54,8 +54,8 @@ impl LoginService {
         &self,
         entry: &TenantEntry,
         access: &DirectoryAccess,
-        person: &DirectoryPerson,
-    ) -> Result<Option<DirectoryPerson>> {
+        person: &DirectoryUser,
+    ) -> Result<Option<DirectoryUser>> {
         let Some((email, _)) = address_of(access, person, None) else { return Ok(None) };
         let link = {
             let mut work = self.0.stores.read(&entry.tenant).await?;
@@ -74,7 +74,7 @@ impl LoginService {
         &self,
         target: &LoginTarget,
         access: &DirectoryAccess,
-        person: &DirectoryPerson,
+        person: &DirectoryUser,
         typed_name: &str,
     ) -> Result<(UnitOfWork, User, Option<AccountAction>)> {
         let entry = target.entry();
@@ -106,7 +106,7 @@ impl LoginService {
         work: &mut UnitOfWork,
         entry: &TenantEntry,
         access: &DirectoryAccess,
-        person: &DirectoryPerson,
+        person: &DirectoryUser,
         name: &str,
     ) -> Result<Option<(User, Option<AccountAction>)>> {
         let (id, now) = (UserId(rng::uuid(self.0.rng.as_ref())), self.0.clock.now());
@@ -157,7 +157,7 @@ impl LoginService {
         &self,
         work: &mut UnitOfWork,
         access: &DirectoryAccess,
-        person: &DirectoryPerson,
+        person: &DirectoryUser,
         user: &mut User,
     ) -> Result<bool> {
         let (before, now) = (user.clone(), self.0.clock.now());
@@ -187,7 +187,7 @@ impl LoginService {
 /// The values of an attribute have no order, so the present address stays while the entry lists it.
 fn address_of(
     access: &DirectoryAccess,
-    person: &DirectoryPerson,
+    person: &DirectoryUser,
     present: Option<&Email>,
 ) -> Option<(Email, bool)> {
     let settings = &access.settings;
@@ -199,6 +199,6 @@ fn address_of(
     usable.min_by_key(|(email, _)| Some(email) != present)
 }
 
-fn lists_address(person: &DirectoryPerson, email: &Email) -> bool {
+fn lists_address(person: &DirectoryUser, email: &Email) -> bool {
     person.emails.iter().any(|listed| Email::parse(listed).is_ok_and(|listed| listed == *email))
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use data_encoding::HEXLOWER;
 use futures::StreamExt as _;
-use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryPerson};
+use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryUser};
 use hellojohn_control::documents::Tenant;
 use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::UserId;
@@ -73,14 +73,14 @@ impl LoginService {
             let Some((last, _)) = batch.last() else { return Ok(true) };
             after.clone_from(last);
             let entry_ids: Vec<&str> = batch.iter().map(|(entry_id, _)| entry_id.as_str()).collect();
-            let people = self.0.directories.look_up(access, &entry_ids, with_groups).await;
-            let people = match people.map_err(|error| directory_failed(access, &error)) {
-                Ok(people) => people,
+            let users = self.0.directories.look_up(access, &entry_ids, with_groups).await;
+            let users = match users.map_err(|error| directory_failed(access, &error)) {
+                Ok(users) => users,
                 Err(_) if with_groups => continue,
                 Err(_) => return Ok(false),
             };
             for (entry_id, user) in &batch {
-                let person = people.iter().find(|person| person.entry_id == *entry_id);
+                let person = users.iter().find(|person| person.entry_id == *entry_id);
                 let person = person.filter(|person| person.expires_at.is_none_or(|end| now < end));
                 if with_groups || person.is_none() {
                     self.apply_entry(tenant, access, *user, person).await?;
@@ -94,7 +94,7 @@ impl LoginService {
         tenant: &Tenant,
         access: &DirectoryAccess,
         id: UserId,
-        person: Option<&DirectoryPerson>,
+        person: Option<&DirectoryUser>,
     ) -> Result<()> {
         let mut work = self.0.stores.begin(tenant).await?;
         let user = work.users().find_for_update(id).await?;

@@ -11,7 +11,7 @@ use url::form_urlencoded::Serializer;
 
 use super::{ProtectedSite, SESSION, SiteSession};
 use crate::audit::Requester;
-use crate::authenticator::TokenPerson;
+use crate::authenticator::TokenUser;
 use crate::login::TenantClient;
 use crate::oauth::Params;
 use crate::oauth::authorization_request::invalid_parameter;
@@ -109,7 +109,7 @@ impl ProtectedSite<'_> {
         let tokens =
             Box::pin(self.oauth.exchange_code(requester, &self.tenant_client, &params, CodeRedemption::Site))
                 .await?;
-        let TokenPerson { user, session, .. } =
+        let TokenUser { user, session, .. } =
             parts.authenticator.read_person(tokens.access.token.expose())?;
 
         // No logout reaches a browser session that has expired, so the cookie must not outlive it.

@@ -26,7 +26,7 @@ async fn of_two_applies_at_once_one_is_refused_and_so_is_an_outdated_plan() {
     .await;
     let (winner, refused) = if one.status == 204 { ("one", two) } else { ("two", one) };
     assert_has(&refused.text(), &["precondition_failed", "was changed since the plan"]);
-    let entry = world.state.catalogue.tenant(&slug("acme")).unwrap();
+    let entry = world.state.control_plane.tenant(&slug("acme")).unwrap();
     assert_eq!((entry.tenant.name.as_str(), entry.clients.len()), (winner, 2));
 
     assert_has(&files.run("apply DIR --plan plan.json", 4).await.err, &["acme was changed since the plan"]);
@@ -35,7 +35,7 @@ async fn of_two_applies_at_once_one_is_refused_and_so_is_an_outdated_plan() {
     files.run("apply DIR --plan plan.json --message 4f1c9be", 0).await;
     let last = world.get("/v1/admin/changes?tenant_id=acme", &admin).await.json()["items"][0].clone();
     assert_eq!([&last["action"], &last["target"]], ["tenant.apply", "4f1c9be"]);
-    assert!(world.state.catalogue.tenant(&slug("acme")).unwrap().tenant.settings.managed_by_files);
+    assert!(world.state.control_plane.tenant(&slug("acme")).unwrap().tenant.settings.managed_by_files);
     files.world.end().await;
 }
 
@@ -130,7 +130,7 @@ async fn a_tenants_administrator_has_the_limits_of_single_writes() {
     files.write("acme/tenant.yaml", SMTP);
     files.run("apply DIR", 0).await;
     files.run("plan DIR", 0).await;
-    let entry = files.world.state.catalogue.tenant(&slug("acme")).unwrap();
+    let entry = files.world.state.control_plane.tenant(&slug("acme")).unwrap();
     assert!(entry.tenant.settings.smtp.as_ref().unwrap().check_address);
 
     let exported: Value = files.world.get("/v1/admin/tenants/acme/export", &files.bearer).await.json();

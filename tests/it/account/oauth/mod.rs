@@ -112,7 +112,7 @@ impl World {
 
     /// Adds scopes to a tenant.
     pub(super) async fn add_scopes(&self, tenant: &str, scopes: Value) {
-        let (catalogue, stores) = (&self.state.catalogue, &self.state.stores);
+        let (catalogue, stores) = (&self.state.control_plane, &self.state.stores);
         let scopes = serde_json::from_value(scopes).unwrap();
         catalogue.put_scopes(&context(), &slug(tenant), scopes, ScopesMode::Merge, stores).await.unwrap();
     }
@@ -121,7 +121,7 @@ impl World {
     pub(super) async fn secret(&self, tenant: &str, client: &str) -> String {
         let client = hellojohn_control::ClientId::parse(client).unwrap();
         let rotated =
-            self.state.catalogue.rotate_client_secret(&context(), &slug(tenant), &client, 0, None).await;
+            self.state.control_plane.rotate_client_secret(&context(), &slug(tenant), &client, 0, None).await;
         rotated.unwrap().secret.unwrap().expose().to_owned()
     }
 

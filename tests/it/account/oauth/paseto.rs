@@ -5,7 +5,7 @@ use std::time::Duration;
 use hellojohn_control::documents::{Alg, KeySet};
 use hellojohn_crypto::paseto::{UnverifiedPaseto, is_paseto};
 use hellojohn_crypto::signer::KeyOpener;
-use hellojohn_service::catalogue::RotationOptions;
+use hellojohn_service::control_plane::RotationOptions;
 use serde_json::{Value, json};
 
 use super::super::world::{Choice, ISSUER, TokenPair, World, call, context, part, slug, text_of};
@@ -113,7 +113,7 @@ async fn a_tenant_gets_a_paseto_key_and_rotates_it_with_a_grace_period() {
     let old = client_token(&world, &server).await;
     let rotation =
         RotationOptions { alg: Some(Alg::EdDsa), grace_seconds: Some(60), ..RotationOptions::default() };
-    world.state.catalogue.rotate_keys(&context(), KeySet::Tenant(slug("acme")), rotation).await.unwrap();
+    world.state.control_plane.rotate_keys(&context(), KeySet::Tenant(slug("acme")), rotation).await.unwrap();
     let new = client_token(&world, &server).await;
     for is_in_grace in [true, false] {
         for (token, is_valid) in [(&old, is_in_grace), (&new, true)] {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hellojohn_control::documents::{Alg, KeySet};
-use hellojohn_service::catalogue::RotationOptions;
+use hellojohn_service::control_plane::RotationOptions;
 use serde_json::json;
 
 use super::super::world::{PASSWORD, TokenPair, World, call, context, part};
@@ -76,7 +76,7 @@ async fn rotated(prepublish_seconds: u32) -> BTreeMap<Alg, VerificationCounts> {
                 prepublish_seconds,
                 ..RotationOptions::default()
             };
-            world.state.catalogue.rotate_keys(&context(), KeySet::Global, rotation).await.unwrap();
+            world.state.control_plane.rotate_keys(&context(), KeySet::Global, rotation).await.unwrap();
         }
         for (alg, refresh) in &mut sessions {
             let answer = world.refresh(refresh).await;

@@ -12,7 +12,7 @@ async fn a_new_tenant_takes_an_rsa_key_that_was_made_ahead() {
     let world = World::with_keys().await;
     let env = vec![("CLIENT_DEFAULTS", "compatible".to_owned())];
     let (services, _) = world.twin(&Choice { env, ..Choice::default() });
-    let catalogue = &services.state.catalogue;
+    let catalogue = &services.state.control_plane;
     let deadline = Instant::now() + Duration::from_secs(90);
     while catalogue.spare_key_count() < 4 {
         assert!(Instant::now() < deadline, "too few keys are made ahead");

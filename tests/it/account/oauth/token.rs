@@ -101,7 +101,7 @@ async fn a_secret_that_was_brought_along_gets_a_token() {
     let (tenant, client) = (slug("acme"), ClientId::parse("server").unwrap());
     world
         .state
-        .catalogue
+        .control_plane
         .rotate_client_secret(&context(), &tenant, &client, 0, Some(secret.into()))
         .await
         .unwrap();
@@ -115,7 +115,7 @@ async fn an_old_secret_works_until_its_overlap_ends() {
     let world = World::with_apps().await;
     let old = basic("server", &world.secret("acme", "server").await);
     let client = hellojohn_control::ClientId::parse("server").unwrap();
-    let catalogue = &world.state.catalogue;
+    let catalogue = &world.state.control_plane;
     let rotated =
         catalogue.rotate_client_secret(&super::context(), &super::slug("acme"), &client, 60, None).await;
     let new = basic("server", rotated.unwrap().secret.unwrap().expose());

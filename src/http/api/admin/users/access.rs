@@ -5,7 +5,7 @@ use axum::extract::State;
 use hellojohn_control::ClientId;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::{PeopleService, UserAccess};
+use hellojohn_service::users::{UserAccess, UserService};
 use serde::Deserialize;
 
 use crate::ApiResult;
@@ -17,11 +17,11 @@ pub(super) struct AccessQuery {
 }
 
 pub(super) async fn get(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Query(query): Query<AccessQuery>,
 ) -> ApiResult<Json<UserAccess>> {
-    Ok(Json(people.access_of_user(&by, &tenant, id, &query.client_id).await?))
+    Ok(Json(users.access_of_user(&by, &tenant, id, &query.client_id).await?))
 }

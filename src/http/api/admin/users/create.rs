@@ -6,7 +6,7 @@ use axum::response::{IntoResponse, Response};
 use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::{NewUser, PeopleService};
+use hellojohn_service::users::{NewUser, UserService};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -38,7 +38,7 @@ pub(super) struct CreateUserBody {
 }
 
 pub(super) async fn create(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<CreateUserBody>,
 ) -> ApiResult<Response> {
@@ -53,6 +53,6 @@ pub(super) async fn create(
         custom: body.custom,
         disabled: body.disabled,
     };
-    let user = people.create_user(&by, &body.tenant_id, &wanted).await?;
+    let user = users.create_user(&by, &body.tenant_id, &wanted).await?;
     Ok((StatusCode::CREATED, super::shown(user)).into_response())
 }

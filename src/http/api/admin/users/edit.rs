@@ -7,7 +7,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::own_account::ProfilePatch;
-use hellojohn_service::people::{PeopleService, UserPatch};
+use hellojohn_service::users::{UserPatch, UserService};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -36,7 +36,7 @@ pub(super) struct EditUserBody {
 }
 
 pub(super) async fn edit(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
@@ -46,5 +46,5 @@ pub(super) async fn edit(
         body;
     let profile = ProfilePatch { given_name, family_name, picture, locale };
     let patch = UserPatch { email, email_verified, password, profile, custom };
-    Ok(super::shown(people.edit_user(&by, &tenant, id, patch).await?))
+    Ok(super::shown(users.edit_user(&by, &tenant, id, patch).await?))
 }

@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::{AccountLink, LinkId, PeopleService};
+use hellojohn_service::users::{AccountLink, LinkId, UserService};
 use serde::{Deserialize, Serialize};
 
 use crate::ApiResult;
@@ -17,21 +17,21 @@ pub(crate) struct UserLinks {
 }
 
 pub(super) async fn list(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Json<UserLinks>> {
-    Ok(Json(UserLinks { items: people.links_of_user(&by, &tenant, id).await? }))
+    Ok(Json(UserLinks { items: users.links_of_user(&by, &tenant, id).await? }))
 }
 
 pub(super) async fn remove(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Segment(link): Segment<LinkId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<StatusCode> {
-    people.remove_link(&by, &tenant, id, link).await?;
+    users.remove_link(&by, &tenant, id, link).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -9,7 +9,7 @@ use hellojohn_control::Timestamp;
 use hellojohn_control::documents::SourceKind;
 use hellojohn_domain::role::Role;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::{PeopleService, UserSummary};
+use hellojohn_service::users::{UserService, UserSummary};
 use hellojohn_service::{Code, Error};
 use hellojohn_store::pg::user_criteria::UserCriterion;
 use hellojohn_store::pg::user_search::{FoundUser, UserQuery};
@@ -48,7 +48,7 @@ pub(crate) struct UserItem {
 }
 
 pub(super) async fn list(
-    State(people): State<PeopleService>,
+    State(service): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Query(filter): Query<UserFilter>,
@@ -57,11 +57,11 @@ pub(super) async fn list(
     let after = page.after(str::parse)?;
     let has_summaries = parse_filter("summary", filter.summary.clone(), str::parse::<bool>)?.unwrap_or(false);
     let query = query(filter)?;
-    let users = Box::pin(people.search_users(&by, &tenant, &query, after.as_ref(), page.limit + 1)).await?;
+    let users = Box::pin(service.search_users(&by, &tenant, &query, after.as_ref(), page.limit + 1)).await?;
     let mut items: Vec<_> = users.found.into_iter().map(item).collect();
     if has_summaries {
         let ids: Vec<_> = items.iter().map(|item| item.user.id).collect();
-        let mut summaries = people.summarize_users(&by, &tenant, &ids).await?;
+        let mut summaries = service.summarize_users(&by, &tenant, &ids).await?;
         for item in &mut items {
             item.summary = summaries.remove(&item.user.id);
         }

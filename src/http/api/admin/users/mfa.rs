@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::PeopleService;
+use hellojohn_service::users::UserService;
 use serde::{Deserialize, Serialize};
 
 use crate::ApiResult;
@@ -17,21 +17,21 @@ pub(crate) struct UserFactors {
 }
 
 pub(super) async fn get(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Json<UserFactors>> {
-    let methods = people.factors_of_user(&by, &tenant, id).await?;
+    let methods = users.factors_of_user(&by, &tenant, id).await?;
     Ok(Json(UserFactors { methods: methods.into_iter().map(str::to_owned).collect() }))
 }
 
 pub(super) async fn reset(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<StatusCode> {
-    people.reset_mfa_of_user(&by, &tenant, id).await?;
+    users.reset_mfa_of_user(&by, &tenant, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

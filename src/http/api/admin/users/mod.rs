@@ -18,7 +18,7 @@ use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::Timestamp;
 use hellojohn_domain::user::{User, UserId, UserStatus};
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::{Invitation, PeopleService};
+use hellojohn_service::users::{Invitation, UserService};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -26,7 +26,7 @@ pub(crate) use self::links::UserLinks;
 pub(crate) use self::list::UserItem;
 pub(crate) use self::mfa::UserFactors;
 pub(crate) use self::passkeys::UserPasskeys;
-use super::{FIND_PEOPLE, HELP_PEOPLE, MANAGE};
+use super::{FIND_USERS, HELP_USERS, MANAGE};
 use crate::server::extract::{Extracted, OptionalJsonBody, QueryTenant, Segment};
 use crate::server::state::AppState;
 use crate::{ApiResult, Plane, Surface, Verb};
@@ -39,32 +39,26 @@ pub fn surface() -> Surface<AppState> {
     const USER: &str = "/v1/admin/users/{user_id}";
     const SESSIONS: &str = "/v1/admin/users/{user_id}/sessions";
     Surface::new()
-        .route(Get, USERS, User, FIND_PEOPLE, list::list)
+        .route(Get, USERS, User, FIND_USERS, list::list)
         .route(Post, USERS, User, MANAGE, create::create)
         .route(Get, "/v1/admin/users/export", User, MANAGE, export::export)
-        .route(Get, USER, User, FIND_PEOPLE, get)
+        .route(Get, USER, User, FIND_USERS, get)
         .route(Patch, USER, User, MANAGE, edit::edit)
         .route(Delete, USER, User, MANAGE, delete)
         .route(Post, "/v1/admin/users/{user_id}/disable", User, MANAGE, status::disable)
         .route(Post, "/v1/admin/users/{user_id}/enable", User, MANAGE, status::enable)
-        .route(Post, "/v1/admin/users/{user_id}/unlock", User, HELP_PEOPLE, status::unlock)
-        .route(Post, "/v1/admin/users/{user_id}/invite", User, HELP_PEOPLE, invite)
-        .route(Get, "/v1/admin/users/{user_id}/mfa", User, FIND_PEOPLE, mfa::get)
-        .route(Delete, "/v1/admin/users/{user_id}/mfa", User, HELP_PEOPLE, mfa::reset)
-        .route(Get, "/v1/admin/users/{user_id}/passkeys", User, FIND_PEOPLE, passkeys::list)
-        .route(Delete, "/v1/admin/users/{user_id}/passkeys/{passkey_id}", User, HELP_PEOPLE, passkeys::remove)
-        .route(Get, "/v1/admin/users/{user_id}/links", User, FIND_PEOPLE, links::list)
+        .route(Post, "/v1/admin/users/{user_id}/unlock", User, HELP_USERS, status::unlock)
+        .route(Post, "/v1/admin/users/{user_id}/invite", User, HELP_USERS, invite)
+        .route(Get, "/v1/admin/users/{user_id}/mfa", User, FIND_USERS, mfa::get)
+        .route(Delete, "/v1/admin/users/{user_id}/mfa", User, HELP_USERS, mfa::reset)
+        .route(Get, "/v1/admin/users/{user_id}/passkeys", User, FIND_USERS, passkeys::list)
+        .route(Delete, "/v1/admin/users/{user_id}/passkeys/{passkey_id}", User, HELP_USERS, passkeys::remove)
+        .route(Get, "/v1/admin/users/{user_id}/links", User, FIND_USERS, links::list)
         .route(Delete, "/v1/admin/users/{user_id}/links/{link_id}", User, MANAGE, links::remove)
-        .route(Get, "/v1/admin/users/{user_id}/access", User, FIND_PEOPLE, access::get)
-        .route(Get, SESSIONS, User, FIND_PEOPLE, sessions::list)
-        .route(Delete, SESSIONS, User, HELP_PEOPLE, sessions::end_all)
-        .route(
-            Delete,
-            "/v1/admin/users/{user_id}/sessions/{session_id}",
-            User,
-            HELP_PEOPLE,
-            sessions::end_one,
-        )
+        .route(Get, "/v1/admin/users/{user_id}/access", User, FIND_USERS, access::get)
+        .route(Get, SESSIONS, User, FIND_USERS, sessions::list)
+        .route(Delete, SESSIONS, User, HELP_USERS, sessions::end_all)
+        .route(Delete, "/v1/admin/users/{user_id}/sessions/{session_id}", User, HELP_USERS, sessions::end_one)
 }
 
 /// An account, as an administrator may see it.
@@ -123,12 +117,12 @@ fn shown(user: User) -> Response {
 }
 
 async fn get(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
 ) -> ApiResult<Response> {
-    Ok(shown(people.read_user(&by, &tenant, id).await?))
+    Ok(shown(users.read_user(&by, &tenant, id).await?))
 }
 
 #[derive(Serialize, Deserialize)]
@@ -137,24 +131,24 @@ pub(crate) struct InvitationLink {
 }
 
 async fn invite(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
     OptionalJsonBody(invitation): OptionalJsonBody<Invitation>,
 ) -> ApiResult<Response> {
-    Ok(match people.invite_user(&by, &tenant, id, &invitation).await? {
+    Ok(match users.invite_user(&by, &tenant, id, &invitation).await? {
         Some(link) => Json(InvitationLink { link }).into_response(),
         None => StatusCode::NO_CONTENT.into_response(),
     })
 }
 
 async fn delete(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<StatusCode> {
-    people.delete_user(&by, &tenant, id).await?;
+    users.delete_user(&by, &tenant, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::{PasskeyId, PeopleService, UserPasskey};
+use hellojohn_service::users::{PasskeyId, UserPasskey, UserService};
 use serde::{Deserialize, Serialize};
 
 use crate::ApiResult;
@@ -17,21 +17,21 @@ pub(crate) struct UserPasskeys {
 }
 
 pub(super) async fn list(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Json<UserPasskeys>> {
-    Ok(Json(UserPasskeys { items: people.passkeys_of_user(&by, &tenant, id).await? }))
+    Ok(Json(UserPasskeys { items: users.passkeys_of_user(&by, &tenant, id).await? }))
 }
 
 pub(super) async fn remove(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Segment(passkey): Segment<PasskeyId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<StatusCode> {
-    people.remove_passkey_of_user(&by, &tenant, id, passkey).await?;
+    users.remove_passkey_of_user(&by, &tenant, id, passkey).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -7,7 +7,7 @@ use axum::response::{IntoResponse, Response};
 use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::people::PeopleService;
+use hellojohn_service::users::UserService;
 use serde::Serialize;
 
 use crate::ApiResult;
@@ -20,35 +20,35 @@ struct Ended {
 }
 
 pub(super) async fn list(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     page: Page,
 ) -> ApiResult<Response> {
     let sessions =
-        people.list_sessions_of_user(&by, &tenant, id, page.after(FamilyId::parse)?, page.limit + 1).await?;
+        users.list_sessions_of_user(&by, &tenant, id, page.after(FamilyId::parse)?, page.limit + 1).await?;
     let items = sessions.into_iter().map(SessionBody::from).collect();
     Ok(Json(page.answer(items, SessionBody::id)).into_response())
 }
 
 pub(super) async fn end_one(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Segment(session): Segment<FamilyId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<StatusCode> {
-    people.end_session_of_user(&by, &tenant, id, session).await?;
+    users.end_session_of_user(&by, &tenant, id, session).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 pub(super) async fn end_all(
-    State(people): State<PeopleService>,
+    State(users): State<UserService>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
-    let ended = people.end_sessions_of_user(&by, &tenant, id).await?;
+    let ended = users.end_sessions_of_user(&by, &tenant, id).await?;
     Ok(Json(Ended { ended }).into_response())
 }

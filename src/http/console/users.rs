@@ -1,0 +1,166 @@
+//! The table of a tenant's users, and actions on the selected ones.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::http::Method;
+use hellojohn_control::documents::{SourceKind, source_name};
+use hellojohn_domain::user::{UserId, UserStatus};
+use hellojohn_service::users::UserSummary;
+use hellojohn_service::{AdminTask, Code, Error};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::Shown;
+use super::api::{ApiProblem, segment};
+use super::groups::{change_members, group_path};
+use super::invite::{MAX_AT_ONCE, invite_selected, shows_links};
+use super::offered_names::OfferedNames;
+use super::visit::{Visit, VisitParts, go_to, with_query};
+use crate::api::admin::users::{UserAnswer, UserBody, UserItem};
+use crate::server::extract::PageOf;
+
+/// The parameters of the search, which the form names as the API does.
+pub(super) const FILTERS: [&str; 7] =
+    ["q", "status", "role", "source", "mfa", "last_login_after", "last_login_before"];
+
+/// A user, with what the templates derive from the account.
+#[derive(Serialize)]
+pub(super) struct UserLine {
+    pub(super) account: UserBody,
+    pub(super) label: String,
+    name: String,
+    /// The status, or `locked` during a lockout.
+    state: UserStatus,
+    pub(super) summary: UserSummary,
+}
+
+impl UserLine {
+    fn of(visit: &Visit, account: UserBody, summary: UserSummary) -> Self {
+        let is_locked_out = account.locked_until.is_some_and(|until| until > visit.app().clock.now());
+        let names: Vec<_> =
+            account.given_name.iter().chain(&account.family_name).map(String::as_str).collect();
+        let label = Some(account.email.clone())
+            .filter(|email| !email.is_empty())
+            .or_else(|| account.username.clone());
+        Self {
+            label: label.unwrap_or_else(|| account.id.to_string()),
+            name: names.join(" "),
+            state: if is_locked_out && account.status == UserStatus::Active {
+                UserStatus::Locked
+            } else {
+                account.status
+            },
+            account,
+            summary,
+        }
+    }
+
+    /// Without its summary.
+    pub(super) async fn read(visit: &Visit, id: &str) -> Result<Self, ApiProblem> {
+        let answer: UserAnswer =
+            visit.read(&visit.users_api(&format!("/users/{}", segment(id)), &[])).await?;
+        Ok(Self::of(visit, answer.user, UserSummary::default()))
+    }
+}
+
+#[derive(Serialize)]
+struct UserTableView<'a> {
+    page: PageOf<UserLine>,
+    filters: BTreeMap<&'a str, &'a str>,
+    query: &'a str,
+    sources: BTreeSet<String>,
+    known: OfferedNames,
+    add_to: &'a str,
+    selected: Vec<&'a str>,
+}
+
+pub(super) async fn list(visit: Visit) -> Shown {
+    let mut problem = None;
+    if visit.is_post() {
+        match Box::pin(act_on_selected(&visit)).await {
+            Ok(response) => return Ok(response),
+            Err(refusal) => problem = Some(refusal),
+        }
+    }
+    let entry = visit.tenant_entry().await?;
+    let found = match visit.read::<PageOf<UserItem>>(&search_path(&visit)).await {
+        Err(refusal) if refusal.status == 400 => {
+            problem = Some(refusal);
+            PageOf { items: Vec::new(), next_cursor: None }
+        }
+        found => found?,
+    };
+    let line = |item: UserItem| UserLine::of(&visit, item.user, item.summary.unwrap_or_default());
+    let filters = FILTERS.map(|name| (name, visit.value(name)));
+    let query = with_query("", &filters);
+    let kinds = SourceKind::ALL.into_iter().filter(|_| visit.rights().may(AdminTask::Read));
+    let sources = kinds.flat_map(|kind| entry.tenant.source_ids(kind));
+    let page = UserTableView {
+        page: PageOf { items: found.items.into_iter().map(line).collect(), next_cursor: found.next_cursor },
+        filters: filters.into(),
+        query: query.trim_start_matches('?'),
+        sources: sources.map(|id| source_name(&id).to_owned()).collect(),
+        known: OfferedNames::of(&visit, &entry),
+        add_to: visit.value("add_to"),
+        selected: visit.values("user").collect(),
+    };
+    visit.show_again("people", page, problem.as_ref())
+}
+
+/// The form has days where the API takes times, and offers "invited" as a status.
+fn search_path(visit: &Visit) -> String {
+    let values = FILTERS.map(|name| match visit.value(name) {
+        day if name.starts_with("last_login") && !day.is_empty() => (name, format!("{day}T00:00:00Z")),
+        "invited" if name == "status" => ("invited", "true".to_owned()),
+        value => (name, value.to_owned()),
+    });
+    let mut query: Vec<_> = values.iter().map(|(name, value)| (*name, value.as_str())).collect();
+    query.extend([("cursor", visit.value("cursor")), ("summary", "true"), ("quick", "true")]);
+    visit.users_api("/users", &query)
+}
+
+async fn act_on_selected(visit: &Visit) -> Shown {
+    visit.rights().check_task(AdminTask::Manage)?;
+    let ids: Vec<UserId> = visit.values("user").filter_map(|id| id.parse().ok()).collect();
+    if ids.len() > MAX_AT_ONCE {
+        return Err(
+            Error::bad_input(Code::InvalidParameter, format!("select at most {MAX_AT_ONCE} users")).into()
+        );
+    }
+    let back = |done: &str| {
+        let mut query = FILTERS.map(|name| (name, visit.value(name))).to_vec();
+        query.extend([("cursor", visit.value("cursor")), ("done", done)]);
+        with_query(&visit.tenant_page("/people"), &query)
+    };
+    match visit.value("do") {
+        _ if ids.is_empty() => go_to(&back("users_none")),
+        "invite" => invite_selected(visit, &ids).await,
+        "ask" => visit.show("disable_users", json!({"selected": ids, "cancel": back("")})),
+        step @ ("disable" | "enable") => {
+            // "Select all" must not lock the visitor out.
+            let own = visit.user.as_ref().and_then(|user| user.login.as_ref()).map(|login| login.user.id);
+            for id in ids {
+                if Some(id) != own {
+                    visit
+                        .send(
+                            Method::POST,
+                            &visit.users_api(&format!("/users/{id}/{step}"), &[]),
+                            &Value::Null,
+                        )
+                        .await?;
+                }
+            }
+            go_to(&back(&format!("users_{step}")))
+        }
+        _ => {
+            let group = visit.value("add_to");
+            change_members(visit, group, &json!({"add": ids})).await?;
+            go_to(&visit.tenant_page(&format!("{}?done=saved", group_path(group))))
+        }
+    }
+}
+
+/// Whether the form locks users out, or asks for links that open their accounts.
+pub(super) fn changes_access(visit: &VisitParts, body: &Value) -> bool {
+    visit.value("do") == "disable" || shows_links(visit, body)
+}

@@ -1,0 +1,482 @@
+//! Create, change and delete clients, and give them new secrets.
+
+use std::sync::Arc;
+
+use hellojohn_cluster::{AppliedWrite, ProposeError};
+use hellojohn_control::documents::{Client, ClientPatch, ClientType, NewClientSecret, SecretHash, Tenant};
+use hellojohn_control::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
+use hellojohn_control::{
+    ClientId, Command, Outcome, Reject, Sealed, Slug, TenantEntry, is_application_origin, is_below_localhost,
+};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::client_secret::check_client_secret;
+use hellojohn_store::pg::refresh_tokens::RevokedSessions;
+
+use super::new_documents::{complete_client, protect_public_client, share_usernames};
+use super::token_revocation::{
+    DeletedDocument, TokenCleanup, revoke_all, revoke_client_tokens, revoke_passed_on_tokens,
+    wait_for_revocation,
+};
+use super::{CHECKED_ATTEMPTS, ControlPlaneService, errors, tenant_admin_rules, unexpected};
+use crate::access::passes_tokens_on;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::long_work::parse_message;
+use crate::user_store::UserStores;
+use crate::{AdminRights, Code, Error, Result, WriteCondition, WriteContext};
+
+/// A client that was created or changed.
+#[derive(Debug)]
+pub struct StoredClient {
+    /// The document.
+    pub client: Arc<Client>,
+    /// Whether it is new.
+    pub created: bool,
+    /// Its new secret, if it got one. It is shown only this time.
+    pub secret: Option<SecretString>,
+    /// Log index of the write.
+    pub index: u64,
+}
+
+/// The member with a secret that is brought along.
+const SECRET: &str = "client_secret";
+/// What the state machine answers for a scope that is not in the catalogue.
+const UNKNOWN_SCOPE: &str = "unknown_scope";
+/// Most attempts to create a client with defaults, while its tenant changes.
+const DEFAULT_ATTEMPTS: usize = 3;
+
+/// The secret that a client gets if it needs one.
+struct ClientSecretToGive {
+    kept: NewClientSecret,
+    /// The text for the answer; none for a secret that the caller knows.
+    shown: Option<SecretString>,
+}
+
+/// Whether this is the client's secret, and not an old one that is about to end.
+pub(super) fn has_secret(client: &Client, hash: SecretHash) -> bool {
+    client.secrets.iter().any(|known| known.hash == hash && known.expires_at.is_none())
+}
+
+fn another_secret() -> Error {
+    let why = "the client has another secret; replace it by POST /v1/admin/tenants/{slug}/clients/{client_id}/secret";
+    Error::invalid_field(SECRET, "has_secret", why)
+}
+
+/// # Errors
+/// `validation_failed` for a secret that can be guessed.
+pub(super) fn check_strength(secret: &SecretString) -> Result<()> {
+    check_client_secret(secret.expose())
+        .map_err(|weak| Error::invalid_field(SECRET, weak.code(), weak.to_string()))
+}
+
+/// # Errors
+/// `upgrade_pending` for an origin or a redirect URI that a member of the cluster does not take yet.
+fn check_urls(patch: &ClientPatch, format: u16) -> Result<()> {
+    let mut origins = patch.allowed_origins.as_set().into_iter().flatten();
+    if format < APPLICATIONS_FORMAT && origins.any(|origin| is_application_origin(origin)) {
+        return Err(errors::from_reject(Reject::UpgradePending { needed: APPLICATIONS_FORMAT, format }));
+    }
+    let lists = [patch.redirect_uris.as_set(), patch.post_logout_redirect_uris.as_set()];
+    if format < ACCESS_FORMAT && lists.into_iter().flatten().flatten().any(|uri| is_below_localhost(uri)) {
+        return Err(errors::from_reject(Reject::UpgradePending { needed: ACCESS_FORMAT, format }));
+    }
+    Ok(())
+}
+
+/// An API knows its clients by name, so a later client of that name could introspect its tokens.
+///
+/// # Errors
+/// `validation_failed` if an API names the client.
+pub(super) fn check_runs_no_api(tenant: &Tenant, client_id: &ClientId) -> Result<()> {
+    match tenant.settings.apis.iter().find(|(_, api)| api.clients.contains(client_id)) {
+        Some((name, _)) => Err(Error::invalid_field(
+            format!("settings.apis.{name}.clients"),
+            "client_in_use",
+            format!("the client {client_id} runs the API {name}; take it out of the API's clients first"),
+        )),
+        None => Ok(()),
+    }
+}
+
+impl ControlPlaneService {
+    /// Creates or changes a client. A secret that is `brought` along becomes its first one.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `validation_failed`, also for a secret that can be guessed, `precondition_failed`, and the
+    /// cluster's refusals.
+    pub async fn put_client(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        client_id: &ClientId,
+        patch: ClientPatch,
+        brought: Option<SecretString>,
+        stores: &UserStores,
+    ) -> Result<StoredClient> {
+        context.principal.rights.check_tenant(slug)?;
+        let patch = self.checked_client_patch(slug, client_id, patch).await?;
+        if let Some(secret) = &brought {
+            self.check_brought_secret(context, slug, client_id, &patch, secret)?;
+        }
+        let secret = self.client_secret(brought);
+        let changes_access =
+            Box::pin(self.prepare_client_opening(context, slug, client_id, &patch, stores)).await?;
+        let written = match context.principal.rights {
+            AdminRights::Installation => self.write_client(context, slug, client_id, patch, &secret).await?,
+            _ => Box::pin(self.write_client_of_own_tenant(context, slug, client_id, patch, &secret)).await?,
+        };
+        let put = self.answer(slug, context, written, secret)?;
+        let closed = (!put.client.enabled).then_some(put.client.id);
+        self.finish_client_writes(
+            context,
+            slug,
+            closed.as_slice(),
+            changes_access && put.client.enabled,
+            stores,
+        )
+        .await;
+        Ok(put)
+    }
+
+    /// The patch, cleaned, completed, and checked against this installation.
+    pub(super) async fn checked_client_patch(
+        &self,
+        slug: &Slug,
+        client_id: &ClientId,
+        mut patch: ClientPatch,
+    ) -> Result<ClientPatch> {
+        let metadata_bytes =
+            patch.saml.as_set().and_then(|saml| saml.metadata.as_set()).map_or(0, String::len);
+        parse_message(metadata_bytes, || {
+            let view = self.plane.view();
+            let stored = view.client(slug, client_id).and_then(|client| client.saml.as_ref());
+            super::saml_settings::complete_application(&mut patch, stored, view.format())
+        })
+        .await?;
+        if patch.admin_role.as_set().is_some() && self.defaults.admin_tenants.contains(slug) {
+            let why =
+                "whoever manages a tenant of ADMIN_TENANTS could become sys:admin, so it has no tenant roles";
+            return Err(Error::invalid_field("admin_role", "admin_tenant", why));
+        }
+        super::groups::clean_client_groups(&mut patch)?;
+        check_urls(&patch, self.plane.view().format())?;
+        Ok(protect_public_client(patch))
+    }
+
+    /// The work in the user database after writes of clients. `closed` has the ids of those that are disabled or gone.
+    pub(super) async fn finish_client_writes(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        closed: &[uuid::Uuid],
+        changes_access: bool,
+        stores: &UserStores,
+    ) {
+        if !closed.is_empty()
+            && !context.was_replayed()
+            && let Ok(entry) = self.tenant(slug)
+        {
+            for id in closed {
+                let revocation = Box::pin(revoke_client_tokens(stores, &entry.tenant, *id, self.plane.now()));
+                if matches!(wait_for_revocation(revocation).await, TokenCleanup::Pending) {
+                    // The job does the rest.
+                    break;
+                }
+            }
+        }
+        if changes_access {
+            wait_for_revocation(Box::pin(self.end_closed_sessions(stores, slug))).await;
+        }
+    }
+
+    /// Returns whether the patch changes the login methods or the `access` of a client that exists.
+    pub(super) async fn prepare_client_opening(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        client_id: &ClientId,
+        patch: &ClientPatch,
+        stores: &UserStores,
+    ) -> Result<bool> {
+        let view = self.plane.view();
+        let Some((before, old)) = view.tenant(slug).zip(view.client(slug, client_id)) else {
+            return Ok(false);
+        };
+        let keeps_access = patch.enabled.is_keep() && patch.providers.is_keep() && patch.access.is_keep();
+        if keeps_access && !passes_tokens_on(old) || self.was_done(context) {
+            return Ok(false);
+        }
+        // The write itself says what is wrong with a patch.
+        let Ok(new) = old.merged(patch, view.format()) else { return Ok(false) };
+        if passes_tokens_on(old) && !passes_tokens_on(&new) {
+            Box::pin(revoke_passed_on_tokens(stores, &before.tenant, old.id, self.plane.now())).await?;
+        }
+        let (changes_access, mut after) =
+            (new.providers != old.providers || new.access != old.access, TenantEntry::clone(before));
+        after.clients.insert(client_id.clone(), Arc::new(new));
+        self.prepare_opening(stores, [before, &after], Some(client_id)).await?;
+        Ok(changes_access)
+    }
+
+    /// The write of a tenant's own admin.
+    async fn write_client_of_own_tenant(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        client_id: &ClientId,
+        patch: ClientPatch,
+        secret: &ClientSecretToGive,
+    ) -> Result<AppliedWrite> {
+        for _ in 0..CHECKED_ATTEMPTS {
+            let view = self.plane.view();
+            let entry = context.principal.rights.tenant(&view, slug)?;
+            tenant_admin_rules::check_client(&view, entry, client_id, &patch)?;
+            let checked =
+                context.for_checked_document(entry.clients.get(client_id).map(|client| client.revision));
+            match self.write_client(&checked, slug, client_id, patch.clone(), secret).await {
+                Err(error) if error.code() == Code::PreconditionFailed && context.is_unconditional() => {}
+                written => return written,
+            }
+        }
+        Err(Error::busy(self.defaults.retry_after))
+    }
+
+    /// Proposes the patch, with the defaults if the client is new.
+    async fn write_client(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        client_id: &ClientId,
+        patch: ClientPatch,
+        secret: &ClientSecretToGive,
+    ) -> Result<AppliedWrite> {
+        let (new_id, sealed) = (self.sealing.new_id(), self.sealed_answer(context, slug, secret)?);
+        let command = |patch| Command::PutClient {
+            slug: slug.clone(),
+            client_id: client_id.clone(),
+            patch: Box::new(patch),
+            new_id,
+            new_secret: secret.kept.clone(),
+        };
+        for _ in 0..DEFAULT_ATTEMPTS {
+            let view = self.plane.view();
+            let entry = view.tenant(slug).filter(|entry| !entry.clients.contains_key(client_id));
+            let Some(entry) = entry.filter(|_| !self.was_done(context)) else { break };
+            let mut complete = complete_client(patch.clone(), entry);
+            share_usernames(&mut complete, view.format());
+            let adds_scopes = complete.scopes != patch.scopes;
+            let creation = context.for_new_document();
+            let creates = creation.is_some();
+            let creation = creation.unwrap_or_else(|| context.clone());
+            match self.write_with(&creation, sealed.clone(), command(complete)).await {
+                // Somebody else made it in the meantime.
+                Err(ProposeError::Rejected(Reject::PreconditionFailed { .. })) if creates => {}
+                // A default scope left the catalogue in the meantime.
+                Err(ProposeError::Rejected(Reject::Invalid { errors }))
+                    if adds_scopes && errors.iter().all(|error| error.code == UNKNOWN_SCOPE) => {}
+                written => return written.map_err(|error| self.refused(error)),
+            }
+        }
+        self.write_with(context, sealed, command(patch)).await.map_err(|error| self.refused(error))
+    }
+
+    /// Gives a confidential client a new secret. The old ones stay valid for `overlap_seconds`.
+    ///
+    /// # Errors
+    /// `client_not_found`, `validation_failed` for a client without secrets, and the cluster's refusals.
+    pub async fn rotate_client_secret(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        client_id: &ClientId,
+        overlap_seconds: u32,
+        brought: Option<SecretString>,
+    ) -> Result<StoredClient> {
+        context.principal.rights.check_tenant(slug)?;
+        let known = self.tenant(slug).ok().and_then(|entry| entry.clients.get(client_id).cloned());
+        let signs = |client: &Arc<Client>| client.token_endpoint_auth_method.uses_jwt();
+        if !self.was_done(context) && known.as_ref().is_some_and(signs) {
+            return Err(Error::invalid_field(
+                "token_endpoint_auth_method",
+                "signing_client",
+                "a client that signs with its own key, or is a workload, has no secret",
+            ));
+        }
+        if let Some(secret) = &brought {
+            check_strength(secret)?;
+        }
+        let secret = self.client_secret(brought);
+        let command = Command::RotateClientSecret {
+            slug: slug.clone(),
+            client_id: client_id.clone(),
+            secret: secret.kept.clone(),
+            overlap_seconds,
+        };
+        let sealed = self.sealed_answer(context, slug, &secret)?;
+        let written = self.write_with(context, sealed, command).await.map_err(|e| self.refused(e))?;
+        self.answer(slug, context, written, secret)
+    }
+
+    /// The secret that was brought along, or a new one.
+    fn client_secret(&self, brought: Option<SecretString>) -> ClientSecretToGive {
+        match brought {
+            Some(text) => ClientSecretToGive { kept: self.sealing.hash_client_secret(&text), shown: None },
+            None => {
+                let (text, kept) = self.sealing.new_client_secret();
+                ClientSecretToGive { kept, shown: Some(text) }
+            }
+        }
+    }
+
+    /// Checks that the client can take this secret: it is hard to guess, and the client has none yet or this one.
+    fn check_brought_secret(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        client_id: &ClientId,
+        patch: &ClientPatch,
+        secret: &SecretString,
+    ) -> Result<()> {
+        check_strength(secret)?;
+        if self.was_done(context) {
+            return Ok(());
+        }
+        let view = self.plane.view();
+        let current = view.client(slug, client_id);
+        let new = || Client::new(self.sealing.new_id(), client_id.clone(), self.plane.now());
+        let base = current.map_or_else(new, |client| Client::clone(client));
+        let merged = base.merged(patch, view.format());
+        let client = merged.map_err(|errors| self.refused(Reject::Invalid { errors }.into()))?;
+        if client.client_type == ClientType::Public {
+            return Err(Error::invalid_field(SECRET, "public_client", "a public client has no secret"));
+        }
+        let hash = self.sealing.hash_client_secret(secret).hash;
+        if current.is_some_and(|client| !client.secrets.is_empty() && !has_secret(client, hash)) {
+            return Err(another_secret());
+        }
+        Ok(())
+    }
+
+    /// Seals the new secret, so that a repetition of the request can show it again.
+    fn sealed_answer(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        secret: &ClientSecretToGive,
+    ) -> Result<Option<Sealed>> {
+        let (Some(asked), Some(shown)) = (&context.idempotency, &secret.shown) else { return Ok(None) };
+        self.sealing.seal_answer(slug, &asked.key, shown).map(Some).map_err(errors::from_seal_failure)
+    }
+
+    fn answer(
+        &self,
+        slug: &Slug,
+        context: &WriteContext,
+        written: AppliedWrite,
+        secret: ClientSecretToGive,
+    ) -> Result<StoredClient> {
+        let Outcome::Client { created, client, secret_taken } = written.outcome else {
+            return Err(unexpected(&written.outcome));
+        };
+        if secret.shown.is_none() && !has_secret(&client, secret.kept.hash) {
+            // It got another one in the meantime.
+            return Err(another_secret());
+        }
+        let has_use = !client.token_endpoint_auth_method.uses_jwt();
+        let secret = match (&written.secret, &context.idempotency) {
+            // A client that authenticates with a key has no use for a secret.
+            _ if !secret_taken || !has_use => None,
+            (Some(sealed), Some(asked)) if context.was_replayed() => {
+                Some(self.sealing.open_answer(slug, &asked.key, sealed).map_err(Error::internal)?)
+            }
+            // A reseal has erased the secret of the first answer, and the client did not take the new one.
+            (None, _) if written.replayed => None,
+            _ => secret.shown,
+        };
+        Ok(StoredClient { client, created, secret, index: written.index })
+    }
+
+    /// Removes a client, then revokes the refresh tokens that are bound to it.
+    ///
+    /// # Errors
+    /// `client_not_found`, `validation_failed` while it runs an API, `precondition_failed`, and the cluster's refusals.
+    pub async fn delete_client(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        client_id: &ClientId,
+        stores: &UserStores,
+    ) -> Result<DeletedDocument> {
+        context.principal.rights.check_tenant(slug)?;
+        let entry = self.tenant_to_delete(context, slug)?;
+        if let Some(entry) = &entry
+            && entry.clients.contains_key(client_id)
+            && !self.was_done(context)
+        {
+            check_runs_no_api(&entry.tenant, client_id)?;
+        }
+        let command = Command::DeleteClient { slug: slug.clone(), client_id: client_id.clone() };
+        let written = self.write(context, command).await.map_err(|e| self.refused(e))?;
+        match (written.outcome, entry) {
+            (Outcome::ClientDeleted { id }, Some(entry)) if !context.was_replayed() => {
+                let cleanup =
+                    wait_for_revocation(revoke_client_tokens(stores, &entry.tenant, id, self.plane.now()))
+                        .await;
+                Ok(DeletedDocument { index: written.index, cleanup })
+            }
+            // The deletion was done before; the job revokes the tokens that are left.
+            (Outcome::ClientDeleted { .. }, _) => {
+                Ok(DeletedDocument { index: written.index, cleanup: TokenCleanup::Done })
+            }
+            (other, _) => Err(unexpected(&other)),
+        }
+    }
+
+    /// Revokes every token of a client, its own ones too, and does not change the client. With a precondition, only if the
+    /// client has that revision.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `client_not_found`, `precondition_failed`, `storage_unavailable`.
+    pub async fn revoke_client_tokens(
+        &self,
+        by: &Administrator,
+        slug: &Slug,
+        client_id: &ClientId,
+        precondition: WriteCondition,
+        stores: &UserStores,
+    ) -> Result<()> {
+        let event = AdminEvent::of_tenant(by, AdminAction::RevokeClient, slug).to(client_id.as_str());
+        let result = self.revoke_tokens(&event, slug, client_id, precondition, stores).await;
+        stores.audit_refusal(&event, result).await
+    }
+
+    async fn revoke_tokens(
+        &self,
+        event: &AdminEvent<'_>,
+        slug: &Slug,
+        client_id: &ClientId,
+        precondition: WriteCondition,
+        stores: &UserStores,
+    ) -> Result<()> {
+        let entry = Arc::clone(event.by.rights.tenant(&self.plane.view(), slug)?);
+        let client = entry.clients.get(client_id).ok_or_else(|| Error::new(Code::ClientNotFound))?;
+        let holds = match precondition {
+            WriteCondition::None | WriteCondition::Any => true,
+            WriteCondition::Revision(revision) => revision == client.revision,
+            WriteCondition::Absent => false,
+        };
+        if !holds {
+            return Err(Error::precondition_failed(Some(client.revision)));
+        }
+        if stores.has_no_database(&entry.tenant) {
+            return stores.audit_outcome(event, Ok(())).await;
+        }
+        let mut work = stores.begin(&entry.tenant).await?;
+        let (all, now) = (RevokedSessions::OfClient(client.id), self.plane.now());
+        work.client_revocations().record(Some(client.id), now).await?;
+        // The first batch is committed together with the audit event, the others after it.
+        work.refresh_tokens().revoke_some(all, now).await?;
+        stores.commit_with_audit(work, &[*event]).await?;
+        revoke_all(stores, &stores.database(&entry.tenant)?, slug, all, now).await?;
+        Ok(())
+    }
+}

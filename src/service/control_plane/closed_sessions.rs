@@ -1,0 +1,205 @@
+//! Ends the sessions of a login method, client or tenant that was closed, so that they stay ended when it is opened again.
+//!
+//! While it is closed, the access policy refuses them anyway. So a write that closes never waits for long, and succeeds without the
+//! database. A write that opens first ends whatever is left, and fails without the database.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use hellojohn_control::documents::{Client, Patch, SocialProvider};
+use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::live_clients::LiveSessions;
+use hellojohn_store::pg::live_logins::{AccountWithLinks, SessionOrigin};
+use uuid::Uuid;
+
+use super::ControlPlaneService;
+use super::tenants::TenantInput;
+use crate::access::{AccountFacts, check_tenant, has_sso_only_provider, without_access};
+use crate::user_store::UserStores;
+use crate::{Error, Result};
+
+/// Whether a patch has a field that decides about login methods.
+pub(super) fn touches_login_methods(input: &TenantInput) -> bool {
+    !input.status.is_keep()
+        || match &input.settings {
+            Patch::Keep => false,
+            Patch::Clear => true,
+            Patch::Set(settings) => {
+                !(settings.logins.is_keep()
+                    && settings.passkeys.is_keep()
+                    && settings.social_providers.is_keep()
+                    && settings.directories.is_keep())
+            }
+        }
+}
+
+fn allows_more(old: &Client, new: &Client) -> bool {
+    let Some(old) = &old.access else { return false };
+    new.access.as_ref().is_none_or(|new| new.allow.iter().any(|name| !old.allow.contains(name)))
+}
+
+/// Whether a group begins to include a role that a client allows.
+fn groups_allow_more(before: &TenantEntry, after: &TenantEntry) -> bool {
+    let mut added = Vec::new();
+    for (name, old) in &before.tenant.settings.groups {
+        let roles = after.tenant.settings.groups.get(name).into_iter().flat_map(|new| &new.roles);
+        added.extend(roles.filter(|role| !old.roles.contains(role)).map(String::as_str));
+    }
+    let added = after.tenant.with_included_roles(added);
+    let rules = after.clients.values().filter_map(|client| client.access.as_ref());
+    rules.flat_map(|access| &access.allow).any(|name| added.contains(name.as_str()))
+}
+
+impl ControlPlaneService {
+    /// Prepares a write that turns `before` into `after`: of the tenant, or of the one `client`.
+    ///
+    /// # Errors
+    /// `storage_unavailable`, `tenant_db_error`, if the write opens anything.
+    pub(super) async fn prepare_opening(
+        &self,
+        stores: &UserStores,
+        [before, after]: [&TenantEntry; 2],
+        client: Option<&ClientId>,
+    ) -> Result<()> {
+        if stores.has_no_database(&before.tenant) {
+            return Ok(());
+        }
+        let (old, new) = (
+            client.and_then(|name| before.clients.get(name)),
+            client.and_then(|name| after.clients.get(name)),
+        );
+        let is_active = |entry: &TenantEntry, client: Option<&Arc<Client>>| {
+            check_tenant(&entry.tenant).is_ok() && client.is_none_or(|client| client.enabled)
+        };
+        let activates = !is_active(before, old) && is_active(after, new);
+        let widens =
+            old.zip(new).map_or_else(|| groups_allow_more(before, after), |(old, new)| allows_more(old, new));
+        if !activates && !widens && !self.opens_method([before, after], client) {
+            return Ok(());
+        }
+        let ended = async {
+            if activates {
+                let mut work = stores.begin(&before.tenant).await?;
+                work.client_revocations().record(old.map(|client| client.id), self.plane.now()).await?;
+                work.commit().await?;
+            }
+            self.end_closed_sessions(stores, &before.tenant.slug).await?;
+            self.drop_closed_logins(stores, before).await
+        };
+        ended.await.map_err(|error: Error| {
+            error.detail("the user database must answer before a tenant, client or login method is switched on or allows more users, so that its old sessions stay ended")
+        })
+    }
+
+    fn opens_method(&self, [before, after]: [&TenantEntry; 2], only: Option<&ClientId>) -> bool {
+        let (old, new) = (&before.tenant.settings, &after.tenant.settings);
+        // Removing a provider of the tenant can uncover that of the installation.
+        let listed =
+            only.and_then(|name| after.clients.get(name)).into_iter().flat_map(|client| &client.providers);
+        let providers = old
+            .social_providers
+            .keys()
+            .chain(new.social_providers.keys())
+            .chain(listed)
+            .filter_map(|name| FirstFactor::provider(name));
+        let methods: Vec<_> = [FirstFactor::Password, FirstFactor::Passkey, FirstFactor::MailCode]
+            .into_iter()
+            .chain(providers)
+            .chain(new.directories.keys().cloned().map(FirstFactor::Directory))
+            .collect();
+        let opens_for = |name: Option<&ClientId>| {
+            let allows = |entry: &TenantEntry, method| {
+                self.access
+                    .check_method(
+                        entry,
+                        name.and_then(|name| entry.clients.get(name)).map(AsRef::as_ref),
+                        method,
+                    )
+                    .is_ok()
+            };
+            methods.iter().any(|method| !allows(before, method) && allows(after, method))
+        };
+        let frees_users = |(name, provider): (&String, &SocialProvider)| {
+            provider.sso_only && new.social_providers.get(name) != Some(provider)
+        };
+        old.social_providers.iter().any(frees_users)
+            || opens_for(only)
+            || only.is_none() && after.clients.keys().any(|name| opens_for(Some(name)))
+    }
+
+    /// Ends the tenant's sessions whose login method is closed to them, and the tokens of users whom their client does not allow.
+    /// Each page of sessions is a transaction.
+    pub(super) async fn end_closed_sessions(&self, stores: &UserStores, slug: &Slug) -> Result<()> {
+        let tenant = Arc::clone(&self.tenant(slug)?.tenant);
+        if stores.has_no_database(&tenant) {
+            return Ok(());
+        }
+        for kind in [LiveSessions::Families, LiveSessions::Browsers] {
+            let mut after = Uuid::nil();
+            loop {
+                let mut work = stores.begin(&tenant).await?;
+                let mut page = work.live_logins().page(kind, after).await?;
+                let Some(last) = page.last() else { break };
+                after = last.id;
+                page.retain(|session| !session.is_revoked);
+                // The view is read after the page, so that it knows what was opened for these sessions.
+                let entry = self.tenant(slug)?;
+                let mut closed = self.closed_among(&mut work, &entry, &page).await?;
+                if matches!(kind, LiveSessions::Families) {
+                    closed.extend(without_access(&mut work, &entry, &page).await?);
+                }
+                work.live_logins().end(kind, &closed, self.plane.now()).await?;
+                stores.commit(work).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn closed_among(
+        &self,
+        work: &mut UnitOfWork,
+        entry: &TenantEntry,
+        sessions: &[SessionOrigin],
+    ) -> Result<Vec<Uuid>> {
+        let mut accounts = HashMap::new();
+        if has_sso_only_provider(&entry.tenant) {
+            let users: Vec<_> = sessions.iter().map(|session| session.user_id).collect();
+            for AccountWithLinks { user, roles, providers } in work.live_logins().accounts(&users).await? {
+                accounts.insert(user.id.0, (user, AccountFacts { roles, providers }));
+            }
+        }
+        let is_open = |session: &SessionOrigin| {
+            FirstFactor::from_amr(&session.amr).is_some_and(|first| {
+                self.is_open(entry, session.client_id.as_deref(), &first)
+                    && accounts.get(&session.user_id).is_none_or(|(user, facts)| {
+                        self.access.decide_account_method(&entry.tenant, user, &first, facts).is_ok()
+                    })
+            })
+        };
+        Ok(sessions.iter().filter(|session| !is_open(session)).map(|session| session.id).collect())
+    }
+
+    /// A login that waits for its second factor would otherwise become a session after the opening.
+    async fn drop_closed_logins(&self, stores: &UserStores, entry: &TenantEntry) -> Result<()> {
+        let mut work = stores.begin(&entry.tenant).await?;
+        for (token, login) in work.mfa_tokens().all().await? {
+            if !self.is_open(
+                entry,
+                login.target.client().map(|client| client.client_id.as_str()),
+                &login.first,
+            ) {
+                work.mfa_tokens().use_up(&token).await?;
+            }
+        }
+        Ok(work.commit().await?)
+    }
+
+    fn is_open(&self, entry: &TenantEntry, client: Option<&str>, first: &FirstFactor) -> bool {
+        match client.map(|name| entry.clients.get(name)) {
+            Some(None) => false,
+            known => self.access.check_method(entry, known.flatten().map(AsRef::as_ref), first).is_ok(),
+        }
+    }
+}

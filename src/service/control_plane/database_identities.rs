@@ -1,0 +1,125 @@
+//! Records the identities of the user databases, and takes a replacement when an operator says so.
+
+use hellojohn_cluster::WriteOrigin;
+use hellojohn_control::databases::IdentityAtAddress;
+use hellojohn_control::format::DATABASES_FORMAT;
+use hellojohn_control::{Command, Slug, View};
+use hellojohn_store::{Database, Outage, StoreError};
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::ControlPlaneService;
+use super::sweep::own_databases;
+use crate::database_visits::run_on_each;
+use crate::user_store::{UserStores, failed, missing};
+use crate::{Result, WriteContext};
+
+/// A user database as the control plane knows it.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct KnownDatabase {
+    /// The tenant whose own database it is; `None` for the global one.
+    pub tenant_id: Option<Slug>,
+    pub identity: Option<Uuid>,
+}
+
+impl ControlPlaneService {
+    /// The global database, and then the tenants' own. It asks none of them.
+    pub fn known_databases(&self, view: &View, stores: &UserStores) -> Vec<KnownDatabase> {
+        let known = view.database_identities();
+        let global =
+            stores.pools().global().map(|_| KnownDatabase { tenant_id: None, identity: known.global });
+        let own = own_databases(self).into_iter().map(|entry| {
+            let (slug, dsn) = (&entry.tenant.slug, stores.own_dsn(&entry.tenant).ok().flatten());
+            let identity = dsn.and_then(|dsn| known.expected(Some(slug), dsn.address()));
+            KnownDatabase { tenant_id: Some(slug.clone()), identity }
+        });
+        global.into_iter().chain(own).collect()
+    }
+
+    /// Takes the database that the DSN leads to now. Also returns the log index.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `tenant_db_missing`, `tenant_db_error`, `upgrade_pending`, and the cluster's refusals.
+    pub async fn accept_database(
+        &self,
+        context: &WriteContext,
+        tenant: Option<Slug>,
+        stores: &UserStores,
+    ) -> Result<(KnownDatabase, u64)> {
+        context.principal.rights.check_installation()?;
+        let dsn = match &tenant {
+            Some(slug) => stores.own_dsn(&self.tenant(slug)?.tenant)?.ok_or_else(missing)?,
+            None => stores.global_database()?.dsn().clone(),
+        };
+        let found = self.identify(&stores.pools().unused(&dsn)).await.map_err(|error| failed(&error))?;
+        let written = self.write(context, Command::AcceptDatabase { tenant: tenant.clone(), found }).await;
+        let index = written.map_err(|error| self.refused(error))?.index;
+        Ok((KnownDatabase { tenant_id: tenant, identity: found.map(|found| found.id) }, index))
+    }
+
+    /// The leader's job for the global database.
+    pub async fn record_global_identity(&self, stores: &UserStores) -> Result<()> {
+        match stores.pools().global().filter(|_| self.records_databases()) {
+            Some(global) => self.record_identity(None, global).await,
+            None => Ok(()),
+        }
+    }
+
+    /// The leader's job for the tenants' own databases.
+    pub async fn record_own_identities(&self, stores: &UserStores) -> Result<()> {
+        if !self.records_databases() {
+            return Ok(());
+        }
+        let mut unknown = self.known_databases(&self.plane.view(), stores);
+        unknown.retain(|database| database.identity.is_none());
+        run_on_each(unknown, |KnownDatabase { tenant_id, .. }| async move {
+            match tenant_id.as_ref().map(|slug| stores.own_database(slug)).transpose()?.flatten() {
+                Some(database) => self.record_identity(tenant_id, &database).await,
+                None => Ok(()),
+            }
+        })
+        .await
+    }
+
+    /// The leader's job that adds restores of databases to the list of changes.
+    pub async fn record_restores(&self, stores: &UserStores) -> Result<()> {
+        let Some(global) = stores.pools().global().filter(|_| self.records_databases()) else {
+            return Ok(());
+        };
+        for (tenant, made_at) in global.pending_restores().await? {
+            let command = Command::RecordRestore { tenant: tenant.clone(), made_at };
+            self.propose(&WriteOrigin::system("restore"), command)
+                .await
+                .map_err(|error| self.refused(error))?;
+            global.forget_restore(tenant.as_ref(), made_at).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn record_identity(&self, tenant: Option<Slug>, database: &Database) -> Result<()> {
+        if database.expected_identity().is_none()
+            && let Some(found) = self.identify(database).await?
+        {
+            let command = Command::RecordDatabase { tenant, found };
+            self.propose(&WriteOrigin::system("identity"), command)
+                .await
+                .map_err(|error| self.refused(error))?;
+        }
+        Ok(())
+    }
+
+    /// `None` before the database's migration.
+    async fn identify(
+        &self,
+        database: &Database,
+    ) -> std::result::Result<Option<IdentityAtAddress>, StoreError> {
+        match database.claim_identity(self.sealing.new_id()).await {
+            Err(error) if error.reason() == Some(Outage::NotMigrated) => Ok(None),
+            id => Ok(Some(IdentityAtAddress { id: id?, address: database.dsn().address() })),
+        }
+    }
+
+    fn records_databases(&self) -> bool {
+        self.plane.node().check_writable().is_ok() && self.plane.view().format() >= DATABASES_FORMAT
+    }
+}

@@ -1,0 +1,162 @@
+//! Proposes a draft as one command, with the work in the user database that its single writes would do.
+
+use std::sync::Arc;
+
+use hellojohn_control::documents::{Patch, SettingsPatch, Tenant, TenantPatch};
+use hellojohn_control::{Command, Outcome, Slug, TenantEntry, limits};
+use hellojohn_domain::tenant_files::{DocumentProblem, TenantFiles};
+use serde::Deserialize;
+
+use super::draft::TenantDraft;
+use super::permissions::replace_permissions;
+use crate::audit::Administrator;
+use crate::control_plane::{ControlPlaneService, unexpected};
+use crate::user_store::UserStores;
+use crate::{Code, Error, FieldError, Result, WriteContext};
+
+/// The files of a tenant, and how they are applied.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ApplyRequest {
+    files: TenantFiles,
+    #[serde(default)]
+    prune: bool,
+    /// The version in the caller's plan.
+    version: Option<String>,
+    message: Option<String>,
+    /// Whether the tenant gets `settings.managedByFiles`.
+    #[serde(default)]
+    mark: bool,
+}
+
+impl ControlPlaneService {
+    /// Brings a tenant to the state of its files, all or nothing. The permissions follow. Returns the log index.
+    ///
+    /// # Errors
+    /// `precondition_failed` if the tenant has changed since the plan, and those of the single writes.
+    pub async fn apply_files(
+        &self,
+        context: &WriteContext,
+        by: &Administrator,
+        slug: &Slug,
+        request: ApplyRequest,
+        stores: &UserStores,
+    ) -> Result<u64> {
+        let ApplyRequest { files, prune, version, message, mark } = request;
+        if message.as_ref().is_some_and(|text| text.chars().count() > limits::TEXT) {
+            return Err(Error::invalid_field(
+                "message",
+                "too_long",
+                format!("must have at most {} characters", limits::TEXT),
+            ));
+        }
+        let mut draft =
+            Box::pin(self.begin_draft(&context.principal.rights, slug, &files, prune, stores)).await?;
+        let permissions = if self.was_done(context) {
+            // The leader may have failed between the command and the permissions.
+            draft.plan_permissions(&files.roles)?
+        } else if version.is_some_and(|planned| planned != draft.plan.version) {
+            return Err(changed_since_plan(slug));
+        } else {
+            draft.is_applied = true;
+            Box::pin(draft.add_files(files)).await?
+        };
+        refuse_problems(&draft.plan.problems)?;
+        if mark {
+            draft.add_mark()?;
+        }
+        let (tenant, index) = Box::pin(draft.write(context, message)).await?;
+        Box::pin(replace_permissions(stores, by, &tenant, &permissions, prune, self.plane.now()))
+            .await
+            .map_err(|error| {
+                let detail = format!(
+                    "all is applied except the permissions of roles; apply again to complete them: {}",
+                    error.public_text()
+                );
+                error.detail(detail)
+            })?;
+        Ok(index)
+    }
+}
+
+impl TenantDraft<'_> {
+    fn add_mark(&mut self) -> Result<()> {
+        let settings = SettingsPatch { managed_by_files: Patch::Set(true), ..SettingsPatch::default() };
+        self.add_step(
+            self.tenant_command(TenantPatch { settings: Patch::Set(settings), ..TenantPatch::default() }),
+        )
+        .map(drop)
+    }
+
+    async fn write(self, context: &WriteContext, message: Option<String>) -> Result<(Arc<Tenant>, u64)> {
+        let (control_plane, stores, slug) = (self.control_plane, self.stores, self.slug);
+        let (mut changes_methods, mut changes_access) = (false, false);
+        if let Some(input) = &self.input {
+            Box::pin(stores.check_database_change(slug, input)).await?;
+            changes_methods = self.before.is_some()
+                && control_plane.prepare_tenant_write(context, slug, input, stores).await?;
+        }
+        for step in &self.steps {
+            if let Command::PutClient { client_id, patch, .. } = step {
+                changes_access |=
+                    Box::pin(control_plane.prepare_client_opening(context, slug, client_id, patch, stores))
+                        .await?;
+            }
+        }
+        self.check_room_for_records()?;
+        let closed = self.closed_clients();
+        let version = self.before.as_deref().map(TenantEntry::version);
+        let command = Command::ApplyTenant { slug: slug.clone(), version, message, steps: self.steps };
+        let written = Box::pin(control_plane.write(context, command)).await.map_err(|error| {
+            let error = control_plane.refused(error);
+            if error.code() == Code::PreconditionFailed { changed_since_plan(slug) } else { error }
+        })?;
+        let Outcome::Tenant { tenant, .. } = written.outcome else {
+            return Err(unexpected(&written.outcome));
+        };
+        if self.input.is_some() {
+            let before = self.before.as_ref().map(|entry| &*entry.tenant);
+            control_plane.finish_tenant_write(context, before, &tenant, changes_methods, stores).await;
+        }
+        control_plane.finish_client_writes(context, slug, &closed, changes_access, stores).await;
+        Ok((tenant, written.index))
+    }
+
+    /// A few large applies would push audit records out of their queue before the job has copied them.
+    fn check_room_for_records(&self) -> Result<()> {
+        let waiting = self.control_plane.plane.view().audit().len();
+        if self.stores.pools().global().is_none() || waiting + self.steps.len() < limits::AUDIT_RECORDS {
+            return Ok(());
+        }
+        Err(Error::busy(self.control_plane.defaults.retry_after)
+            .detail("too many audit records wait for PostgreSQL; try again"))
+    }
+
+    /// The ids of the clients that the steps disable or delete.
+    fn closed_clients(&self) -> Vec<uuid::Uuid> {
+        let clients = self.before.iter().flat_map(|entry| entry.clients.values());
+        clients
+            .filter(|old| {
+                self.view.client(self.slug, &old.client_id).is_none_or(|new| old.enabled && !new.enabled)
+            })
+            .map(|client| client.id)
+            .collect()
+    }
+}
+
+fn changed_since_plan(slug: &Slug) -> Error {
+    Error::precondition_failed(None).detail(format!(
+        "the tenant {slug} was changed since the plan, so nothing was applied to it; plan again"
+    ))
+}
+
+fn refuse_problems(problems: &[DocumentProblem]) -> Result<()> {
+    if let Some(problem) = problems.iter().find(|problem| problem.code == Code::Forbidden.as_str()) {
+        return Err(Error::new(Code::Forbidden).detail(format!("{}: {}", problem.document, problem.message)));
+    }
+    let as_field = |problem: &DocumentProblem| {
+        let field = format!("files.{}.{}", problem.document.replace('/', "."), problem.field);
+        FieldError::new(field.trim_end_matches('.').to_owned(), problem.code.clone(), problem.message.clone())
+    };
+    if problems.is_empty() { Ok(()) } else { Err(Error::invalid(problems.iter().map(as_field).collect())) }
+}

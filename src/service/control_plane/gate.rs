@@ -1,0 +1,31 @@
+//! The leader gate in front of control-plane writes.
+
+use futures::future::BoxFuture;
+
+use super::ControlPlaneService;
+use crate::{Code, Error, LeaderGate, Result};
+
+impl LeaderGate for ControlPlaneService {
+    fn check(&self) -> Result<()> {
+        self.plane.node().check_writable().map_err(|error| self.refused(error))
+    }
+
+    fn let_in(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async { self.plane.node().wait_until_writable().await.map_err(|error| self.refused(error)) })
+    }
+
+    fn check_knows(&self) -> Result<()> {
+        // A restarting node applies older states first. The global keys are the first thing that a cluster writes, so
+        // without them it knows nothing yet.
+        if !self.plane.node().caught_up() || self.plane.view().global_keys().is_empty() {
+            return Err(
+                Error::new(Code::ClusterNotFormed).detail("this node has not learned the catalogue yet")
+            );
+        }
+        Ok(())
+    }
+
+    fn applied_index(&self) -> u64 {
+        self.plane.view().applied_index()
+    }
+}

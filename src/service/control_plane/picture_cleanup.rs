@@ -1,0 +1,28 @@
+//! Removes deleted pictures from the bucket.
+
+use super::ControlPlaneService;
+use super::sweep::own_databases;
+use crate::Result;
+use crate::database_visits::run_on_each;
+use crate::pictures::{PictureService, delete_unused_objects};
+use crate::user_store::UserStores;
+
+impl ControlPlaneService {
+    /// Does nothing on a follower, or without a bucket.
+    ///
+    /// # Errors
+    /// The first error, after every database was tried. The next run continues.
+    pub async fn clean_bucket(&self, stores: &UserStores, pictures: &PictureService) -> Result<()> {
+        let Some(bucket) = pictures.bucket().filter(|_| self.plane.node().check_writable().is_ok()) else {
+            return Ok(());
+        };
+        let own = run_on_each(own_databases(self), |entry| async move {
+            delete_unused_objects(bucket, &stores.database(&entry.tenant)?).await
+        })
+        .await;
+        match stores.pools().global() {
+            Some(global) => delete_unused_objects(bucket, global).await.and(own),
+            None => own,
+        }
+    }
+}

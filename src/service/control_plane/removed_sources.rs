@@ -1,0 +1,84 @@
+//! Takes away the roles that a removed provider, directory or SCIM source has mapped.
+//!
+//! No token has them from the removal on, because only the roles of present sources count. This removes their rows.
+
+use hellojohn_control::Slug;
+use hellojohn_control::documents::{SourceKind, Tenant};
+use hellojohn_store::Database;
+
+use super::ControlPlaneService;
+use super::token_revocation::CATCH_UP;
+use crate::user_store::UserStores;
+use crate::{Error, Result};
+
+/// The sources of a tenant, as `mapped_roles` names them.
+fn sources_of(tenant: &Tenant) -> Vec<String> {
+    SourceKind::ALL
+        .into_iter()
+        .flat_map(|kind| tenant.source_ids(kind).map(move |id| kind.qualify(&id)))
+        .collect()
+}
+
+impl ControlPlaneService {
+    /// After the write that has turned `before` into `after`.
+    pub(super) async fn drop_roles_of_removed(
+        &self,
+        stores: &UserStores,
+        before: &Tenant,
+        after: &Tenant,
+    ) -> Result<()> {
+        let kept = sources_of(after);
+        for source in sources_of(before)
+            .iter()
+            .filter(|source| !kept.contains(source) && !stores.has_no_database(after))
+        {
+            self.drop_mapped_roles(stores, after, source).await?;
+        }
+        Ok(())
+    }
+
+    /// For removals whose clean-up has failed, and those by version 0.1. `only` is the tenant whose own database it is.
+    pub(super) async fn drop_orphaned_roles(
+        &self,
+        stores: &UserStores,
+        database: &Database,
+        only: Option<&Slug>,
+    ) -> Result<()> {
+        let mut after = <(String, String)>::default();
+        loop {
+            let pairs = database.mapped_sources(&after).await?;
+            let Some(last) = pairs.last() else { return Ok(()) };
+            after.clone_from(last);
+            let view = self
+                .plane
+                .leading_view(CATCH_UP)
+                .await
+                .ok_or_else(|| Error::no_leader(self.defaults.retry_after))?;
+            for (slug, source) in &pairs {
+                let Some(entry) = Slug::parse(slug).ok().and_then(|slug| view.tenant(&slug)) else {
+                    continue;
+                };
+                let tenant = &entry.tenant;
+                let is_stored_here = tenant.settings.user_store.as_ref().map(|_| &tenant.slug) == only;
+                if is_stored_here && !sources_of(tenant).contains(source) {
+                    self.drop_mapped_roles(stores, tenant, source).await?;
+                }
+            }
+        }
+    }
+
+    async fn drop_mapped_roles(&self, stores: &UserStores, tenant: &Tenant, source: &str) -> Result<()> {
+        loop {
+            let mut work = stores.begin(tenant).await?;
+            let holders = work.roles().holders(source).await?;
+            if holders.is_empty() {
+                return Ok(());
+            }
+            for user in holders {
+                work.users().find_for_update(user).await?;
+                work.roles().map(user, source, &[], self.plane.now()).await?;
+            }
+            stores.commit(work).await?;
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Deletes expired rows from the user databases. The database gives the turn to one node at a time (`store::pg::jobs`),
+//! so this works without a leader, and when a node dies in the middle.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hellojohn_control::TenantEntry;
+use hellojohn_store::Database;
+use hellojohn_store::pg::expired_rows::Sweep;
+use hellojohn_store::pg::jobs::JobTurn;
+
+use super::ControlPlaneService;
+use crate::Result;
+use crate::database_visits::run_on_each;
+use crate::user_store::UserStores;
+
+/// Most batches of one kind in one run. The next run continues.
+const PORTIONS: usize = 50;
+/// A tenant's database that was used within this time is swept as often as the global one. Longer than the overlap of
+/// refresh tokens.
+const USED: Duration = Duration::from_secs(60);
+/// Pause between two batches, so that a large sweep does not slow down logins.
+const PAUSE: Duration = Duration::from_millis(20);
+
+impl ControlPlaneService {
+    /// Sweeps the global database, if it is this node's turn. Does nothing if none is configured.
+    ///
+    /// # Errors
+    /// The first error, after every kind was tried.
+    pub async fn sweep_global(&self, stores: &UserStores) -> Result<()> {
+        let Some(global) = stores.pools().global() else { return Ok(()) };
+        self.sweep(global, |sweep| {
+            let now = u32::try_from(self.plane.now().secs()).unwrap_or(u32::MAX);
+            metrics::gauge!("hellojohn_sweep_last_run_timestamp_seconds", "kind" => sweep.kind).set(now);
+        })
+        .await
+    }
+
+    /// Sweeps tenants' own databases, several at once. Only the leader opens connections for it. Other nodes sweep the
+    /// databases that they are connected to anyway, also without a leader.
+    ///
+    /// # Errors
+    /// The first error, after every database was tried.
+    pub async fn sweep_tenants(&self, stores: &UserStores) -> Result<()> {
+        if self.plane.node().check_writable().is_ok() {
+            return run_on_each(own_databases(self), |entry| async move {
+                self.sweep(&stores.database(&entry.tenant)?, |_| {}).await
+            })
+            .await;
+        }
+        let connected = stores.pools().connected_tenants();
+        run_on_each(connected, |database| async move { self.sweep(&database, |_| {}).await }).await
+    }
+
+    /// Sweeps the tenants' databases that this node has used recently, so that their expired rows are deleted as soon
+    /// as those in the global database.
+    ///
+    /// # Errors
+    /// The first error, after every database was tried.
+    pub async fn sweep_used(&self, stores: &UserStores) -> Result<()> {
+        let used = stores.pools().used_tenants(USED);
+        run_on_each(used, |database| async move { self.sweep(&database, |_| {}).await }).await
+    }
+
+    async fn sweep(&self, database: &Database, ran: impl Fn(&Sweep)) -> Result<()> {
+        let mut first = Ok(());
+        for sweep in database.due_sweeps(self.defaults.event_retention).await? {
+            match self.sweep_kind(database, &sweep).await {
+                Ok(true) => ran(&sweep),
+                Ok(false) => {}
+                Err(error) => first = first.and(Err(error.context(sweep.kind))),
+            }
+        }
+        first
+    }
+
+    /// Whether this node had a turn.
+    async fn sweep_kind(&self, database: &Database, sweep: &Sweep) -> Result<bool> {
+        for portion in 0..PORTIONS {
+            let turn = database.sweep(sweep, self.plane.now()).await?;
+            let JobTurn::Done { rows, more } = turn else { return Ok(portion > 0) };
+            metrics::counter!("hellojohn_sweep_rows_total", "kind" => sweep.kind).increment(rows);
+            if !more {
+                break;
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+        Ok(true)
+    }
+}
+
+/// The tenants that have a database of their own.
+pub(super) fn own_databases(control_plane: &ControlPlaneService) -> Vec<Arc<TenantEntry>> {
+    let view = control_plane.plane.view();
+    let own = view.tenants().values().filter(|entry| entry.tenant.settings.user_store.is_some());
+    own.cloned().collect()
+}

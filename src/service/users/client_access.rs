@@ -1,0 +1,98 @@
+//! Answers whether a user may open an application, and if not, why.
+
+use hellojohn_control::documents::{Client, source_name};
+use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::mfa::{AMR_MFA, RECENT_LOGIN};
+use hellojohn_domain::refresh_token::Authentication;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::UnitOfWork;
+use serde::{Deserialize, Serialize};
+
+use super::{UserService, find_user};
+use crate::access::{
+    AccessPoint, AccessRequest, AccessVerdict, AccountFacts, FactSource, Grant, linked_providers,
+};
+use crate::audit::Administrator;
+use crate::{Code, Result};
+
+/// Whether a user may open an application.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct UserAccess {
+    pub allowed: bool,
+    /// The login methods that lead into it.
+    pub login_methods: Vec<String>,
+    /// The reason of a refusal, as the audit log names it.
+    pub reason: Option<String>,
+    /// The same as a sentence.
+    pub detail: Option<String>,
+}
+
+impl UserService {
+    /// What a user who shows a second factor would meet at the client, for each login method of the tenant and each linked provider.
+    async fn check_each_method(
+        &self,
+        work: &mut UnitOfWork,
+        entry: &TenantEntry,
+        client: &Client,
+        user: &User,
+    ) -> Result<Vec<(FirstFactor, AccessVerdict)>> {
+        let facts = AccountFacts {
+            roles: work.roles().held(user.id).await?,
+            providers: linked_providers(work, user.id).await?,
+        };
+        let mut methods = vec![FirstFactor::Password, FirstFactor::Passkey, FirstFactor::MailCode];
+        methods.extend(user.directory.iter().map(|id| FirstFactor::Directory(source_name(id).to_owned())));
+        methods.extend(facts.providers.iter().filter_map(|id| FirstFactor::provider(source_name(id))));
+        let (now, mut verdicts) = (self.0.stores.now(), Vec::new());
+        for first in methods {
+            let grant = Grant::of_login(
+                Authentication { amr: first.amr(&[AMR_MFA]), auth_time: now },
+                now.plus(RECENT_LOGIN),
+            );
+            let request = AccessRequest {
+                point: AccessPoint::Authorize,
+                entry,
+                client: Some(client),
+                user,
+                grant,
+                ip: None,
+            };
+            verdicts.push((first, self.0.access.check(FactSource::Known(&facts), request).await?));
+        }
+        Ok(verdicts)
+    }
+
+    /// # Errors
+    /// `tenant_not_found`, `client_not_found`, `user_not_found`, `storage_unavailable`.
+    pub async fn access_of_user(
+        &self,
+        by: &Administrator,
+        tenant: &Slug,
+        id: UserId,
+        client: &ClientId,
+    ) -> Result<UserAccess> {
+        let entry = self.entry(by, tenant)?;
+        let mut work = self.0.stores.read(&entry.tenant).await?;
+        let user = find_user(&mut work, id).await?;
+        let client = entry.clients.get(client).ok_or(Code::ClientNotFound)?;
+        let verdicts = self.check_each_method(&mut work, &entry, client, &user).await?;
+        let login_methods: Vec<_> = verdicts
+            .iter()
+            .filter(|(_, verdict)| verdict.is_ok())
+            .map(|(first, _)| first.name().to_owned())
+            .collect();
+        // The method that got furthest has the reason that is worth removing.
+        let refusal = verdicts
+            .into_iter()
+            .filter_map(|(_, verdict)| verdict.err())
+            .max()
+            .filter(|_| login_methods.is_empty());
+        Ok(UserAccess {
+            allowed: refusal.is_none(),
+            login_methods,
+            reason: refusal.map(|refusal| refusal.audit_reason().to_owned()),
+            detail: refusal.map(|refusal| refusal.explanation_at(client)),
+        })
+    }
+}

@@ -1,0 +1,217 @@
+//! Edit an account.
+
+use hellojohn_control::Slug;
+use hellojohn_control::documents::Patch;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::event::{EventType, NewEvent};
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::{User, UserId};
+use serde_json::json;
+use serde_json::{Map, Value};
+
+use super::{UserService, find_user, lock_user};
+use crate::account_fields::FieldErrors;
+use crate::account_linker::unlink_directory;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::own_account::{ProfilePatch, update_account};
+use crate::sessions::drop_pending_logins_and_trust;
+use crate::usernames::reserve_preferred_username;
+use crate::{Code, Result};
+
+/// A merge patch for an account.
+#[derive(Debug, Clone, Default)]
+pub struct UserPatch {
+    /// Another address. It counts as unverified, unless `email_verified` is set.
+    pub email: Patch<String>,
+    /// Whether the address counts as verified; `Clear` means no.
+    pub email_verified: Patch<bool>,
+    /// Another password as typed. Every session ends, and all devices lose their trust.
+    pub password: Patch<SecretString>,
+    /// The fields that the owner can edit, too.
+    pub profile: ProfilePatch,
+    /// A merge patch (RFC 7396) for the custom attributes.
+    pub custom: Patch<Map<String, Value>>,
+}
+
+/// The part of a patch that changes the account's row.
+struct UserFields {
+    email: Option<Email>,
+    email_verified: Patch<bool>,
+    profile: ProfilePatch,
+    custom: Patch<Map<String, Value>>,
+}
+
+impl UserService {
+    /// Edits an account and returns it.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `user_not_found`; `validation_failed` with all errors; `invalid_parameter` for a password over 1,024
+    /// bytes; `email_taken`; `busy`; `storage_unavailable`.
+    pub async fn edit_user(
+        &self,
+        by: &Administrator,
+        tenant: &Slug,
+        id: UserId,
+        patch: UserPatch,
+    ) -> Result<User> {
+        let object = id.to_string();
+        let event = AdminEvent::of_tenant(by, AdminAction::EditUser, tenant).to(&object);
+        self.0.stores.audit_refusal(&event, self.try_edit_user(&event, tenant, id, patch).await).await
+    }
+
+    async fn try_edit_user(
+        &self,
+        event: &AdminEvent<'_>,
+        tenant: &Slug,
+        id: UserId,
+        patch: UserPatch,
+    ) -> Result<User> {
+        let entry = self.entry(event.by, tenant)?;
+        // Read first, so that one answer can name all errors: the password rules use the address, and the size limit covers the
+        // merged attributes. The limit is checked again when the change is written.
+        let present = self.read_user(event.by, tenant, id).await?;
+        let mut findings = FieldErrors::default();
+        let profile = patch.profile.checked(&mut findings);
+        let email = match &patch.email {
+            Patch::Keep => None,
+            Patch::Clear => {
+                findings.required("email");
+                None
+            }
+            Patch::Set(text) => findings.email(text),
+        };
+        if let Patch::Set(custom) = &patch.custom {
+            let mut merged = present.custom.clone();
+            merge(&mut merged, custom);
+            findings.custom(&merged);
+        }
+        if matches!(patch.password, Patch::Clear) {
+            findings.required("password");
+        }
+        let address = email.as_ref().unwrap_or(&present.email).as_str().to_owned();
+        let hash =
+            self.check_and_hash_password(&entry.tenant, patch.password.as_set(), &address, findings).await?;
+
+        let fields =
+            UserFields { email, email_verified: patch.email_verified, profile, custom: patch.custom };
+        let (mut work, user) =
+            update_account(&self.0.stores, self.0.clock.as_ref(), &entry.tenant, id, |user| {
+                fields.apply(user)
+            })
+            .await?;
+        let mut user = user.ok_or(Code::UserNotFound)?;
+        lock_user(&mut work, event.by, id).await?;
+        // Two users who have shared a name since version 0.1 can still be edited.
+        if user.preferred_username() != present.preferred_username() {
+            reserve_preferred_username(&mut work, &user).await?;
+        }
+        if hash.is_some() || user.email.key() != present.email.key() {
+            // Mailed links were for the old password or address.
+            work.mail_tokens().drop_all_of_user(id).await?;
+        }
+        if user.email_verified && !present.email_verified {
+            work.users().end_doubt_of_owner(id).await?;
+        }
+        let Some(hash) = hash else {
+            self.0.stores.commit_with_audit(work, &[*event]).await?;
+            return Ok(user);
+        };
+        let now = self.0.clock.now();
+        unlink_directory(&mut work, &mut user, now).await?;
+        work.users().set_password_hash(id, &hash, now).await?;
+        work.report(|tenant| NewEvent::new(tenant, EventType::UserPasswordChanged, Some(id.0), json!({})));
+        let reason = RevocationReason::PasswordChanged;
+        work.refresh_tokens().revoke_all_of_user(id, now, reason).await?;
+        drop_pending_logins_and_trust(&mut work, id).await?;
+        // As at a reset: the password goes to the owner of the address, and a stranger may have made the account.
+        self.0.linker.remove_unproven_login_methods(&mut work, &user).await?;
+        work.users().end_doubt_of_owner(id).await?;
+        let user = find_user(&mut work, id).await?;
+        let told = self
+            .0
+            .login
+            .queue_change_notice(&mut work, &entry.tenant, &user, MailKind::PasswordChanged, None)
+            .await?;
+        self.0.stores.commit_with_audit(work, &[*event]).await?;
+        self.0.login.wake_mail_delivery(&entry.tenant, told);
+        Ok(user)
+    }
+}
+
+impl UserFields {
+    /// # Errors
+    /// `validation_failed` if the merged custom attributes are too large.
+    fn apply(&self, user: &mut User) -> Result<()> {
+        if let Some(email) = &self.email {
+            if email.key() != user.email.key() {
+                user.email_verified = false;
+            }
+            user.email = email.clone();
+        }
+        self.email_verified.clone().apply_or_default(&mut user.email_verified);
+        self.profile.apply(user);
+        match &self.custom {
+            Patch::Keep => {}
+            Patch::Clear => user.custom.clear(),
+            Patch::Set(patch) => merge(&mut user.custom, patch),
+        }
+        let mut findings = FieldErrors::default();
+        if matches!(self.custom, Patch::Set(_)) {
+            findings.custom(&user.custom);
+        }
+        findings.into_result()
+    }
+}
+
+/// RFC 7396 §2.
+fn merge(target: &mut Map<String, Value>, patch: &Map<String, Value>) {
+    for (name, value) in patch {
+        match value {
+            Value::Null => {
+                target.remove(name);
+            }
+            Value::Object(members) => {
+                let slot = target.entry(name.clone()).or_insert_with(|| Value::Object(Map::new()));
+                if !slot.is_object() {
+                    *slot = Value::Object(Map::new());
+                }
+                if let Value::Object(inner) = slot {
+                    merge(inner, members);
+                }
+            }
+            Value::Bool(_) | Value::Number(_) | Value::String(_) | Value::Array(_) => {
+                target.insert(name.clone(), value.clone());
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// The examples of RFC 7396, appendix A, that are objects.
+    #[test]
+    fn a_merge_patch_is_applied_as_the_rfc_says() {
+        for (target, patch, expected) in [
+            (json!({"a": "b"}), json!({"a": "c"}), json!({"a": "c"})),
+            (json!({"a": "b"}), json!({"b": "c"}), json!({"a": "b", "b": "c"})),
+            (json!({"a": "b"}), json!({"a": null}), json!({})),
+            (json!({"a": "b", "b": "c"}), json!({"a": null}), json!({"b": "c"})),
+            (json!({"a": ["b"]}), json!({"a": "c"}), json!({"a": "c"})),
+            (json!({"a": "c"}), json!({"a": ["b"]}), json!({"a": ["b"]})),
+            (json!({"a": {"b": "c"}}), json!({"a": {"b": "d", "c": null}}), json!({"a": {"b": "d"}})),
+            (json!({"a": [{"b": "c"}]}), json!({"a": [1]}), json!({"a": [1]})),
+            (json!({"e": null}), json!({"a": 1}), json!({"e": null, "a": 1})),
+            (json!({}), json!({"a": {"bb": {"ccc": null}}}), json!({"a": {"bb": {}}})),
+        ] {
+            let (Value::Object(mut target), Value::Object(patch)) = (target, patch) else { unreachable!() };
+            merge(&mut target, &patch);
+            assert_eq!(Value::Object(target), expected, "{patch:?}");
+        }
+    }
+}

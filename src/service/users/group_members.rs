@@ -1,0 +1,138 @@
+//! The members of groups, and the number of holders of each role. These need no quorum.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::pg::role_holders::RoleHolder;
+use serde::{Deserialize, Serialize};
+
+use super::{NameChanges, UserService, lock_user};
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::{Code, Result};
+
+/// Most users that one request adds, and most that it removes. Their logins wait for it.
+const MAX_CHANGED_MEMBERS: usize = 200;
+
+/// A role or group, with the number of users for whom it is stored.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CountedRole {
+    pub name: String,
+    pub is_group: bool,
+    pub holders: i64,
+}
+
+impl UserService {
+    /// The next roles and groups by name.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `storage_unavailable`.
+    pub async fn list_roles(
+        &self,
+        by: &Administrator,
+        tenant: &Slug,
+        after: Option<&Role>,
+        limit: usize,
+        count_up_to: Option<u32>,
+    ) -> Result<Vec<CountedRole>> {
+        let tenant = &self.entry(by, tenant)?.tenant;
+        let groups = &tenant.settings.groups;
+        let declared = Vec::from_iter(tenant.with_included_roles(groups.keys().map(String::as_str)));
+        let deleted: Vec<_> = tenant.deleted_groups.iter().map(String::as_str).collect();
+        let mut work = self.0.stores.read(tenant).await?;
+        let counts = work
+            .roles()
+            .count_holders([&declared, &deleted], after.map_or("", Role::as_str), limit, count_up_to)
+            .await?;
+        Ok(counts
+            .into_iter()
+            .map(|(name, holders)| CountedRole { is_group: groups.contains_key(&name), name, holders })
+            .collect())
+    }
+
+    /// The next direct members of a group, by id.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `group_not_found`, `storage_unavailable`.
+    pub async fn list_members(
+        &self,
+        by: &Administrator,
+        tenant: &Slug,
+        group: &Role,
+        after: Option<UserId>,
+        limit: usize,
+    ) -> Result<Vec<RoleHolder>> {
+        let entry = self.entry_with_group(by, tenant, group)?;
+        Ok(self
+            .0
+            .stores
+            .read(&entry.tenant)
+            .await?
+            .roles()
+            .page_of_holders(group.as_str(), after, limit)
+            .await?)
+    }
+
+    /// Adds and removes members, all or none. Each user gets an audit event. `by_email` says that the caller has found the
+    /// new members by their email addresses.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `group_not_found`, `user_not_found`, `validation_failed`, `storage_unavailable`.
+    pub async fn change_members(
+        &self,
+        by: &Administrator,
+        tenant: &Slug,
+        group: &Role,
+        change: &NameChanges<UserId>,
+        by_email: bool,
+    ) -> Result<()> {
+        let event = AdminEvent::of_tenant(by, AdminAction::ChangeGroup, tenant).to(group.as_str());
+        self.0
+            .stores
+            .audit_refusal(&event, self.try_change_members(&event, tenant, group, change, by_email).await)
+            .await
+    }
+
+    async fn try_change_members(
+        &self,
+        event: &AdminEvent<'_>,
+        tenant: &Slug,
+        group: &Role,
+        change: &NameChanges<UserId>,
+        by_email: bool,
+    ) -> Result<()> {
+        let entry = self.entry_with_group(event.by, tenant, group)?;
+        change.check(MAX_CHANGED_MEMBERS, "", |_| false)?;
+        // Accounts are locked in the order of their ids, so that two requests cannot deadlock.
+        let users: BTreeSet<_> = change.add.iter().chain(&change.remove).copied().collect();
+        let (mut work, group) = (self.0.stores.begin(&entry.tenant).await?, std::slice::from_ref(group));
+        for id in &users {
+            let user = lock_user(&mut work, event.by, *id).await.map_err(|error| match error.code() {
+                Code::UserNotFound => {
+                    error.detail(format!("the tenant has no user {id}; nothing was changed"))
+                }
+                _ => error,
+            })?;
+            let (add, remove) = if change.add.contains(id) { (group, &[][..]) } else { (&[][..], group) };
+            if by_email && !add.is_empty() {
+                self.0.linker.check_owns_email(&mut work, &user, "add").await?;
+            }
+            work.roles().change_user(*id, add, remove, self.0.clock.now()).await?;
+        }
+        let ids: Vec<_> = users.iter().map(UserId::to_string).collect();
+        let of_user = AdminEvent::of_tenant(event.by, AdminAction::ChangeRoles, tenant);
+        let events: Vec<_> = ids.iter().map(|id| of_user.to(id)).chain([*event]).collect();
+        self.0.stores.commit_with_audit(work, &events).await
+    }
+
+    fn entry_with_group(&self, by: &Administrator, tenant: &Slug, group: &Role) -> Result<Arc<TenantEntry>> {
+        let entry = self.entry(by, tenant)?;
+        if entry.tenant.settings.groups.contains_key(group.as_str()) {
+            Ok(entry)
+        } else {
+            Err(Code::GroupNotFound.into())
+        }
+    }
+}

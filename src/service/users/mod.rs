@@ -1,0 +1,202 @@
+//! Administer the accounts of a tenant. One use case a file.
+//!
+//! The caller has checked that the administrator may do the task; each use case checks the tenant, and refuses others with
+//! `forbidden`. It reads the accounts of that tenant only, so the id
+//! of another tenant's account is not found. Every change has an audit event.
+
+mod client_access;
+mod consents;
+mod create;
+mod edit;
+mod export;
+mod group_members;
+mod import;
+mod import_access;
+pub mod import_file;
+mod import_links;
+mod import_names;
+mod invite;
+mod links;
+mod passkeys;
+mod roles;
+mod scim;
+mod search;
+mod second_factor;
+mod sessions;
+mod sources;
+mod status;
+
+use std::sync::Arc;
+
+pub use client_access::UserAccess;
+pub use consents::{ConsentKey, ConsentSearch};
+pub use create::NewUser;
+pub use edit::UserPatch;
+pub use export::ExportedUser;
+pub use group_members::CountedRole;
+use hellojohn_cluster::{ControlPlane, Sealing};
+use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_crypto::hash_pool::HashPool;
+use hellojohn_crypto::subject_key::SubjectHasher;
+use hellojohn_domain::clock::Clock;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::rng::Rng;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::{User, UserId};
+use hellojohn_store::UnitOfWork;
+pub use import::{ImportLine, ImportedLine, MAX_IMPORT, SubmittedLine, UserImport};
+pub use import_access::ImportedAccess;
+pub use import_links::ImportedLink;
+pub use invite::Invitation;
+pub use links::{AccountLink, LinkId};
+pub use passkeys::{PasskeyId, UserPasskey};
+pub use roles::NameChanges;
+pub(crate) use roles::{check_permissions, write_permissions};
+pub use scim::{ScimCaller, ScimChange, ScimResource};
+pub use search::UserSummary;
+
+use crate::access::AccessPolicy;
+use crate::account_linker::AccountLinker;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::delivery::MailWriter;
+use crate::implied_tenant::{client_with_uuid, implied_tenant};
+use crate::login::{AccountSettings, LoginService};
+use crate::second_factors::SecondFactors;
+use crate::tokens::TokenIssuer;
+use crate::user_store::UserStores;
+use crate::{AdminRights, Code, Error, Principal, Result};
+
+/// The parts of a [`UserService`].
+#[derive(Debug)]
+pub struct UserServiceParts {
+    /// Mails notices.
+    pub login: LoginService,
+    /// Knows the second factors of accounts.
+    pub factors: SecondFactors,
+    /// Links accounts to SCIM sources.
+    pub linker: AccountLinker,
+    /// Opens the tokens of SCIM sources.
+    pub sealing: Sealing,
+    /// Names the jobs of SCIM sources.
+    pub keyed: SubjectHasher,
+    /// Decides who gets in.
+    pub access: AccessPolicy,
+    /// Tenants.
+    pub plane: ControlPlane,
+    /// The user databases.
+    pub stores: UserStores,
+    /// Writes invitations.
+    pub mails: MailWriter,
+    /// Hashes passwords.
+    pub hashes: Arc<HashPool>,
+    /// Knows which tenants have administrators.
+    pub tokens: Arc<TokenIssuer>,
+    /// Rules for passwords.
+    pub settings: Arc<AccountSettings>,
+    /// The clock.
+    pub clock: Arc<dyn Clock>,
+    /// Randomness.
+    pub rng: Arc<dyn Rng>,
+}
+
+/// What administrators do with the accounts of a tenant. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct UserService(Arc<UserServiceParts>);
+
+impl UserService {
+    /// A service made of `parts`.
+    pub fn new(parts: UserServiceParts) -> Self {
+        Self(Arc::new(parts))
+    }
+
+    /// An account.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `user_not_found`, `storage_unavailable`.
+    pub async fn read_user(&self, by: &Administrator, tenant: &Slug, id: UserId) -> Result<User> {
+        let entry = self.entry(by, tenant)?;
+        let mut work = self.0.stores.read(&entry.tenant).await?;
+        let user = find_user(&mut work, id).await?;
+        work.commit().await?;
+        Ok(user)
+    }
+
+    /// Deletes an account with all its data.
+    pub async fn delete_user(&self, by: &Administrator, tenant: &Slug, id: UserId) -> Result<()> {
+        let object = id.to_string();
+        let event = AdminEvent::of_tenant(by, AdminAction::DeleteUser, tenant).to(&object);
+        self.0.stores.audit_refusal(&event, self.try_delete_user(&event, tenant, id).await).await
+    }
+
+    async fn try_delete_user(&self, event: &AdminEvent<'_>, tenant: &Slug, id: UserId) -> Result<()> {
+        let entry = self.entry(event.by, tenant)?;
+        let mut work = self.0.stores.begin(&entry.tenant).await?;
+        lock_user(&mut work, event.by, id).await?;
+        // Revoked before the rows are deleted with the account, so that clients are notified of the logout.
+        let reason = RevocationReason::UserDisabled;
+        work.refresh_tokens().revoke_all_of_user(id, self.0.clock.now(), reason).await?;
+        if !work.users().remove(id).await? {
+            return Err(Code::UserNotFound.into());
+        }
+        self.0.stores.commit_with_audit(work, &[*event]).await
+    }
+
+    /// The tenant that a request names, else that of its client, else the caller's; and the client's name, which the
+    /// request may give as the UUID of its document.
+    ///
+    /// # Errors
+    /// `invalid_parameter` if none of them tells the tenant.
+    pub fn tenant_meant(
+        &self,
+        named: Option<Slug>,
+        client: Option<&ClientId>,
+        caller: &Principal,
+    ) -> Result<(Slug, Option<ClientId>)> {
+        let view = self.0.plane.view();
+        let named = named.or_else(|| caller.rights.own_tenant().cloned());
+        let by_uuid = client.and_then(|client| client_with_uuid(&view, client));
+        if let Some((tenant, name)) =
+            by_uuid.filter(|(tenant, _)| named.as_ref().is_none_or(|named| named == tenant))
+        {
+            return Ok((tenant, Some(name)));
+        }
+        let missing = || {
+            Error::bad_input(
+                Code::InvalidParameter,
+                "tenant_id is missing, and neither client nor token tells it",
+            )
+        };
+        let tenant =
+            named.or_else(|| implied_tenant(&view, client, Some(&caller.tenant))).ok_or_else(missing)?;
+        Ok((tenant, client.cloned()))
+    }
+
+    fn entry(&self, by: &Administrator, tenant: &Slug) -> Result<Arc<TenantEntry>> {
+        by.rights.tenant(&self.0.plane.view(), tenant).cloned()
+    }
+}
+
+/// Reads an account that is to be changed, and locks it until the unit of work ends. A change of its roles waits for that.
+///
+/// # Errors
+/// `user_not_found`; `forbidden` if the account has rights that the administrator lacks.
+async fn lock_user(work: &mut UnitOfWork, by: &Administrator, id: UserId) -> Result<User> {
+    let user = work.users().find_for_update(id).await?.ok_or(Code::UserNotFound)?;
+    if let Some(tenant) = by.rights.own_tenant() {
+        let roles = work.roles().of_user(id).await?;
+        // These have no effect here, until the tenant is put into `ADMIN_TENANTS`.
+        let rights = if user.sys_admin || roles.iter().any(|role| role.as_str() == Role::ADMIN) {
+            AdminRights::Installation
+        } else {
+            AdminRights::Tenant(tenant.clone(), roles.iter().filter_map(Role::in_tenant).collect())
+        };
+        by.rights.check_covers(&rights)?;
+    }
+    Ok(user)
+}
+
+/// Reads an account.
+async fn find_user(work: &mut UnitOfWork, id: UserId) -> Result<User> {
+    let user = work.users().find_by_id(id).await?;
+    user.ok_or_else(|| Code::UserNotFound.into())
+}

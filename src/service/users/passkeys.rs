@@ -1,0 +1,107 @@
+//! List the passkeys of an account, and remove one that was lost.
+
+use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::pg::passkeys::Passkey;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+use uuid::Uuid;
+
+use super::{UserService, find_user, lock_user};
+use crate::Result;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::sessions::drop_pending_logins_and_trust;
+
+/// Names a passkey in a URL. It is derived from the credential id, which can have 1,023 bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PasskeyId(pub Uuid);
+
+impl PasskeyId {
+    fn of(passkey: &Passkey) -> Self {
+        let digest: [u8; 32] = Sha256::digest(&passkey.credential.id).into();
+        Self(Uuid::from_bytes(digest.first_chunk().copied().unwrap_or_default()))
+    }
+}
+
+/// A passkey, as administrators see it.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct UserPasskey {
+    id: PasskeyId,
+    name: String,
+    created_at: Timestamp,
+    last_used_at: Option<Timestamp>,
+}
+
+impl UserService {
+    /// The passkeys of an account, oldest first.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `user_not_found`, `storage_unavailable`.
+    pub async fn passkeys_of_user(
+        &self,
+        by: &Administrator,
+        tenant: &Slug,
+        id: UserId,
+    ) -> Result<Vec<UserPasskey>> {
+        let entry = self.entry(by, tenant)?;
+        let mut work = self.0.stores.read(&entry.tenant).await?;
+        find_user(&mut work, id).await?;
+        let passkeys = work.passkeys().of_user(id).await?;
+        let shown = |passkey: Passkey| UserPasskey {
+            id: PasskeyId::of(&passkey),
+            name: passkey.name,
+            created_at: passkey.created_at,
+            last_used_at: passkey.last_used_at,
+        };
+        Ok(passkeys.into_iter().map(shown).collect())
+    }
+
+    /// Removes a passkey. All sessions end, because a session does not know which passkey began it. Idempotent.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `user_not_found`, `forbidden`, `storage_unavailable`.
+    pub async fn remove_passkey_of_user(
+        &self,
+        by: &Administrator,
+        tenant: &Slug,
+        id: UserId,
+        passkey: PasskeyId,
+    ) -> Result<()> {
+        let object = id.to_string();
+        let event = AdminEvent::of_tenant(by, AdminAction::RemovePasskey, tenant).to(&object);
+        self.0.stores.audit_refusal(&event, self.try_remove_passkey(&event, tenant, id, passkey).await).await
+    }
+
+    async fn try_remove_passkey(
+        &self,
+        event: &AdminEvent<'_>,
+        tenant: &Slug,
+        id: UserId,
+        wanted: PasskeyId,
+    ) -> Result<()> {
+        let entry = self.entry(event.by, tenant)?;
+        let mut work = self.0.stores.begin(&entry.tenant).await?;
+        let user = lock_user(&mut work, event.by, id).await?;
+        let passkeys = work.passkeys().of_user(id).await?;
+        let Some(passkey) = passkeys.iter().find(|passkey| PasskeyId::of(passkey) == wanted) else {
+            return Ok(());
+        };
+        work.passkeys().delete(id, Some(passkey.credential.id.as_slice())).await?;
+        work.refresh_tokens()
+            .revoke_all_of_user(id, self.0.clock.now(), RevocationReason::MfaChanged)
+            .await?;
+        drop_pending_logins_and_trust(&mut work, id).await?;
+        let has_another =
+            self.0.factors.of_account(&mut work, &entry.tenant, &user).await?.has_own_factor().await?;
+        if !has_another {
+            work.recovery_codes().delete(id).await?;
+        }
+        let kind = if has_another { MailKind::FactorRemoved } else { MailKind::MfaOff };
+        let told = self.0.login.queue_change_notice(&mut work, &entry.tenant, &user, kind, None).await?;
+        self.0.stores.commit_with_audit(work, &[*event]).await?;
+        self.0.login.wake_mail_delivery(&entry.tenant, told);
+        Ok(())
+    }
+}

@@ -1,0 +1,272 @@
+//! Lets an account follow what its SCIM source says of the person.
+
+use std::time::Duration;
+
+use hellojohn_control::documents::SourceKind;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::scim::schema::ScimKind;
+use hellojohn_domain::scim::{ScimFault, ScimObject};
+use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_store::UnitOfWork;
+use hellojohn_texts::Language;
+use serde_json::Value;
+
+use super::profile::follow_profile;
+use super::{ScimCaller, ScimResource};
+use crate::account_linker::EmailClaim;
+use crate::audit::AdminAction;
+use crate::new_accounts::{AccountOrigin, create_account};
+use crate::usernames::AddressSource;
+use crate::users::UserService;
+use crate::{Code, Error, Result};
+
+/// How long a deleted person's account stays, disabled.
+const ERASE_AFTER: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+
+impl UserService {
+    /// Creates or changes the account. A new person may get the id of an account that exists.
+    pub(super) async fn save_account(
+        &self,
+        work: &mut UnitOfWork,
+        caller: &ScimCaller,
+        before: Option<&ScimObject>,
+        person: &mut ScimResource,
+    ) -> Result<AdminAction> {
+        let (address, now) = (address_of(caller, person)?, self.0.clock.now());
+        let (mut user, was_off) = match before {
+            Some(before) => (
+                work.users().find_for_update(UserId(person.id)).await?.ok_or(Code::UserNotFound)?,
+                is_off(before),
+            ),
+            None => self.account_for(work, caller, person, address.as_ref()).await?,
+        };
+        let unchanged = user.clone();
+        person.id = user.id.0;
+        follow_profile(&mut user, before, &person.attributes);
+        // Applications may compare email addresses exactly, so the spelling changes only when the source changes it.
+        if let Some((address, before)) = address.as_ref().zip(before)
+            && address.key() == user.email.key()
+            && address.as_str() != user.email.as_str()
+        {
+            let former = address_of(caller, &ScimResource { attributes: before.clone(), ..person.clone() })
+                .ok()
+                .flatten();
+            if former.is_none_or(|former| former.as_str() != address.as_str())
+                && !self.0.access.is_administrator(work, &user).await?
+            {
+                user.email = address.clone();
+            }
+        }
+        if let Some(address) = address.filter(|address| address.key() != user.email.key()) {
+            // Whoever sets the address can reset the password.
+            if self.0.access.is_administrator(work, &user).await? {
+                tracing::warn!(source = caller.name, user = %user.id, "SCIM does not change the address of an administrator");
+            } else if !user.email.is_placeholder() && !is_listed(caller, &user.email) {
+                // An administrator may have given the account to another company's user.
+                tracing::warn!(source = caller.name, user = %user.id, "SCIM does not change an address outside its domains");
+            } else if is_off(&person.attributes) && work.users().find_by_email(&address).await?.is_some() {
+                // Switching off must not fail for an address that another account has by now.
+                tracing::warn!(source = caller.name, user = %user.id, "the address that SCIM has sent is taken");
+            } else {
+                (user.email, user.email_verified) = (address, true);
+                work.mail_tokens().drop_all_of_user(user.id).await?;
+            }
+        }
+        if user != unchanged || user.email.as_str() != unchanged.email.as_str() {
+            work.users().update(&user, now).await?;
+        }
+        self.follow_names(work, caller, &user, before, person).await?;
+        let action = if is_off(&person.attributes) {
+            if self.block(work, &user, was_off).await? {
+                AdminAction::DisableUser
+            } else {
+                AdminAction::EditUser
+            }
+        } else if was_off && !work.users().has_admin_block(user.id).await? {
+            work.users().set_status(user.id, &[UserStatus::Disabled], UserStatus::Active, now).await?;
+            AdminAction::EnableUser
+        } else {
+            AdminAction::EditUser
+        };
+        Ok(if before.is_some() { action } else { AdminAction::CreateUser })
+    }
+
+    /// Sets the source's block. Whether that has disabled the account.
+    async fn block(&self, work: &mut UnitOfWork, user: &User, was_off: bool) -> Result<bool> {
+        let is_disabled = user.status == UserStatus::Disabled;
+        // A block from before the source's is an administrator's, also if a node of version 0.1 has set it.
+        if !was_off || !is_disabled {
+            work.users()
+                .note_admin_block(user.id, user.status != UserStatus::Active, self.0.clock.now())
+                .await?;
+        }
+        if !is_disabled {
+            self.disable_locked(work, user.id).await?;
+        }
+        Ok(!is_disabled)
+    }
+
+    /// A SAML link often has `userName` or the email address as its subject. It follows a change of that name, and ends when the source
+    /// gives the name of a deleted user to another.
+    async fn follow_names(
+        &self,
+        work: &mut UnitOfWork,
+        caller: &ScimCaller,
+        user: &User,
+        before: Option<&ScimObject>,
+        person: &ScimResource,
+    ) -> Result<()> {
+        let names = |person: &ScimResource| {
+            let user_name = person.text("userName").and_then(|name| Email::parse(name).ok());
+            [user_name, address_of(caller, person).ok().flatten()]
+                .map(|name| name.filter(|name| is_listed(caller, name)))
+        };
+        let old = before.map(|before| names(&ScimResource { attributes: before.clone(), ..person.clone() }));
+        let (old, new) = (old.unwrap_or_default(), names(person));
+        if let Some(name) = new[0].as_ref().filter(|_| old[0] != new[0]) {
+            for id in work.scim().deleted_namesakes(&caller.id, &person.name_key(ScimKind::User)).await? {
+                if let Some(former) =
+                    work.users().find_for_update(UserId(id)).await?.filter(|former| former.id != user.id)
+                {
+                    self.0.linker.move_saml_name(work, &former, name, None).await?;
+                }
+            }
+        }
+        for (old, successor) in old.iter().zip(&new) {
+            if let Some(old) =
+                old.as_ref().filter(|old| new.iter().flatten().all(|kept| kept.key() != old.key()))
+            {
+                self.0.linker.move_saml_name(work, user, old, successor.as_ref()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The locked account for a new person, and whether this source has deleted it before.
+    async fn account_for(
+        &self,
+        work: &mut UnitOfWork,
+        caller: &ScimCaller,
+        person: &ScimResource,
+        address: Option<&Email>,
+    ) -> Result<(User, bool)> {
+        let (name, now) = (person.name_key(ScimKind::User), self.0.clock.now());
+        let email = address.cloned().unwrap_or_else(|| Email::placeholder(&name, person.id));
+        if let Some(holder) = work.users().find_by_email(&email).await? {
+            let holder = work
+                .users()
+                .find_for_update(holder.id)
+                .await?
+                .filter(|holder| holder.email.key() == email.key());
+            let mut holder = holder.ok_or(Code::EmailTaken)?;
+            let taken = |why: &dyn std::fmt::Display| {
+                Err(Error::new(Code::EmailTaken).detail(format!("an account has this address, and {why}")))
+            };
+            match work
+                .scim()
+                .owner(holder.id)
+                .await?
+                .filter(|owner| owner.source == caller.id && owner.is_deleted)
+            {
+                Some(owner)
+                    if owner.external_id.as_deref() == person.text("externalId")
+                        && owner.name_key == name =>
+                {
+                    return Ok((holder, true));
+                }
+                // A successor gets the address, and not the account.
+                Some(_) if holder.status == UserStatus::Disabled => {
+                    self.0.linker.move_saml_name(work, &holder, &email, None).await?;
+                    (holder.email, holder.email_verified) = (Email::placeholder(&name, holder.id.0), false);
+                    work.users().update(&holder, now).await?;
+                }
+                Some(_) => return taken(&"an administrator has enabled it"),
+                None => {
+                    let is_trusted = caller.settings.link_by_email && !caller.settings.domains.is_empty();
+                    let claim = EmailClaim {
+                        entry: &caller.entry,
+                        kind: SourceKind::Scim,
+                        is_of_company: true,
+                        is_sso_only: false,
+                        name: &caller.name,
+                        is_trusted,
+                        identity: None,
+                        language: Language::default(),
+                    };
+                    return match self.0.linker.take_by_email(work, &claim, &mut holder).await? {
+                        Ok(_) => Ok((holder, false)),
+                        Err(why) => taken(&why),
+                    };
+                }
+            }
+        }
+        let mut user =
+            User { email_verified: address.is_some(), ..User::new(UserId(person.id), email, None, now) };
+        // A source for some domains is one company among several, and must not take the plain names.
+        let source =
+            if caller.settings.domains.is_empty() { AddressSource::Tenant } else { AddressSource::Anybody };
+        let (origin, groups) = (AccountOrigin::Scim(source), caller.entry.tenant.default_groups());
+        create_account(work, self.0.rng.as_ref(), origin, &groups, &mut user).await?;
+        Ok((user, false))
+    }
+
+    /// Disables the account of a deleted person.
+    pub(super) async fn retire_account(&self, work: &mut UnitOfWork, person: &ScimResource) -> Result<()> {
+        let user = work.users().find_for_update(UserId(person.id)).await?.ok_or(Code::UserNotFound)?;
+        self.block(work, &user, is_off(&person.attributes)).await?;
+        Ok(work.scim().delete_user(user.id, self.0.clock.now().plus(ERASE_AFTER)).await?)
+    }
+}
+
+fn is_listed(caller: &ScimCaller, email: &Email) -> bool {
+    let (domains, own) = (&caller.settings.domains, email.key().rsplit('@').next().unwrap_or_default());
+    domains.is_empty() || domains.iter().any(|domain| own.eq_ignore_ascii_case(domain))
+}
+
+pub(super) fn is_off(attributes: &ScimObject) -> bool {
+    attributes.get("active") == Some(&Value::Bool(false))
+}
+
+/// Completes a user's attributes. One who is switched off stays so unless `active` is sent (RFC 7644 §3.5.1).
+pub(super) fn keep_status(before: Option<&ScimObject>, after: &mut ScimObject) {
+    let switched_off = before.filter(|before| is_off(before));
+    after.entry("active").or_insert(Value::Bool(switched_off.is_none()));
+    if let Some(holder) = switched_off.and_then(|before| before.get("externalId")) {
+        after.entry("externalId").or_insert_with(|| holder.clone());
+    }
+}
+
+/// A user who is switched off stays the same user.
+///
+/// # Errors
+/// `email_taken` for another `externalId`: Entra ID finds a former holder by `userName`, and patches that resource for the successor.
+pub(super) fn check_holder(before: &ScimObject, after: &ScimObject) -> Result<()> {
+    if is_off(before)
+        && before.get("externalId").zip(after.get("externalId")).is_some_and(|(old, new)| old != new)
+    {
+        let detail = "a user who is switched off keeps their externalId; delete this resource, and create one for the successor";
+        return Err(Error::new(Code::EmailTaken).detail(detail));
+    }
+    Ok(())
+}
+
+/// The primary address, else that of work, else any, else a `userName` that is one.
+///
+/// # Errors
+/// `validation_failed` if none of them is in the source's domains, unless the person is switched off: that must
+/// never fail.
+fn address_of(caller: &ScimCaller, person: &ScimResource) -> Result<Option<Email>> {
+    let mut listed: Vec<&Value> =
+        person.attributes.get("emails").and_then(Value::as_array).into_iter().flatten().collect();
+    listed.sort_by_key(|email| (email["primary"] != true, email["type"] != "work"));
+    let texts = listed.into_iter().filter_map(|email| email["value"].as_str()).chain(person.text("userName"));
+    let addresses: Vec<Email> = texts.filter_map(|text| Email::parse(text).ok()).collect();
+    let domains = &caller.settings.domains;
+    match addresses.iter().find(|email| is_listed(caller, email)) {
+        None if !addresses.is_empty() && !is_off(&person.attributes) => {
+            Err(ScimFault::new("invalidValue", format!("the address must lie in {}", domains.join(", ")))
+                .into())
+        }
+        found => Ok(found.cloned()),
+    }
+}

@@ -1,0 +1,78 @@
+//! Gives the members of SCIM groups the roles that their source maps. A request mends a portion of the accounts. A job
+//! mends the rest, also after the map was changed.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use data_encoding::HEXLOWER;
+use hellojohn_control::documents::{ScimSource, SourceKind, Tenant};
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::UserId;
+use hellojohn_store::UnitOfWork;
+use unicode_normalization::UnicodeNormalization as _;
+
+use crate::Result;
+use crate::users::UserService;
+
+const EVERY: Duration = Duration::from_secs(60);
+
+impl UserService {
+    /// Mends a portion of the accounts. Whether it has changed any.
+    pub(super) async fn map_group_roles(
+        &self,
+        work: &mut UnitOfWork,
+        id: &str,
+        source: &ScimSource,
+    ) -> Result<bool> {
+        let mapped =
+            source.group_roles.iter().filter_map(|(group, role)| Some((group, Role::parse(role).ok()?)));
+        let (groups, roles): (Vec<_>, Vec<_>) = mapped
+            .filter(|(_, role)| !role.is_system())
+            .flat_map(|(group, role)| unicode_forms(group).into_iter().map(move |form| (form, role.clone())))
+            .unzip();
+        let (mapped_as, roles) =
+            (SourceKind::Scim.qualify(id), roles.iter().map(Role::as_str).collect::<Vec<_>>());
+        let stale = work.scim().stale_roles((id, &mapped_as), (&groups, &roles)).await?;
+        for (id, roles) in &stale {
+            let roles: Vec<Role> = roles.iter().filter_map(|role| Role::parse(role).ok()).collect();
+            if work.users().find_for_update(UserId(*id)).await?.is_some() {
+                work.roles().map(UserId(*id), &mapped_as, &roles, self.0.clock.now()).await?;
+            }
+        }
+        Ok(!stale.is_empty())
+    }
+
+    /// Mends the accounts of the sources whose turn it is, unless another node does.
+    ///
+    /// # Errors
+    /// The first error of a user database.
+    pub async fn follow_scim_groups(&self) -> Result<()> {
+        let (view, mut outcome) = (self.0.plane.view(), Ok(()));
+        for entry in view.tenants().values() {
+            for (name, source) in &entry.tenant.settings.scim_sources {
+                outcome = outcome.and(self.follow_source(&entry.tenant, name, source).await);
+            }
+        }
+        outcome
+    }
+
+    async fn follow_source(&self, tenant: &Tenant, name: &str, source: &ScimSource) -> Result<()> {
+        let job = HEXLOWER.encode(&self.0.keyed.hash(&[tenant.slug.as_str().as_bytes(), name.as_bytes()]));
+        let mut is_due = self.0.stores.database(tenant)?.claim_job(&format!("scim.{job}"), EVERY).await?;
+        let id = tenant.source_id(SourceKind::Scim, name);
+        while is_due {
+            let mut work = self.0.stores.begin(tenant).await?;
+            work.scim().begin(&id, true).await?;
+            is_due = self.map_group_roles(&mut work, &id, source).await?;
+            self.0.stores.commit(work).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The database has the name of a group in the Unicode form that its source has sent.
+fn unicode_forms(group: &str) -> BTreeSet<String> {
+    let name = group.trim().to_lowercase();
+    let (composed, decomposed): (String, String) = (name.nfc().collect(), name.nfd().collect());
+    BTreeSet::from([name, composed, decomposed])
+}

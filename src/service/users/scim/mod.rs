@@ -1,0 +1,338 @@
+//! People and groups that a company's system provisions by SCIM (RFC 7644). A source sees and changes only its own.
+
+mod accounts;
+mod group_roles;
+mod profile;
+
+use std::sync::Arc;
+
+use hellojohn_control::documents::{ScimSource, SecretField, SourceKind};
+use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_domain::email::Email;
+use hellojohn_domain::rng;
+use hellojohn_domain::scim::patch::patched;
+use hellojohn_domain::scim::path::parse_filter;
+use hellojohn_domain::scim::schema::ScimKind;
+use hellojohn_domain::scim::{ScimFault, ScimObject};
+use hellojohn_store::UnitOfWork;
+pub use hellojohn_store::pg::scim::ScimResource;
+use hellojohn_store::pg::scim::ScimSearch;
+use serde_json::{Value, json};
+use subtle::ConstantTimeEq as _;
+use uuid::Uuid;
+
+use super::UserService;
+use crate::access::check_tenant;
+use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
+use crate::long_work::parse_message;
+use crate::{Code, Error, Result};
+
+/// Most bytes of a resource without its members.
+const MAX_RESOURCE: usize = 64 * 1024;
+/// A member of a group as JSON.
+const MEMBER_BYTES: usize = 48;
+
+/// A source whose token was shown.
+#[derive(Debug, Clone)]
+pub struct ScimCaller {
+    entry: Arc<TenantEntry>,
+    name: String,
+    /// The id under which its resources and roles are kept.
+    id: String,
+    settings: ScimSource,
+    by: Administrator,
+}
+
+/// What a source sends of a resource that exists.
+#[derive(Debug, Clone, Copy)]
+pub enum ScimChange<'a> {
+    Replace(&'a Value),
+    Patch(&'a Value),
+}
+
+/// `scimType` travels as the code of the one field.
+impl From<ScimFault> for Error {
+    fn from(fault: ScimFault) -> Self {
+        Self::invalid_field("scim", fault.kind, fault.detail)
+    }
+}
+
+impl ScimCaller {
+    fn of(&self, kind: ScimKind) -> (&str, ScimKind) {
+        (&self.id, kind)
+    }
+}
+
+impl UserService {
+    /// The source with this token.
+    ///
+    /// # Errors
+    /// `invalid_token`, also for an unknown tenant.
+    pub fn scim_caller(&self, requester: Requester, tenant: &Slug, token: &str) -> Result<ScimCaller> {
+        let entry = self.0.plane.view().tenant(tenant).cloned().ok_or(Code::InvalidToken)?;
+        let tenant = &entry.tenant;
+        let has_token = |(name, source): &(&String, &ScimSource)| {
+            let open =
+                |sealed| self.0.sealing.open_setting(&tenant.slug, SecretField::ScimToken(name), sealed).ok();
+            source.enabled
+                && source
+                    .token
+                    .as_ref()
+                    .and_then(open)
+                    .is_some_and(|own| own.expose().as_bytes().ct_eq(token.as_bytes()).into())
+        };
+        let (name, settings) =
+            tenant.settings.scim_sources.iter().find(has_token).ok_or(Code::InvalidToken)?;
+        let by = Administrator::of_source(&tenant.slug, "scim", name, Some(requester));
+        Ok(ScimCaller {
+            name: name.clone(),
+            settings: settings.clone(),
+            by,
+            id: tenant.source_id(SourceKind::Scim, name),
+            entry: Arc::clone(&entry),
+        })
+    }
+
+    /// How many resources the filter finds, and a page of them.
+    ///
+    /// # Errors
+    /// `validation_failed`, `storage_unavailable`.
+    pub async fn search_scim(
+        &self,
+        caller: &ScimCaller,
+        kind: ScimKind,
+        filter: Option<&str>,
+        (page, with_members): ((i64, i64), bool),
+    ) -> Result<(i64, Vec<ScimResource>)> {
+        let (mut work, mut search) = (self.begin_scim(caller, false).await?, ScimSearch::default());
+        for (names, value) in filter.map(|filter| parse_filter(kind, filter)).transpose()?.unwrap_or_default()
+        {
+            let value = value.replace('\0', "\u{fffd}");
+            match names.trim_end_matches(".value") {
+                "id" => search.id = Some(value.parse().unwrap_or_default()),
+                "externalId" => search.external_id = Some(value),
+                "members" => search.user = Some(value.parse().unwrap_or_default()),
+                "emails" => {
+                    let holder = if let Ok(email) = Email::parse(&value) {
+                        work.users().find_by_email(&email).await?
+                    } else {
+                        None
+                    };
+                    search.user = Some(holder.map_or(Uuid::nil(), |holder| holder.id.0));
+                }
+                // Entra ID asks for it, with the id, before it sets a manager.
+                name if name.ends_with(".manager") => search.manager = Some(value),
+                name if name == kind.naming_attribute() => {
+                    search.name_key = Some(value.trim().to_lowercase());
+                }
+                _ => {
+                    let why = "filters compare id, externalId, userName, emails, manager, and displayName and members of groups";
+                    return Err(ScimFault::new("invalidFilter", why).into());
+                }
+            }
+        }
+        let mut found = work.scim().find(caller.of(kind), &search, page).await?;
+        for group in found.iter_mut().filter(|_| kind == ScimKind::Group && with_members) {
+            add_members(&mut work, group).await?;
+        }
+        Ok((work.scim().count(caller.of(kind), &search).await?, found))
+    }
+
+    /// # Errors
+    /// `user_not_found` for either kind; `storage_unavailable`.
+    pub async fn read_scim(
+        &self,
+        caller: &ScimCaller,
+        kind: ScimKind,
+        id: Uuid,
+        with_members: bool,
+    ) -> Result<ScimResource> {
+        find(&mut self.begin_scim(caller, false).await?, caller, kind, id, with_members).await
+    }
+
+    /// # Errors
+    /// `validation_failed`; `email_taken` for a name, an external id or an address; `tenant_suspended`; `storage_unavailable`.
+    pub async fn create_scim(
+        &self,
+        caller: &ScimCaller,
+        kind: ScimKind,
+        sent: &Value,
+    ) -> Result<ScimResource> {
+        check_tenant(&caller.entry.tenant)?;
+        let (mut attributes, now) = (kind.read(sent)?, self.0.clock.now());
+        if kind == ScimKind::User {
+            accounts::keep_status(None, &mut attributes);
+        }
+        let new =
+            ScimResource { id: rng::uuid(self.0.rng.as_ref()), attributes, created_at: now, updated_at: now };
+        self.save_scim(self.begin_scim(caller, true).await?, caller, kind, None, new).await
+    }
+
+    /// # Errors
+    /// Those of reading and of creating.
+    pub async fn change_scim(
+        &self,
+        caller: &ScimCaller,
+        kind: ScimKind,
+        id: Uuid,
+        change: ScimChange<'_>,
+    ) -> Result<ScimResource> {
+        let mut work = self.begin_scim(caller, true).await?;
+        let before = find(&mut work, caller, kind, id, true).await?;
+        let (ScimChange::Replace(sent) | ScimChange::Patch(sent)) = change;
+        let members = before.attributes.get("members").and_then(Value::as_array).map_or(0, Vec::len);
+        let read = || match change {
+            ScimChange::Replace(_) => kind.read(sent),
+            ScimChange::Patch(_) => patched(kind, before.attributes.clone(), sent),
+        };
+        let mut attributes = parse_message(sent.to_string().len() + members * MEMBER_BYTES, read).await?;
+        if let Err(suspended) = check_tenant(&caller.entry.tenant) {
+            // A dismissal must arrive all the same. Nothing else of the request counts.
+            if !accounts::is_off(&attributes) {
+                return Err(suspended.into());
+            }
+            attributes.clone_from(&before.attributes);
+            attributes.insert("active".to_owned(), false.into());
+        }
+        if kind == ScimKind::User {
+            if matches!(change, ScimChange::Replace(_)) || accounts::is_off(&before.attributes) {
+                accounts::keep_status(Some(&before.attributes), &mut attributes);
+            }
+            accounts::check_holder(&before.attributes, &attributes)?;
+        }
+        let after = ScimResource { attributes, updated_at: self.0.clock.now(), ..before };
+        self.save_scim(work, caller, kind, Some(&before.attributes), after).await
+    }
+
+    /// Deletes a group, or disables a person whose account is erased later: sources delete by mistake.
+    ///
+    /// # Errors
+    /// As [`Self::read_scim`].
+    pub async fn delete_scim(&self, caller: &ScimCaller, kind: ScimKind, id: Uuid) -> Result<()> {
+        let mut work = self.begin_scim(caller, true).await?;
+        let resource = find(&mut work, caller, kind, id, false).await?;
+        let action = match kind {
+            ScimKind::User => {
+                self.retire_account(&mut work, &resource).await.map(|()| AdminAction::DisableUser)?
+            }
+            ScimKind::Group => work.scim().delete_group(id).await.map(|()| AdminAction::ChangeGroup)?,
+        };
+        self.map_group_roles(&mut work, &caller.id, &caller.settings).await?;
+        self.commit_scim(work, caller, action, id).await
+    }
+
+    async fn save_scim(
+        &self,
+        mut work: UnitOfWork,
+        caller: &ScimCaller,
+        kind: ScimKind,
+        before: Option<&ScimObject>,
+        mut resource: ScimResource,
+    ) -> Result<ScimResource> {
+        let members = resource.attributes.remove("members").unwrap_or_default();
+        if serde_json::to_vec(&resource.attributes).map_err(Error::internal)?.len() > MAX_RESOURCE {
+            return Err(ScimFault::new("tooMany", "a resource may have 64 KiB, without its members").into());
+        }
+
+        check_unique(&mut work, caller, kind, before, &resource).await?;
+        let action = match kind {
+            ScimKind::User => self.save_account(&mut work, caller, before, &mut resource).await?,
+            ScimKind::Group => AdminAction::ChangeGroup,
+        };
+        work.scim().save(caller.of(kind), &resource).await?;
+        if kind == ScimKind::Group {
+            let ids = members
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter_map(|member| member["value"].as_str()?.parse().ok());
+            work.scim().set_members(&caller.id, resource.id, &ids.collect::<Vec<_>>()).await?;
+            add_members(&mut work, &mut resource).await?;
+            self.map_group_roles(&mut work, &caller.id, &caller.settings).await?;
+        }
+        self.commit_scim(work, caller, action, resource.id).await?;
+        Ok(resource)
+    }
+
+    async fn begin_scim(&self, caller: &ScimCaller, writes: bool) -> Result<UnitOfWork> {
+        let mut work = self.0.stores.begin(&caller.entry.tenant).await?;
+        work.scim().begin(&caller.id, writes).await?;
+        Ok(work)
+    }
+
+    async fn commit_scim(
+        &self,
+        work: UnitOfWork,
+        caller: &ScimCaller,
+        action: AdminAction,
+        id: Uuid,
+    ) -> Result<()> {
+        let object = id.to_string();
+        self.0
+            .stores
+            .commit_with_audit(
+                work,
+                &[AdminEvent::of_tenant(&caller.by, action, &caller.entry.tenant.slug).to(&object)],
+            )
+            .await
+    }
+}
+
+async fn find(
+    work: &mut UnitOfWork,
+    caller: &ScimCaller,
+    kind: ScimKind,
+    id: Uuid,
+    with_members: bool,
+) -> Result<ScimResource> {
+    let found = work
+        .scim()
+        .find(caller.of(kind), &ScimSearch { id: Some(id), ..ScimSearch::default() }, (0, 1))
+        .await?
+        .pop();
+    let mut found = found
+        .ok_or_else(|| Error::new(Code::UserNotFound).detail(format!("there is no such {}", kind.name())))?;
+    if kind == ScimKind::Group && with_members {
+        add_members(work, &mut found).await?;
+    }
+    Ok(found)
+}
+
+async fn add_members(work: &mut UnitOfWork, group: &mut ScimResource) -> Result<()> {
+    let members: Vec<Value> =
+        work.scim().members(group.id).await?.iter().map(|id| json!({"value": id})).collect();
+    group.attributes.extend((!members.is_empty()).then(|| ("members".to_owned(), members.into())));
+    Ok(())
+}
+
+/// Only a new name is checked. Version 0.1 let groups share one, and their members must stay removable.
+async fn check_unique(
+    work: &mut UnitOfWork,
+    caller: &ScimCaller,
+    kind: ScimKind,
+    before: Option<&ScimObject>,
+    resource: &ScimResource,
+) -> Result<()> {
+    let naming = kind.naming_attribute();
+    let is_new_name = before.is_none_or(|before| before.get(naming) != resource.attributes.get(naming));
+    let name_key = is_new_name.then(|| resource.name_key(kind));
+    let external_id = resource.text("externalId").map(str::to_owned);
+    let searches = [
+        (naming, name_key.is_some(), ScimSearch { name_key, ..ScimSearch::default() }),
+        ("externalId", external_id.is_some(), ScimSearch { external_id, ..ScimSearch::default() }),
+    ];
+    for (name, _, search) in searches.into_iter().filter(|(_, is_set, _)| *is_set) {
+        if work
+            .scim()
+            .find(caller.of(kind), &search, (0, 2))
+            .await?
+            .iter()
+            .any(|other| other.id != resource.id)
+        {
+            return Err(
+                Error::new(Code::EmailTaken).detail(format!("another {} has this {name}", kind.name()))
+            );
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,61 @@
+//! Tell a person's second factors, and remove them from a person who lost them.
+
+use hellojohn_control::Slug;
+use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::UserId;
+
+use super::{UserService, find_user, lock_user};
+use crate::Result;
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::second_factors::remove_second_factors;
+use crate::sessions::drop_pending_logins_and_trust;
+
+impl UserService {
+    /// The kinds of second factors that an account has.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `user_not_found`, `storage_unavailable`.
+    pub async fn factors_of_user(
+        &self,
+        by: &Administrator,
+        tenant: &Slug,
+        id: UserId,
+    ) -> Result<Vec<&'static str>> {
+        let entry = self.entry(by, tenant)?;
+        let mut work = self.0.stores.read(&entry.tenant).await?;
+        let user = find_user(&mut work, id).await?;
+        self.0.factors.methods_of(&mut work, &entry.tenant, &user).await
+    }
+
+    /// Removes the second factor of an account, with its recovery codes and a secret that waits for its first code. Every session
+    /// and every pending login ends, and all devices lose their trust, even if there was no second factor. Idempotent.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `user_not_found`, `storage_unavailable`.
+    pub async fn reset_mfa_of_user(&self, by: &Administrator, tenant: &Slug, id: UserId) -> Result<()> {
+        let object = id.to_string();
+        let event = AdminEvent::of_tenant(by, AdminAction::ResetMfa, tenant).to(&object);
+        self.0.stores.audit_refusal(&event, self.try_reset_mfa(&event, tenant, id).await).await
+    }
+
+    async fn try_reset_mfa(&self, event: &AdminEvent<'_>, tenant: &Slug, id: UserId) -> Result<()> {
+        let entry = self.entry(event.by, tenant)?;
+        let mut work = self.0.stores.begin(&entry.tenant).await?;
+        // Locks the account first. A session that starts meanwhile is either ended here, or starts after this.
+        let user = lock_user(&mut work, event.by, id).await?;
+        let told = !self.0.factors.methods_of(&mut work, &entry.tenant, &user).await?.is_empty()
+            && self
+                .0
+                .login
+                .queue_change_notice(&mut work, &entry.tenant, &user, MailKind::MfaOff, None)
+                .await?;
+        let reason = RevocationReason::MfaChanged;
+        work.refresh_tokens().revoke_all_of_user(id, self.0.clock.now(), reason).await?;
+        remove_second_factors(&mut work, id).await?;
+        drop_pending_logins_and_trust(&mut work, id).await?;
+        self.0.stores.commit_with_audit(work, &[*event]).await?;
+        self.0.login.wake_mail_delivery(&entry.tenant, told);
+        Ok(())
+    }
+}

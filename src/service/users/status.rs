@@ -1,0 +1,109 @@
+//! Disable, enable and unlock accounts.
+//!
+//! Administrators and a SCIM source can each block an account, and each lifts only their own block.
+
+use hellojohn_control::Slug;
+use hellojohn_control::documents::{SourceKind, Tenant, source_name};
+use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::scim::ScimOwner;
+
+use super::{UserService, find_user, lock_user};
+use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::sessions::drop_pending_logins_and_trust;
+use crate::{Code, Error, Result};
+
+impl UserService {
+    /// Disables an account: nobody can log in to it, and its sessions and tokens end at once on every node.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `user_not_found`, `storage_unavailable`.
+    pub async fn disable_user(&self, by: &Administrator, tenant: &Slug, id: UserId) -> Result<User> {
+        let object = id.to_string();
+        let event = AdminEvent::of_tenant(by, AdminAction::DisableUser, tenant).to(&object);
+        self.0.stores.audit_refusal(&event, self.try_disable_user(&event, tenant, id).await).await
+    }
+
+    async fn try_disable_user(&self, event: &AdminEvent<'_>, tenant: &Slug, id: UserId) -> Result<User> {
+        let entry = self.entry(event.by, tenant)?;
+        let mut work = self.0.stores.begin(&entry.tenant).await?;
+        lock_user(&mut work, event.by, id).await?;
+        work.users().note_admin_block(id, true, self.0.clock.now()).await?;
+        self.disable_locked(&mut work, id).await?;
+        let user = find_user(&mut work, id).await?;
+        self.0.stores.commit_with_audit(work, &[*event]).await?;
+        Ok(user)
+    }
+
+    /// Disables an account whose row is locked.
+    pub(super) async fn disable_locked(&self, work: &mut UnitOfWork, id: UserId) -> Result<()> {
+        let (from, now) = ([UserStatus::Active, UserStatus::Locked], self.0.clock.now());
+        work.users().set_status(id, &from, UserStatus::Disabled, now).await?;
+        work.mail_tokens().drop_all_of_user(id).await?;
+        work.refresh_tokens().revoke_all_of_user(id, now, RevocationReason::UserDisabled).await?;
+        // They must not work again after the account is enabled.
+        drop_pending_logins_and_trust(work, id).await
+    }
+
+    /// Lifts the administrators' block. The account stays disabled while its SCIM source blocks it. Its old sessions stay ended, and a
+    /// locked account stays locked.
+    ///
+    /// # Errors
+    /// `validation_failed` if only the SCIM source blocks it; those of [`Self::disable_user`].
+    pub async fn enable_user(&self, by: &Administrator, tenant: &Slug, id: UserId) -> Result<User> {
+        let object = id.to_string();
+        let event = AdminEvent::of_tenant(by, AdminAction::EnableUser, tenant).to(&object);
+        self.0.stores.audit_refusal(&event, self.try_enable_user(&event, tenant, id).await).await
+    }
+
+    async fn try_enable_user(&self, event: &AdminEvent<'_>, tenant: &Slug, id: UserId) -> Result<User> {
+        let entry = self.entry(event.by, tenant)?;
+        let mut work = self.0.stores.begin(&entry.tenant).await?;
+        lock_user(&mut work, event.by, id).await?;
+        let now = self.0.clock.now();
+        match work.scim().owner(id).await?.filter(|owner| blocks(&entry.tenant, owner)) {
+            Some(owner) if !work.users().has_admin_block(id).await? => {
+                let why = format!(
+                    "the SCIM source {} has disabled this user; enable the user there, or remove the user's link to it",
+                    source_name(&owner.source)
+                );
+                return Err(Error::invalid_field("user_id", "blocked_by_source", why));
+            }
+            Some(_) => {}
+            None => {
+                work.users().set_status(id, &[UserStatus::Disabled], UserStatus::Active, now).await?;
+                work.scim().spare_user(id).await?;
+            }
+        }
+        work.users().note_admin_block(id, false, now).await?;
+        let user = find_user(&mut work, id).await?;
+        self.0.stores.commit_with_audit(work, &[*event]).await?;
+        Ok(user)
+    }
+
+    /// Ends every lock of an account, by an administrator or after failed logins. A disabled account stays disabled.
+    pub async fn unlock_user(&self, by: &Administrator, tenant: &Slug, id: UserId) -> Result<User> {
+        let object = id.to_string();
+        let event = AdminEvent::of_tenant(by, AdminAction::UnlockUser, tenant).to(&object);
+        self.0.stores.audit_refusal(&event, self.try_unlock_user(&event, tenant, id).await).await
+    }
+
+    async fn try_unlock_user(&self, event: &AdminEvent<'_>, tenant: &Slug, id: UserId) -> Result<User> {
+        let entry = self.entry(event.by, tenant)?;
+        let mut work = self.0.stores.begin(&entry.tenant).await?;
+        lock_user(&mut work, event.by, id).await?;
+        if !work.users().unlock(id, self.0.clock.now()).await? {
+            return Err(Code::UserNotFound.into());
+        }
+        work.wrong_proofs().release(id).await?;
+        let user = find_user(&mut work, id).await?;
+        self.0.stores.commit_with_audit(work, &[*event]).await?;
+        Ok(user)
+    }
+}
+
+/// A source that was removed, or has deleted the user, leaves the account to the administrators.
+pub(super) fn blocks(tenant: &Tenant, owner: &ScimOwner) -> bool {
+    owner.is_off && !owner.is_deleted && tenant.has_source(SourceKind::Scim, &owner.source)
+}
