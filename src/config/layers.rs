@@ -9,10 +9,11 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use hellojohn_domain::pasted;
+use hellojohn_domain::suggest;
 
 use super::error::{ConfigError, ConfigErrors, ErrorKind, Warning};
 use super::setting::{Exposure, Fallback, RawValue, Setting};
-use super::{suggest, table};
+use super::table;
 
 /// Where a value came from.
 #[derive(Debug, Clone, PartialEq, Eq)]

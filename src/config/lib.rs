@@ -52,7 +52,6 @@ mod load;
 mod older_names;
 mod secret_files;
 mod section_reader;
-mod suggest;
 
 #[cfg(test)]
 mod reference;

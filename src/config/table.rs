@@ -1,5 +1,7 @@
 //! The one table of all settings, in the order of the documentation.
 
+use hellojohn_domain::suggest;
+
 use super::backup::BackupConfig;
 use super::cluster::ClusterSettings;
 use super::grpc::GrpcConfig;
@@ -9,7 +11,6 @@ use super::{
     AdminConfig, Argon2Config, AuditConfig, AuthConfig, CacheConfig, ConsoleConfig, ControlPlaneConfig,
     EmailConfig, FlagsConfig, HttpConfig, JwtConfig, KeysConfig, OAuthConfig, ObservabilityConfig,
     PasswordConfig, RateConfig, RegisterConfig, ServerConfig, SmtpConfig, SocialConfig, StorageConfig,
-    suggest,
 };
 
 /// Title of a section in the example file and the reference, and its settings.

@@ -6,7 +6,7 @@ pub mod grpc;
 pub mod pages;
 pub mod server;
 
-pub use server::credential::{Credential, CredentialFlow};
+pub use hellojohn_api::{Credential, CredentialFlow};
 pub use server::edge::{Edge, EdgeParts, EdgeSettings};
 pub use server::error::{ApiError, ApiResult};
 pub use server::route::{Auth, Plane, RouteSpec, Verb};

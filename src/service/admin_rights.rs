@@ -5,44 +5,11 @@
 
 use std::sync::Arc;
 
+use hellojohn_api::AdminTask;
 use hellojohn_control::documents::TenantRole;
 use hellojohn_control::{Slug, TenantEntry, View};
 
 use super::{Code, Error, Result};
-
-/// A kind of work in one tenant.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum AdminTask {
-    /// Read accounts with their sessions, roles and consents.
-    FindUsers,
-    /// Unlock an account, mail it a link for a password, reset its second factor, end its sessions.
-    HelpUsers,
-    /// Read settings, clients, scopes, keys and security events.
-    Read,
-    /// Change anything else.
-    Manage,
-}
-
-impl AdminTask {
-    fn of(role: TenantRole) -> &'static [Self] {
-        match role {
-            TenantRole::Admin => &[Self::FindUsers, Self::HelpUsers, Self::Read, Self::Manage],
-            TenantRole::Support => &[Self::FindUsers, Self::HelpUsers],
-            TenantRole::Auditor => &[Self::FindUsers, Self::Read],
-        }
-    }
-
-    fn refusal(self) -> &'static str {
-        match self {
-            Self::FindUsers => {
-                "this needs one of the roles sys:tenant-admin, sys:tenant-support and sys:tenant-auditor"
-            }
-            Self::HelpUsers => "this needs the role sys:tenant-admin or sys:tenant-support",
-            Self::Read => "this needs the role sys:tenant-admin or sys:tenant-auditor",
-            Self::Manage => "this needs the role sys:tenant-admin",
-        }
-    }
-}
 
 /// The rights of a caller or of an account in the administrators' API.
 #[derive(Debug, Clone, PartialEq, Eq)]

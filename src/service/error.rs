@@ -7,29 +7,9 @@ use std::borrow::Cow;
 use std::fmt;
 use std::time::Duration;
 
-use super::Code;
+use hellojohn_api::json::JsonError;
 
-/// One field that is not acceptable: an item of `errors` in the answer.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FieldError {
-    /// Where: a dotted path such as `settings.issuerMode` or `redirect_uris[2]`; empty for the body itself.
-    pub field: Cow<'static, str>,
-    /// Why, in stable snake_case (`required`, `wrong_type`, `unknown_field`, `duplicate_field`, …).
-    pub code: Cow<'static, str>,
-    /// Why, for people; also the remedy. Public.
-    pub message: Cow<'static, str>,
-}
-
-impl FieldError {
-    /// A field error from its three parts.
-    pub fn new(
-        field: impl Into<Cow<'static, str>>,
-        code: impl Into<Cow<'static, str>>,
-        message: impl Into<Cow<'static, str>>,
-    ) -> Self {
-        Self { field: field.into(), code: code.into(), message: message.into() }
-    }
-}
+use super::{Code, FieldError};
 
 /// The state of a rate limit, for the `RateLimit-*` headers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -232,6 +212,21 @@ impl Error {
 impl From<Code> for Error {
     fn from(code: Code) -> Self {
         Self::new(code)
+    }
+}
+
+impl From<FieldError> for Error {
+    fn from(error: FieldError) -> Self {
+        Self::invalid(vec![error])
+    }
+}
+
+impl From<JsonError> for Error {
+    fn from(error: JsonError) -> Self {
+        match error {
+            JsonError::Malformed(detail) => Self::bad_input(Code::MalformedJson, detail),
+            JsonError::Field(field) => field.into(),
+        }
     }
 }
 

@@ -204,9 +204,7 @@ fn workspace() -> Vec<SourceFile> {
 #[test]
 fn the_layers_hold() {
     let sources = workspace();
-    assert!(
-        sources.iter().any(|s| s.path == "src/http/server/route.rs" && s.uses("axum::routing::MethodFilter"))
-    );
+    assert!(sources.iter().any(|s| s.path == "src/http/server/route.rs" && s.uses("axum::extract::Request")));
     let found: Vec<String> = violations(&sources).into_iter().collect();
     assert!(found.is_empty(), "\n{}\n", found.join("\n"));
 }

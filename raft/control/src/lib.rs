@@ -21,6 +21,7 @@ pub mod keyring;
 pub mod limits;
 pub mod machine;
 mod master_keys;
+mod named_schemas;
 pub mod outcome;
 mod restore;
 pub mod sealed;

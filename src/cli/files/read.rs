@@ -10,7 +10,6 @@ use hellojohn_domain::tenant_files::{
     CLIENT_FILE, CLIENTS_DIRECTORY, DocumentProblem, FileField, ROLES_DOCUMENT, SCOPES_DOCUMENT,
     TENANT_DOCUMENT, TENANT_FILE, TenantFiles, client_document,
 };
-use hellojohn_service::Payload;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
@@ -182,13 +181,8 @@ impl TenantDirectory {
     }
 
     fn parse<T: DeserializeOwned + Default>(&mut self, document: &str, fields: Map<String, Value>) -> T {
-        hellojohn_service::json::from_value(Value::Object(fields)).unwrap_or_else(|error| {
-            match error.payload() {
-                Payload::Fields(all) => {
-                    all.iter().for_each(|one| self.refuse(document, &one.field, &one.message));
-                }
-                _ => self.refuse(document, "", error.public_text()),
-            }
+        hellojohn_api::json::from_value(&Value::Object(fields)).unwrap_or_else(|error| {
+            self.refuse(document, &error.field, &error.message);
             T::default()
         })
     }

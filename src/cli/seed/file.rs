@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use hellojohn_api::json;
 use hellojohn_config::text_file::MIB;
 use hellojohn_config::yaml;
 use hellojohn_control::documents::{ClientPatch, Scope};
@@ -9,10 +10,8 @@ use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::user::UserId;
-use hellojohn_service::Payload;
 use hellojohn_service::account_fields::FieldErrors;
 use hellojohn_service::control_plane::TenantInput;
-use hellojohn_service::json;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -146,14 +145,14 @@ fn problems(file: &SeedFile) -> Vec<String> {
         too_many(&mut problems, &format!("{at}: scopes"), tenant.scopes.len());
         too_many(&mut problems, &format!("{at}: clients"), tenant.clients.len());
         too_many(&mut problems, &format!("{at}: users"), tenant.users.len());
-        acceptable::<TenantInput>(&mut problems, &at, tenant.body());
+        acceptable::<TenantInput>(&mut problems, &at, &tenant.body());
         let mut clients = BTreeSet::new();
         for client in &tenant.clients {
             let at = format!("{at}, client {}", client.client_id);
             if !clients.insert(&client.client_id) {
                 problems.push(format!("{at}: appears twice"));
             }
-            acceptable::<ClientPatch>(&mut problems, &at, Value::Object(client.document.clone()));
+            acceptable::<ClientPatch>(&mut problems, &at, &Value::Object(client.document.clone()));
         }
         let (mut addresses, mut ids) = (BTreeSet::new(), BTreeSet::new());
         for user in &tenant.users {
@@ -184,21 +183,8 @@ fn too_many(problems: &mut Vec<String>, what: &str, count: usize) {
 }
 
 /// Reports what the API would refuse in the form of a document, without repeating values.
-fn acceptable<T: serde::de::DeserializeOwned>(problems: &mut Vec<String>, at: &str, document: Value) {
-    let Err(error) = json::from_value::<T>(document) else { return };
-    match error.payload() {
-        Payload::Fields(fields) => {
-            problems.extend(fields.iter().map(|field| format!("{at}: {}: {}", field.field, field.message)));
-        }
-        Payload::None
-        | Payload::CurrentRevision(_)
-        | Payload::Leader(_)
-        | Payload::RetryAfter(_)
-        | Payload::RateLimited(_)
-        | Payload::NoCredentials
-        | Payload::PasswordExpired
-        | Payload::RequiredScope(_) => problems.push(format!("{at}: {}", error.public_text())),
-    }
+fn acceptable<T: serde::de::DeserializeOwned>(problems: &mut Vec<String>, at: &str, document: &Value) {
+    problems.extend(json::from_value::<T>(document).err().map(|error| format!("{at}: {error}")));
 }
 
 #[cfg(test)]

@@ -4,9 +4,9 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use hellojohn_api::page::MAX_LIMIT;
 use hellojohn_control::Slug;
 use hellojohn_domain::user::UserId;
-use hellojohn_http::server::extract::page::MAX_LIMIT;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use tempfile::NamedTempFile;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::http::Method;
+use hellojohn_api::operations::groups::GroupMember;
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::Group;
 use hellojohn_domain::config_warnings::{ConfigWarning, find_warnings};
@@ -18,7 +19,6 @@ use super::editor::{Editor, FormView};
 use super::fields::GROUP;
 use super::names::client_label;
 use super::visit::{Visit, VisitParts, go_to, with_query};
-use crate::api::admin::groups::GroupMember;
 use crate::api::admin::users::UserItem;
 use crate::server::extract::PageOf;
 

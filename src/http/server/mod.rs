@@ -6,7 +6,6 @@
 
 pub mod bearer;
 pub mod cookies;
-pub mod credential;
 pub mod edge;
 pub mod error;
 pub mod extract;

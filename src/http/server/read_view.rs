@@ -6,8 +6,9 @@ use std::time::Duration;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
+use hellojohn_api::parameter::ReadConsistency;
 use hellojohn_control::View;
-use hellojohn_service::{Code, Error, LeaderGate as _};
+use hellojohn_service::{Error, LeaderGate as _};
 use serde::Deserialize;
 
 use crate::server::error::{ApiError, ApiResult};
@@ -27,7 +28,7 @@ pub struct ReadView(pub Arc<View>);
 
 #[derive(Deserialize)]
 struct Consistency {
-    consistency: Option<String>,
+    consistency: Option<ReadConsistency>,
 }
 
 impl FromRequestParts<AppState> for ReadView {
@@ -36,19 +37,11 @@ impl FromRequestParts<AppState> for ReadView {
     async fn from_request_parts(parts: &mut Parts, state: &AppState) -> ApiResult<Self> {
         let MinIndex(wanted) = MinIndex::from_request_parts(parts, state).await?;
         let Query(query) = Query::<Consistency>::from_request_parts(parts, state).await?;
-        let linearizable = match query.consistency.as_deref() {
-            None | Some("local") => false,
-            Some("linearizable") => true,
-            Some(_) => {
-                let detail = "consistency must be `local` or `linearizable`";
-                return Err(Error::bad_input(Code::InvalidParameter, detail).into());
-            }
-        };
         let control_plane = &state.control_plane;
         // Public routes have no such check in front. After a restart, the state on disk can be older than what this
         // node served.
         control_plane.check_knows()?;
-        if linearizable {
+        if query.consistency == Some(ReadConsistency::Linearizable) {
             control_plane.linearize(WAIT).await?;
         }
         if let Some(index) = wanted

@@ -7,16 +7,15 @@
 use std::fmt;
 
 use axum::extract::{FromRequestParts, Request};
-use axum::http::Method;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
-use axum::routing::MethodFilter;
+use hellojohn_api::CredentialFlow;
+pub use hellojohn_api::{Auth, Plane, Verb};
 use hellojohn_service::principal::ACCOUNT_SCOPE;
-use hellojohn_service::{AdminTask, Code, Error, IdempotencyKey, WriteContext};
+use hellojohn_service::{Code, Error, IdempotencyKey, WriteContext};
 use hellojohn_store::RequestScope;
 
 use crate::server::bearer::bearer_of;
-use crate::server::credential::{Credential, CredentialFlow};
 use crate::server::edge::Edge;
 use crate::server::error::{ApiError, ApiResult, oauth};
 use crate::server::extract::{Caller, ClientInfo, Extracted, idempotency, precondition_of};
@@ -24,110 +23,6 @@ use crate::server::forward;
 use crate::server::middleware::failover;
 use crate::server::read_view::{APPLIED_INDEX, set_applied};
 use crate::server::request_id::RequestId;
-
-/// Which half of the system a route works on.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Plane {
-    /// Tenants, clients, scopes, signing keys, membership: mutators need the leader and are gated.
-    Control,
-    /// Users and everything else: served by every node at all times, never gated.
-    User,
-}
-
-/// Who may call a route. Checked before the gate and before the body is read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Auth {
-    /// No check here. The handler checks the credentials that the route declares.
-    Public(CredentialFlow),
-    /// A live access token of a user.
-    User,
-    /// A live access token that may act as the owner of the account.
-    Owner,
-    /// The access token of an administrator of the installation.
-    Admin,
-    /// As `Admin`, or a token with a tenant role that may do this task. The use case checks the tenant.
-    TenantAdmin(AdminTask),
-    /// The token of a SCIM source of the tenant. `Surface::scim` checks it, because its refusals have a format of their own.
-    ScimSource,
-    /// The token of a setup link of the tenant. `Surface::setup` checks it, because it comes in the form.
-    SetupLink,
-    /// The cookie of an administrator. `Surface::guarded` checks it, and whether the login is recent, because its refusals are pages.
-    Console {
-        /// Whether some or all of the page's steps need a recent login.
-        needs_recent_login: bool,
-    },
-}
-
-impl Auth {
-    /// A public route that takes no credential and gives none.
-    pub const ANONYMOUS: Self = Self::Public(CredentialFlow::NONE);
-
-    pub(crate) const fn public(takes: &'static [Credential], gives: &'static [Credential]) -> Self {
-        Self::Public(CredentialFlow::new(takes, gives))
-    }
-
-    const fn credentials(self) -> CredentialFlow {
-        let takes: &'static [Credential] = match self {
-            Self::Public(declared) => return declared,
-            Self::User | Self::Owner | Self::Admin | Self::TenantAdmin(_) => &[Credential::AccessToken],
-            Self::ScimSource => &[Credential::ScimToken],
-            Self::SetupLink => &[Credential::SetupToken],
-            Self::Console { .. } => &[Credential::ConsoleCookie],
-        };
-        CredentialFlow::new(takes, &[])
-    }
-
-    /// Whether the route is for administrators of any kind.
-    pub const fn administers(self) -> bool {
-        matches!(self, Self::Admin | Self::TenantAdmin(_))
-    }
-}
-
-/// The method of a route. `Get` answers HEAD too.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Verb {
-    /// GET and HEAD.
-    Get,
-    /// POST.
-    Post,
-    /// PUT.
-    Put,
-    /// PATCH.
-    Patch,
-    /// DELETE.
-    Delete,
-}
-
-impl Verb {
-    /// Whether the method may change something.
-    pub const fn mutates(self) -> bool {
-        match self {
-            Verb::Get => false,
-            Verb::Post | Verb::Put | Verb::Patch | Verb::Delete => true,
-        }
-    }
-
-    /// The method as `http` names it, for tests that walk the routes.
-    pub const fn method(self) -> Method {
-        match self {
-            Verb::Get => Method::GET,
-            Verb::Post => Method::POST,
-            Verb::Put => Method::PUT,
-            Verb::Patch => Method::PATCH,
-            Verb::Delete => Method::DELETE,
-        }
-    }
-
-    pub(crate) const fn filter(self) -> MethodFilter {
-        match self {
-            Verb::Get => MethodFilter::GET,
-            Verb::Post => MethodFilter::POST,
-            Verb::Put => MethodFilter::PUT,
-            Verb::Patch => MethodFilter::PATCH,
-            Verb::Delete => MethodFilter::DELETE,
-        }
-    }
-}
 
 /// A route as data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

@@ -1,9 +1,10 @@
 //! Routes as data, and the axum router that is built from them.
 //!
-//! [`Surface::route`] is the only way to serve a handler. It declares method, path, plane and audience. Tests compare
-//! [`Surface::routes`] with the OpenAPI description.
+//! `Surface::serve` adds an operation of the contract. [`Surface::route`] adds a page, or an endpoint of a protocol.
 
 mod boxed_handler;
+mod list_filters;
+mod operation;
 mod route_service;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,17 +13,18 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::handler::Handler;
-use axum::routing::on_service;
+use axum::routing::{MethodFilter, on_service};
 use hellojohn_service::Code;
 
 pub(crate) use self::boxed_handler::BoxedHandler;
+pub(crate) use self::operation::{RespondsWith, TypedResponse};
 use self::route_service::{RouteParts, RouteService};
-use crate::server::credential::Credential;
 use crate::server::edge::Edge;
 use crate::server::error::ApiError;
 use crate::server::middleware::cors::Cors;
 use crate::server::response_cache::ListenerService;
 use crate::server::route::{Auth, Plane, RouteSpec, Verb};
+use hellojohn_api::Credential;
 
 /// A path at the root, and the same one below a tenant.
 macro_rules! tenant_paths {
@@ -172,13 +174,24 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
         };
         let mut router = Router::new();
         for (spec, handler) in self.routes {
-            router = router.route(spec.path, on_service(spec.verb.filter(), serve(Some(spec), handler)));
+            router =
+                router.route(spec.path, on_service(method_filter(spec.verb), serve(Some(spec), handler)));
         }
         let wrong_method = serve(None, BoxedHandler::new(async || ApiError::from(Code::MethodNotAllowed)));
         Ok(router
             .fallback_service(serve(None, self.missing.unwrap_or_else(|| BoxedHandler::new(not_found))))
             .method_not_allowed_fallback(move |request| wrong_method.answer(request))
             .with_state(()))
+    }
+}
+
+const fn method_filter(verb: Verb) -> MethodFilter {
+    match verb {
+        Verb::Get => MethodFilter::GET,
+        Verb::Post => MethodFilter::POST,
+        Verb::Put => MethodFilter::PUT,
+        Verb::Patch => MethodFilter::PATCH,
+        Verb::Delete => MethodFilter::DELETE,
     }
 }
 

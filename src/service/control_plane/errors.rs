@@ -5,8 +5,7 @@ use std::time::Duration;
 use hellojohn_cluster::{ProposeError, SealFailure};
 use hellojohn_control::Reject;
 
-use crate::error::FieldError;
-use crate::{Code, Error};
+use crate::{Code, Error, FieldError};
 
 pub(super) fn from_propose_error(error: ProposeError, retry_after: Duration) -> Error {
     match error {

@@ -196,6 +196,11 @@ macro_rules! document {
             )+
         }
 
+        impl $crate::documents::HasFields for $name {
+            type Fields = Self;
+            const CASE: &'static str = $case;
+        }
+
         impl serde::Serialize for $name {
             fn serialize<Z: serde::Serializer>(&self, serializer: Z) -> Result<Z::Ok, Z::Error> {
                 use serde::ser::SerializeMap as _;

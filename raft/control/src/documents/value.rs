@@ -248,6 +248,16 @@ macro_rules! choices {
                 schemas.choice(stringify!($name), &[$(Self::$variant),+])
             }
         }
+
+        impl schemars::JsonSchema for $name {
+            fn schema_name() -> std::borrow::Cow<'static, str> {
+                stringify!($name).into()
+            }
+
+            fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+                schemars::json_schema!({"type": "string", "enum": [$(Self::$variant),+]})
+            }
+        }
     )+ };
 }
 pub(super) use choices;

@@ -7,6 +7,7 @@ use hellojohn_service::control_plane::{DeletedDocument, TokenCleanup};
 use serde::Serialize;
 
 use crate::server::read_view::{set_applied, set_etag};
+use crate::server::router::RespondsWith;
 
 /// A document or list, and the log index of the state that it was read from.
 #[derive(Debug, Clone)]
@@ -39,6 +40,8 @@ impl<T> AdminAnswer<T> {
         self
     }
 }
+
+impl<T> RespondsWith<T> for AdminAnswer<T> {}
 
 impl<T: Serialize> IntoResponse for AdminAnswer<T> {
     fn into_response(self) -> Response {

@@ -3,11 +3,11 @@
 //! What a GET answers can be sent back as it is: `revision`, times, ids and the marks of secrets
 //! (`dsnSet`, …) are ignored, a name must be the one in the path, anything else is refused by name.
 
+use hellojohn_api::json;
 use hellojohn_control::documents::{ClientPatch, GroupPatch};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::control_plane::TenantInput;
-use hellojohn_service::json;
 use hellojohn_service::{Error, Result};
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -52,30 +52,29 @@ pub(super) fn tenant(mut body: Object, slug: &Slug) -> Result<TenantInput> {
             each(saml, &["keys"]).for_each(|key| drop_members(key, &["privateKeySet"]));
         }
     }
-    json::from_value(Value::Object(body))
+    Ok(json::from_value(&Value::Object(body))?)
 }
 
 /// The member of a client that is no part of its document.
 #[derive(Debug, Deserialize)]
 struct BroughtSecret {
-    #[serde(alias = "clientSecret")]
     client_secret: Option<SecretString>,
 }
 
 /// A client's patch, and the secret that it is to have.
 pub(super) fn client(mut body: Object, client_id: &ClientId) -> Result<(ClientPatch, Option<SecretString>)> {
     let secret = ["client_secret", "clientSecret"].into_iter().filter_map(|name| body.remove_entry(name));
-    let BroughtSecret { client_secret } = json::from_value(Value::Object(secret.collect()))?;
+    let BroughtSecret { client_secret } = json::from_value(&Value::Object(secret.collect()))?;
     drop_members(&mut body, &STAMPS);
     drop_members(&mut body, &["id", "version", "secrets"]);
     same_name(&mut body, &["client_id", "clientId"], client_id.as_str())?;
-    Ok((json::from_value(Value::Object(body))?, client_secret))
+    Ok((json::from_value(&Value::Object(body))?, client_secret))
 }
 
 /// A group's patch.
 pub(super) fn group(mut body: Object, name: &str) -> Result<GroupPatch> {
     same_name(&mut body, &["name"], name)?;
-    json::from_value(Value::Object(body))
+    Ok(json::from_value(&Value::Object(body))?)
 }
 
 fn drop_members(object: &mut Object, names: &[&str]) {

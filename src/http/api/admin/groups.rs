@@ -4,36 +4,35 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use hellojohn_api::operations::groups::{
+    ChangeGroupMembers, DeleteGroup, GetGroup, GroupMember, GroupMemberChange, ListGroupMembers, ListGroups,
+    NamedGroup, PutGroup,
+};
 use hellojohn_control::Slug;
-use hellojohn_control::documents::{Group, Patch, Tenant, source_name};
+use hellojohn_control::documents::{Patch, Tenant, source_name};
 use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::{ControlPlaneService, DeletedDocument, TokenCleanup};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::{NameChanges, UserService};
 use hellojohn_service::{Code, WriteContext};
 use hellojohn_store::pg::role_holders::RoleHolder;
-use serde::{Deserialize, Serialize};
 
 use super::answer::{AdminAnswer, deletion_answer};
 use super::body::{self, Object};
-use super::{FIND_USERS, MANAGE};
 use crate::server::extract::{Caller, Extracted, JsonBody, Page, PageOf, PathParam, Segment};
 use crate::server::read_view::ReadView;
 use crate::server::state::AppState;
-use crate::{ApiResult, Plane, Surface, Verb};
+use crate::{ApiResult, Surface};
 
 pub(super) fn surface() -> Surface<AppState> {
-    const GROUP: &str = "/v1/admin/tenants/{slug}/groups/{name}";
-    const MEMBERS: &str = "/v1/admin/tenants/{slug}/groups/{name}/members";
     Surface::new()
-        .route(Verb::Get, "/v1/admin/tenants/{slug}/groups", Plane::Control, FIND_USERS, list)
-        .route(Verb::Get, GROUP, Plane::Control, FIND_USERS, get)
-        .route(Verb::Put, GROUP, Plane::Control, MANAGE, put)
-        .route(Verb::Delete, GROUP, Plane::Control, MANAGE, delete)
-        .route(Verb::Get, MEMBERS, Plane::User, FIND_USERS, members)
-        .route(Verb::Post, MEMBERS, Plane::User, MANAGE, change_members)
+        .serve(ListGroups, list)
+        .serve(GetGroup, get)
+        .serve(PutGroup, put)
+        .serve(DeleteGroup, delete)
+        .serve(ListGroupMembers, members)
+        .serve(ChangeGroupMembers, change_members)
 }
 
 struct GroupName(Role);
@@ -44,29 +43,6 @@ impl PathParam for GroupName {
     fn parse(text: &str) -> Result<Self, String> {
         Role::parse(text).map(Self).map_err(|error| format!("the group's name {error}"))
     }
-}
-
-#[derive(Serialize)]
-struct NamedGroup {
-    name: String,
-    #[serde(flatten)]
-    group: Group,
-}
-
-#[derive(Serialize, Deserialize)]
-pub(crate) struct GroupMember {
-    id: String,
-    email: String,
-    name: Option<String>,
-    sources: Vec<String>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-struct GroupMemberChange {
-    add: Vec<UserId>,
-    remove: Vec<UserId>,
-    by_email: bool,
 }
 
 fn answer(index: u64, tenant: &Tenant, name: Role) -> ApiResult<AdminAnswer<NamedGroup>> {

@@ -2,8 +2,8 @@
 
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderMap, header};
+use hellojohn_api::json;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_service::json;
 use hellojohn_service::oauth::{ParameterError, Params};
 use hellojohn_service::{Code, Error, Result};
 use serde_json::Value;
@@ -58,7 +58,8 @@ pub(super) async fn read_form_or_json(request: Request) -> Result<(HeaderMap, Pa
     let params = if bytes.is_empty() {
         Params::default()
     } else if is(&parts.headers, JSON) {
-        let object: serde_json::Map<String, Value> = json::parse(&bytes)?;
+        let object: serde_json::Map<String, Value> =
+            json::parse(&bytes).map_err(hellojohn_service::Error::from)?;
         let pairs = object.into_iter().filter_map(|(name, value)| match value {
             Value::String(text) => Some((name, SecretString::from(text))),
             _ => None,

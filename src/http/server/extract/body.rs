@@ -6,7 +6,7 @@
 use axum::body::{Body, Bytes, HttpBody};
 use axum::extract::{FromRequest, Request};
 use axum::http::Extensions;
-use hellojohn_service::json;
+use hellojohn_api::json;
 use hellojohn_service::{Code, Error};
 use http_body_util::BodyExt as _;
 use serde::de::DeserializeOwned;
@@ -31,7 +31,7 @@ impl<T: DeserializeOwned, S: Sync> FromRequest<S> for JsonBody<T> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &S) -> ApiResult<Self> {
-        Ok(Self(json::parse(&read_of(request).await?)?))
+        Ok(Self(json::parse(&read_of(request).await?).map_err(Error::from)?))
     }
 }
 
@@ -40,7 +40,7 @@ impl<T: DeserializeOwned + Default, S: Sync> FromRequest<S> for OptionalJsonBody
 
     async fn from_request(request: Request, _: &S) -> ApiResult<Self> {
         let bytes = read_of(request).await?;
-        Ok(Self(if bytes.is_empty() { T::default() } else { json::parse(&bytes)? }))
+        Ok(Self(if bytes.is_empty() { T::default() } else { json::parse(&bytes).map_err(Error::from)? }))
     }
 }
 

@@ -7,16 +7,13 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hellojohn_api::page::{DEFAULT_LIMIT, MAX_LIMIT, PageOf};
 use hellojohn_service::{Code, Error};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::Query;
 use crate::server::error::{ApiError, ApiResult};
 
-/// Items of a page when the caller names no limit.
-pub const DEFAULT_LIMIT: usize = 50;
-/// Most items of a page.
-pub const MAX_LIMIT: usize = 200;
 /// Longest key inside a cursor, in bytes.
 const MAX_KEY: usize = 512;
 /// Longest cursor: base64 of the longest key.
@@ -89,15 +86,6 @@ impl<S: Send + Sync> FromRequestParts<S> for Page {
         let Query(raw) = Query::<PageQuery>::from_request_parts(parts, state).await?;
         Ok(Self::parse(&raw)?)
     }
-}
-
-/// A page of a list: `{"items":[…],"next_cursor":null}`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, serde::Deserialize)]
-pub struct PageOf<T> {
-    /// The items, in the order of their keys.
-    pub items: Vec<T>,
-    /// The cursor of the next page; `null` on the last.
-    pub next_cursor: Option<String>,
 }
 
 fn encode(key: &str) -> String {

@@ -1,12 +1,12 @@
 //! Reads the file of a tenant or client as a merge patch, and reports every field that does not fit.
 
+use hellojohn_api::json::from_value;
 use hellojohn_domain::tenant_files::{FieldRemovals, FileField};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::draft::TenantDraft;
 use crate::Result;
-use crate::json::from_value;
 
 pub(super) const NONE_STORED: &str = "has no stored secret; set its variable, or create its file";
 
@@ -27,10 +27,10 @@ impl TenantDraft<'_> {
             })
         });
         // The parser stops at the first mistake, so each value is then parsed by itself.
-        if from_value::<T>(Value::Object(file.clone())).is_err() {
+        if from_value::<T>(&Value::Object(file.clone())).is_err() {
             fields.retain_values(&mut file, &[], &mut |path, _, value| {
                 let alone = path.iter().rev().fold(value.clone(), |inner, &name| json!({name: inner}));
-                !matches!(self.report(document, from_value::<T>(alone)), Ok(None))
+                !matches!(self.report(document, from_value::<T>(&alone).map_err(Into::into)), Ok(None))
             });
         }
         FieldRemovals { prune: self.prune, staying, kept: &mut self.plan.kept }.add_to(
@@ -39,7 +39,7 @@ impl TenantDraft<'_> {
             stored,
             &[],
         );
-        from_value(Value::Object(file))
+        Ok(from_value(&Value::Object(file))?)
     }
 }
 

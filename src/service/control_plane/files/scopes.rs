@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
+use hellojohn_api::json::from_value;
 use hellojohn_control::documents::{Scope, ScopeCatalogue};
 use hellojohn_control::{Command, Reject, ScopesMode};
 use hellojohn_domain::tenant_files::SCOPES_DOCUMENT;
 use serde_json::Value;
 
 use super::draft::TenantDraft;
+use crate::Result;
 use crate::control_plane::ScopeInput;
 use crate::control_plane::errors::from_reject;
-use crate::json::from_value;
-use crate::{Payload, Result};
 
 /// The scopes of a tenant whose files name none.
 pub(super) fn default_scopes(has_groups: bool) -> ScopeCatalogue {
@@ -65,19 +65,11 @@ impl TenantDraft<'_> {
     fn read_scopes(&mut self, listed: Vec<Value>) -> Vec<Scope> {
         let mut scopes = Vec::new();
         for (index, scope) in listed.into_iter().enumerate() {
-            match from_value::<ScopeInput>(scope) {
+            match from_value::<ScopeInput>(&scope) {
                 Ok(scope) => scopes.push(Scope::from(scope)),
-                Err(error) => {
-                    let Payload::Fields(fields) = error.payload() else { continue };
-                    for one in fields {
-                        let field = format!("scopes[{index}].{}", one.field);
-                        self.add_problem(
-                            SCOPES_DOCUMENT,
-                            field.trim_end_matches('.'),
-                            &one.code,
-                            &one.message,
-                        );
-                    }
+                Err(one) => {
+                    let field = format!("scopes[{index}].{}", one.field);
+                    self.add_problem(SCOPES_DOCUMENT, field.trim_end_matches('.'), &one.code, &one.message);
                 }
             }
         }

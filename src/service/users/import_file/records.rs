@@ -6,6 +6,7 @@ use std::io::{
     BufRead, Read as _, {self},
 };
 
+use hellojohn_api::json;
 use hellojohn_config::text_file::{
     TextFileError, {self},
 };
@@ -16,7 +17,6 @@ use super::columns::{Columns, is_known_column};
 use super::csv_header::{self, HeaderPlace};
 use super::json_records::JsonRecords;
 use super::lines::{InputLine, Lines, MAX_LINE};
-use crate::json;
 
 /// The first records, which decide whether the file is an export of another system.
 const READ_AHEAD: usize = 1000;
@@ -143,7 +143,7 @@ fn of_json(InputLine { number, text, end }: InputLine) -> UserRecord {
         }
         Some(text) if std::str::from_utf8(&text).is_err() => Err(not_utf8()),
         Some(text) => {
-            json::parse(&text).map_err(|error| LineProblem::of_line("malformed_json", error.public_text()))
+            json::parse(&text).map_err(|error| LineProblem::of_line("malformed_json", &error.to_string()))
         }
     };
     UserRecord { number, end, user }

@@ -1,13 +1,12 @@
 use hellojohn_control::Slug;
+use proptest::prelude::*;
 use serde::Deserialize;
 
 use super::*;
-use crate::Payload;
 
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields)]
 struct OuterSample {
-    #[serde(alias = "tenantId")]
     tenant_id: Option<Slug>,
     count: u8,
     #[serde(default)]
@@ -28,20 +27,13 @@ enum SampleMode {
     Path,
 }
 
-fn refused(json: &str) -> Error {
-    parse::<OuterSample>(json.as_bytes()).unwrap_err()
+fn is_malformed(json: impl AsRef<[u8]>) -> bool {
+    matches!(parse::<Value>(json.as_ref()), Err(JsonError::Malformed(_)))
 }
 
 fn field(json: &str) -> (String, String, String) {
-    let error = refused(json);
-    assert_eq!(error.code(), Code::ValidationFailed, "{json}");
-    match error.payload() {
-        Payload::Fields(fields) => {
-            let f = &fields[0];
-            (f.field.to_string(), f.code.to_string(), f.message.to_string())
-        }
-        other => panic!("{other:?}"),
-    }
+    let Err(JsonError::Field(error)) = parse::<OuterSample>(json.as_bytes()) else { panic!("{json}") };
+    (error.field.into(), error.code.into(), error.message.into())
 }
 
 fn named(json: &str) -> (String, String) {
@@ -59,20 +51,16 @@ fn what_is_not_json_is_malformed() {
     let abyss = "[".repeat(100_000);
     for bad in ["", "{", "nul", "{\"count\":1}x", "{'count':1}", "\u{feff}", "{\"count\":01}", &deep, &abyss]
     {
-        assert_eq!(refused(bad).code(), Code::MalformedJson, "{}", &bad[..bad.len().min(40)]);
+        assert!(is_malformed(bad), "{}", &bad[..bad.len().min(40)]);
     }
-    assert_eq!(
-        parse::<OuterSample>(b"{\"count\":1,\"mode\":\"\xff\"}").unwrap_err().code(),
-        Code::MalformedJson
-    );
+    assert!(is_malformed(b"{\"count\":1,\"mode\":\"\xff\"}"));
 }
 
 #[test]
 fn a_repeated_key_is_refused_at_every_depth_and_in_untyped_documents() {
-    assert_eq!(refused(r#"{"count":1,"count":2}"#).code(), Code::MalformedJson);
-    assert_eq!(refused(r#"{"count":1,"c\u006funt":2}"#).code(), Code::MalformedJson);
-    let untyped = parse::<serde_json::Value>(br#"{"a":[{"b":1,"b":2}]}"#).unwrap_err();
-    assert_eq!(untyped.code(), Code::MalformedJson);
+    assert!(is_malformed(r#"{"count":1,"count":2}"#));
+    assert!(is_malformed(r#"{"count":1,"c\u006funt":2}"#));
+    assert!(is_malformed(br#"{"a":[{"b":1,"b":2}]}"#));
     assert!(parse::<serde_json::Value>(br#"{"a":[{"b":1},{"b":2}]}"#).is_ok());
 }
 
@@ -141,8 +129,44 @@ fn an_array_is_no_object_at_any_depth() {
         assert_eq!((field.as_str(), code.as_str()), (at, "wrong_type"), "{json}");
         assert_eq!(message, "expected an object", "{json}");
     }
-    assert!(from_value::<OuterSample>(serde_json::json!([null, 1, [], null])).is_err());
+    assert!(from_value::<OuterSample>(&serde_json::json!([null, 1, [], null])).is_err());
     let good = r#"{"count":1,"inner":[{"name":"x"}],"mode":"path"}"#;
     assert_eq!(parse::<OuterSample>(good.as_bytes()).unwrap().mode, Some(SampleMode::Path));
     assert_eq!(field(r#"{"count":"x"}"#).2, "expected a whole number");
+}
+
+#[test]
+fn only_the_two_spellings_name_a_field() {
+    assert!(is_spelling_of("last_login_before", "lastLoginBefore"));
+    for written in ["lastloginbefore", "LastLoginBefore", "last_loginBefore", "last-login-before"] {
+        assert!(!is_spelling_of(written, "last_login_before"), "{written}");
+    }
+}
+
+#[test]
+fn a_query_has_numbers_as_text_and_no_repetition() {
+    let read: OuterSample = from_query("count=7&tenantId=a%63me&mode=path").unwrap();
+    assert_eq!(
+        (read.count, read.tenant_id.unwrap().as_str(), read.mode),
+        (7, "acme", Some(SampleMode::Path))
+    );
+    for (query, code) in
+        [("count=x", "wrong_type"), ("count=-1", "invalid"), ("count=1&count=1", "duplicate_field")]
+    {
+        let error = from_query::<OuterSample>(query).unwrap_err();
+        assert_eq!((&*error.field, &*error.code), ("count", code));
+    }
+}
+
+proptest! {
+    #[test]
+    fn an_untyped_document_is_read_as_it_was_written(
+        document in prop_oneof![any::<i64>().prop_map(Value::from), any::<Option<String>>().prop_map(Value::from)]
+            .prop_recursive(4, 32, 4, |inner| prop_oneof![
+                prop::collection::vec(inner.clone(), 0..4).prop_map(Value::from),
+                prop::collection::vec(("[a-bA-B_]{0,4}", inner), 0..4).prop_map(Value::from_iter),
+            ])
+    ) {
+        prop_assert_eq!(parse::<Value>(document.to_string().as_bytes()), Ok(document));
+    }
 }

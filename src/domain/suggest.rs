@@ -4,11 +4,7 @@ use std::cmp::Reverse;
 
 /// The candidate at most `limit` edits away, the nearest first; an edit is an insertion, a deletion, a
 /// replacement or a swap of neighbours.
-pub(super) fn nearest<'a>(
-    name: &str,
-    candidates: impl Iterator<Item = &'a str>,
-    limit: usize,
-) -> Option<&'a str> {
+pub fn nearest<'a>(name: &str, candidates: impl Iterator<Item = &'a str>, limit: usize) -> Option<&'a str> {
     candidates
         .filter(|candidate| candidate.len().abs_diff(name.len()) <= limit)
         .map(|candidate| (distance(name, candidate), candidate))

@@ -43,9 +43,9 @@ pub struct CredentialFlow {
 }
 
 impl CredentialFlow {
-    pub(crate) const NONE: Self = Self::new(&[], &[]);
+    pub const NONE: Self = Self::new(&[], &[]);
 
-    pub(crate) const fn new(takes: &'static [Credential], gives: &'static [Credential]) -> Self {
+    pub const fn new(takes: &'static [Credential], gives: &'static [Credential]) -> Self {
         Self { takes, gives }
     }
 }

@@ -1,0 +1,71 @@
+//! The operations with their requests and responses, one file for each area.
+//!
+//! Doc comments in these files are published in the OpenAPI description. A command reads the responses of older nodes too,
+//! so a new field of a response needs `#[serde(default)]`.
+
+pub mod accounts;
+pub mod audit;
+pub mod changes;
+pub mod clients;
+pub mod cluster;
+pub mod consents;
+pub mod databases;
+pub mod discovery;
+pub mod events;
+pub mod explain;
+pub mod files;
+pub mod groups;
+pub mod health;
+pub mod import;
+pub mod keys;
+pub mod mail;
+pub mod me;
+pub mod mfa;
+pub mod pictures;
+pub mod rbac;
+pub mod scopes;
+pub mod session;
+pub mod social;
+pub mod sources;
+pub mod stats;
+pub mod tenants;
+pub mod users;
+pub mod webhooks;
+
+use crate::OperationSpec;
+
+const AREAS: &[&[&OperationSpec]] = &[
+    accounts::OPERATIONS,
+    audit::OPERATIONS,
+    changes::OPERATIONS,
+    clients::OPERATIONS,
+    cluster::OPERATIONS,
+    consents::OPERATIONS,
+    databases::OPERATIONS,
+    discovery::OPERATIONS,
+    events::OPERATIONS,
+    explain::OPERATIONS,
+    files::OPERATIONS,
+    groups::OPERATIONS,
+    health::OPERATIONS,
+    import::OPERATIONS,
+    keys::OPERATIONS,
+    mail::OPERATIONS,
+    me::OPERATIONS,
+    mfa::OPERATIONS,
+    pictures::OPERATIONS,
+    rbac::OPERATIONS,
+    scopes::OPERATIONS,
+    session::OPERATIONS,
+    social::OPERATIONS,
+    sources::OPERATIONS,
+    stats::OPERATIONS,
+    tenants::OPERATIONS,
+    users::OPERATIONS,
+    webhooks::OPERATIONS,
+];
+
+/// Every operation of the API.
+pub fn all() -> impl Iterator<Item = &'static OperationSpec> {
+    AREAS.iter().flat_map(|area| area.iter().copied())
+}
