@@ -141,7 +141,7 @@ async fn vault_is_a_provider() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn oidc_provider_is_a_provider() {
-    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/identity-providers/node");
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/interop/identity-providers/node");
     let all = ["package.json", "package-lock.json", "oidc-provider.mjs"]
         .map(|name| (name, std::fs::read(sources.join(name)).unwrap()));
     let wanted: Vec<u8> = all.iter().flat_map(|(_, content)| content.clone()).collect();

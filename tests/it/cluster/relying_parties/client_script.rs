@@ -1,4 +1,4 @@
-//! `/client/events.js` and the console's scripts under the checks of `tests/client-script`.
+//! `/client/events.js` and the console's scripts under the checks of `tests/interop/client-script`.
 
 use super::runtimes::ProgramRuntime;
 use crate::harness::install::run;

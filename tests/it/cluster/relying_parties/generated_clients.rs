@@ -1,5 +1,5 @@
 //! Programs with clients that common generators write from `/openapi.json`. They are in
-//! `tests/generated-clients`: each language has a program `run` that generates the clients, checks the types of the
+//! `tests/interop/generated-clients`: each language has a program `run` that generates the clients, checks the types of the
 //! other programs, and runs these.
 
 use std::process::Output;

@@ -1,4 +1,4 @@
-//! gRPC with mutual TLS against grpcurl and against grpcio, whose program is in `tests/grpc`.
+//! gRPC with mutual TLS against grpcurl and against grpcio, whose program is in `tests/interop/grpc`.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! MCP's official clients and its conformance tool. The programs are in `tests/mcp`.
+//! MCP's official clients and its conformance tool. The programs are in `tests/interop/mcp`.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

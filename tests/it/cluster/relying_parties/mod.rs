@@ -1,6 +1,6 @@
 //! OpenID Connect libraries against three nodes, with every request at another one.
 //!
-//! The programs are in `tests/relying-parties`, each written as its library's documentation shows, and in
+//! The programs are in `tests/interop/relying-parties`, each written as its library's documentation shows, and in
 //! `docs/connect/`. They get their settings from the environment, and the test acts as the person at the
 //! browser. `generated_clients` uses the same runtimes.
 

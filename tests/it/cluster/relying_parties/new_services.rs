@@ -117,7 +117,7 @@ async fn the_rust_service_passes_its_tests_and_linters() {
     let service = GeneratedService::write("rust").await;
     // This also reads the manifest, which the build below does not use.
     run(Command::new(env!("CARGO")).args(["fmt", "--check"]).current_dir(service.directory())).await.unwrap();
-    let built = dependencies(include_str!("../../../relying-parties/rust/Cargo.toml"));
+    let built = dependencies(include_str!("../../../interop/relying-parties/rust/Cargo.toml"));
     let built: Vec<_> = built.filter(|line| !line.starts_with("openidconnect ")).collect();
     let manifest = service.read("Cargo.toml");
     assert_eq!(dependencies(&manifest).collect::<Vec<_>>(), built);

@@ -1,4 +1,4 @@
-//! Our verifier for passkeys against the library `webauthn` for Python, on the answers that `tests/passkeys` makes.
+//! Our verifier for passkeys against the library `webauthn` for Python, on the answers that `tests/interop/passkeys` makes.
 
 use std::collections::BTreeSet;
 

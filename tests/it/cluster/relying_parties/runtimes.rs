@@ -9,7 +9,7 @@ use tokio::process::Command;
 use super::guide;
 use crate::harness::install::{INSTALLED, install, locked, run, skip};
 
-/// A directory of `tests`.
+/// A directory of `tests/interop`.
 const RELYING_PARTIES: &str = "relying-parties";
 /// The JSON library for Java, as Debian installs it.
 const JACKSON: [&str; 3] = ["core", "databind", "annotations"];
@@ -26,7 +26,7 @@ impl ProgramRuntime {
         Self::node_for(RELYING_PARTIES).await
     }
 
-    /// Node.js with the packages of a directory of `tests`.
+    /// Node.js with the packages of a directory of `tests/interop`.
     pub(super) async fn node_for(directory: &str) -> Option<Self> {
         let sources = sources(directory, "node");
         let installed = install("node", &read(&sources.join("package-lock.json")), async |place| {
@@ -52,7 +52,7 @@ impl ProgramRuntime {
         Self::python_for(RELYING_PARTIES).await
     }
 
-    /// Python with the packages of a directory of `tests`.
+    /// Python with the packages of a directory of `tests/interop`.
     pub(super) async fn python_for(directory: &str) -> Option<Self> {
         let requirements = sources(directory, "python").join("requirements.txt");
         let installed = install("python", &read(&requirements), async |place| {
@@ -179,7 +179,7 @@ fn target_directory() -> &'static Path {
 
 /// The programs in a language, and their lock file.
 fn sources(directory: &str, language: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(directory).join(language)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/interop").join(directory).join(language)
 }
 
 /// A lock file.

@@ -1,4 +1,4 @@
-//! SCIM against `scim2-tester`, whose program is in `tests/scim`.
+//! SCIM against `scim2-tester`, whose program is in `tests/interop/scim`.
 
 use std::time::Duration;
 

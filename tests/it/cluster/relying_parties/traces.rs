@@ -1,4 +1,4 @@
-//! Traces at a receiver that is built on `opentelemetry-proto`. Its program is in `tests/traces`.
+//! Traces at a receiver that is built on `opentelemetry-proto`. Its program is in `tests/interop/traces`.
 
 use std::process::Stdio;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Webhooks against the library `standardwebhooks` for Python, whose program is in `tests/webhooks`.
+//! Webhooks against the library `standardwebhooks` for Python, whose program is in `tests/interop/webhooks`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,5 +1,5 @@
 //! SAML with other people's software on both sides: pysaml2 as a company's provider; pysaml2, node-saml and mod_auth_mellon
-//! as applications. The programs are in `tests/relying-parties/saml`.
+//! as applications. The programs are in `tests/interop/relying-parties/saml`.
 
 mod applications;
 mod peer;

@@ -18,7 +18,7 @@ use crate::harness::install::{run, skip};
 use crate::harness::postgres::short_directory;
 use crate::harness::process::start_group;
 
-/// A directory of `tests`.
+/// A directory of `tests/interop`.
 const SOURCES: &str = "relying-parties/saml";
 const APACHE: &str = "/usr/sbin/apache2";
 const MODULES: &str = "/usr/lib/apache2/modules";
@@ -65,7 +65,7 @@ impl Peer {
 
     pub(super) async fn start_mellon(metadata: &[(&str, &str)]) -> Self {
         let (url, files) = (site(), files("mellon", metadata));
-        let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(SOURCES);
+        let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/interop").join(SOURCES);
         std::fs::copy(sources.join("mellon-me.shtml"), files.path().join("me")).unwrap();
         let port = url.rsplit(':').next().unwrap();
         let environment = [("FILES", files.path().to_str().unwrap()), ("PORT", port), ("MODULES", MODULES)]
