@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What is measured of a cluster's size: memory, bytes on disk, times. Sourced by bench-size and soak.
+# What is measured of a cluster's size: memory, bytes on disk, times. Sourced by the benchmarks, console-picture and soak.
 
 # A token for the load generator, for as long as mint-token gives one.
 size_token() { (umask 077 && hj "$1" admin mint-token --ttl 10m >"$HJ_HOME/token"); }

@@ -40,7 +40,7 @@ target_of() {
     raft/*) echo -p hellojohn-raft --lib ;;
     tests/drill/*) echo -p hellojohn-drill --lib --test check ;;
     tests/harness/*) echo -p hellojohn-harness --lib ;;
-    scripts/load/*) echo -p hellojohn-load --bins ;;
+    scripts/benchmarks/load/*) echo -p hellojohn-load --bins ;;
     *) if [[ -e $HJ_ROOT/src/$crate/Cargo.toml ]]; then echo -p "hellojohn-$crate" --lib; else echo -p hellojohn --lib; fi ;;
   esac
 }
@@ -50,7 +50,7 @@ target_of() {
 test_files() (
   cd "$HJ_ROOT" || exit
   # shellcheck disable=SC2016 # the program is awk's
-  grep -rlZE --include='*.rs' '#\[(tokio::)?test' src raft tests/it tests/drill tests/harness scripts/load | xargs -0 awk -v name="$1" '
+  grep -rlZE --include='*.rs' '#\[(tokio::)?test' src raft tests/it tests/drill tests/harness scripts/benchmarks/load | xargs -0 awk -v name="$1" '
     FNR == 1 {
       module = FILENAME
       if (module ~ /^src\/(boot|cli|jobs)\//) sub(/^src\//, "", module)

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What bench-oidc and bench-release share: nodes with the tenant `bench`, and the checks of a turn. Needs size.sh and bench.sh.
+# What the benchmarks oidc and release share: nodes with the tenant `bench`, and the checks of a turn. Needs size.sh and bench.sh.
 
 connections=16
 if quick; then connections=2; fi
@@ -38,7 +38,7 @@ send_for() {
   local threads=$connections patience=5s
   if [[ $4 == GET || $4 == POST ]]; then threads=1; fi
   if quick; then patience=60s; fi
-  wrk -t "$threads" -c "$connections" -d "${1}s" --timeout "$patience" -s "$HJ_ROOT/scripts/lib/oidc.lua" -H "$3" "$2" -- "${@:4}" | tail -n 1
+  wrk -t "$threads" -c "$connections" -d "${1}s" --timeout "$patience" -s "$HJ_ROOT/scripts/benchmarks/lib/oidc.lua" -H "$3" "$2" -- "${@:4}" | tail -n 1
 }
 
 # sample URL HEADER WHAT…: one answer to what oidc.lua sends.

@@ -1,4 +1,4 @@
--- What wrk sends for scripts/bench-oidc, and one JSON object of what came of it.
+-- What wrk sends for scripts/benchmarks/oidc, and one JSON object of what came of it.
 --
 --   wrk … -s oidc.lua URL -- GET | POST BODY | REFRESH FILE FIRST | SIGN_ON FILE AUTHORIZE_URL BODY
 --

@@ -1,4 +1,4 @@
-"""The load of scripts/bench-events. Reads an administrator's token from stdin.
+"""The load of scripts/benchmarks/events. Reads an administrator's token from stdin.
 
 Arguments: listeners, users to disable, seconds to idle, the port for changes, and port and
 process id of the listeners' node. The exit code is 3 when a bound is missed.

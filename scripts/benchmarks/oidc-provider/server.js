@@ -1,4 +1,4 @@
-// The npm package oidc-provider, set up like the hellojohn beside it: the yardstick of scripts/bench-oidc.
+// The npm package oidc-provider, set up like the hellojohn beside it: the yardstick of scripts/benchmarks/oidc.
 //
 //   PORT=… CLIENT_SECRET=… TOKENS_FILE=… LOGINS=… COOKIES_FILE=… BROWSERS=… [DATABASE_URL=…] node server.js
 //

@@ -1,15 +1,15 @@
 # shellcheck shell=bash
 # The cluster of a benchmark that measures one build. Sourced after lib.sh.
 
-# shellcheck source=scripts/lib/bench.sh
-. "$HJ_ROOT/scripts/lib/bench.sh"
+# shellcheck source=scripts/benchmarks/lib/bench.sh
+. "$HJ_ROOT/scripts/benchmarks/lib/bench.sh"
 # shellcheck source=scripts/lib/size.sh
 . "$HJ_ROOT/scripts/lib/size.sh"
 # shellcheck source=scripts/lib/crowd.sh
 . "$HJ_ROOT/scripts/lib/crowd.sh"
 
 case ${1:-} in -h | --help) show_help && exit ;; esac
-BENCH_COMMAND="scripts/${0##*/}${*:+ $*}"
+BENCH_COMMAND="scripts/benchmarks/${0##*/}${*:+ $*}"
 # shellcheck disable=SC2034 # for the scripts that source this file
 CHEAP_HASHES=(ARGON2_MEMORY_KIB=8 ARGON2_ITERATIONS=1 ARGON2_PARALLELISM=1)
 MISSED_BOUNDS=''
@@ -18,7 +18,7 @@ if quick; then HJ_NODES=(1); fi
 
 # bench_begin PORT: takes an empty directory and the 20 ports from PORT, and cleans up at the script's end.
 bench_begin() {
-  export HJ_HOME=$HJ_ROOT/.local/${0##*/} HJ_HTTP_BASE=$1 HJ_RAFT_BASE=$(($1 + 5)) HJ_PG_PORT=$(($1 + 10))
+  export HJ_HOME=$HJ_ROOT/.local/bench-${0##*/} HJ_HTTP_BASE=$1 HJ_RAFT_BASE=$(($1 + 5)) HJ_PG_PORT=$(($1 + 10))
   export HJ_PROFILE=${HJ_PROFILE:-dist} LOG_LEVEL=warn
   # Linux shares the processors between sessions first. Nodes with machines of their own do not compete like that.
   export HJ_ONE_SESSION=1

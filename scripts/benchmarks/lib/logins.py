@@ -1,4 +1,4 @@
-"""The load of scripts/bench-login. Arguments: hash or storm, the node's port, its pid and that of PostgreSQL."""
+"""The load of scripts/benchmarks/login. Arguments: hash or storm, the node's port, its pid and that of PostgreSQL."""
 
 import asyncio
 import ctypes

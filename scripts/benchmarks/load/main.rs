@@ -1,5 +1,5 @@
 //! Load for the benchmarks: writes to hellojohn, or to etcd for comparison. `--help` lists what it can do. The scripts
-//! `scripts/bench-*` and `scripts/soak` run it.
+//! The benchmarks and `scripts/soak` run it.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
