@@ -93,7 +93,7 @@ record_miss() { MISSED_BOUNDS+=${MISSED_BOUNDS:+; }$1; }
 
 report_misses() { [[ -z $MISSED_BOUNDS ]] || missed "$MISSED_BOUNDS"; }
 
-# check_statuses FILE [STATUSES]: each run of `hellojohn-load people` in the file got 200, and otherwise only STATUSES.
+# check_statuses FILE [STATUSES]: each run of `hellojohn-load users` in the file got 200, and otherwise only STATUSES.
 check_statuses() {
   local allowed="200 ${2:-}" served=all
   # On a busy machine, a run of a second can get nothing but refusals and timeouts.

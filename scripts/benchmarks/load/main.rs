@@ -15,11 +15,11 @@ mod fill;
 mod hellojohn;
 mod mail_sink;
 mod mann_whitney;
-mod people;
 mod signatures;
 mod silence;
 mod target;
 mod timing;
+mod users;
 
 use target::Target;
 
@@ -64,8 +64,8 @@ enum LoadCommand {
         #[arg(long, default_value_t = 0)]
         round: u64,
     },
-    /// Play people and administrators on the user plane (hellojohn only); prints one JSON object.
-    People(people::PeopleLoad),
+    /// Play users and administrators on the user plane (hellojohn only); prints one JSON object.
+    Users(users::UserLoad),
     /// Serve copies of answers with axum and nothing else, the yardstick of answers that are ready in memory, until it is ended.
     Bare(bare::Bare),
     /// Measure what signatures cost; prints one JSON object for each algorithm.
@@ -150,7 +150,7 @@ fn main() -> ExitCode {
             LoadCommand::Fill { load, tenants, each, round } => {
                 fill::run(&load, fill::Size { tenants, each, round }).await
             }
-            LoadCommand::People(people) => people::run(people).await,
+            LoadCommand::Users(load) => users::run(load).await,
             LoadCommand::Bare(bare) => bare::run(bare).await,
             LoadCommand::Signatures(signatures) => signatures::run(&signatures),
             LoadCommand::Timing(timing) => timing::run(&timing).await,

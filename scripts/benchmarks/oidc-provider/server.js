@@ -3,7 +3,7 @@
 //   PORT=… CLIENT_SECRET=… TOKENS_FILE=… LOGINS=… COOKIES_FILE=… BROWSERS=… [DATABASE_URL=…] node server.js
 //
 // With DATABASE_URL it keeps what it issues in PostgreSQL, else in its own memory adapter, which forgets all but the last thousand. Before it
-// listens it makes the tokens and sessions that the load begins with: a person's login is not what is measured.
+// listens it makes the tokens and sessions that the load begins with: a user's login is not what is measured.
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';

@@ -1,4 +1,4 @@
-//! Load on the user plane: people who log in, refresh, look at their account, and administrators who look for people.
+//! Load on the user plane: users who log in, refresh, look at their account, and administrators who look for users.
 //!
 //! The accounts are there already: `user0@example.com` and so on, in one tenant, all with one password. Each client takes one
 //! that no other client takes, so that a rotation of refresh tokens meets no other.
@@ -21,7 +21,7 @@ const STRIDE: u64 = 7_368_787;
 
 /// Whom the load plays, and how.
 #[derive(Debug, Args)]
-pub(crate) struct PeopleLoad {
+pub(crate) struct UserLoad {
     /// Base URL of a node; clients take turns among several.
     #[arg(long = "url", required = true)]
     urls: Vec<String>,
@@ -65,11 +65,11 @@ enum Scenario {
     Refresh,
     /// Look at one's own account.
     Me,
-    /// Look for people by the beginning of an address.
+    /// Look for users by the beginning of an address.
     SearchEmail,
-    /// Look for people by the beginning of a family name.
+    /// Look for users by the beginning of a family name.
     SearchName,
-    /// Walk through all people, page after page.
+    /// Walk through all users, page after page.
     Page,
     /// Look at one account.
     User,
@@ -77,7 +77,7 @@ enum Scenario {
 
 /// What one client has seen.
 #[derive(Debug, Default)]
-struct PeopleRecords {
+struct UserLoadRecords {
     latencies: Vec<Duration>,
     /// Answers by their status; 0 for none.
     statuses: BTreeMap<u16, u64>,
@@ -85,10 +85,10 @@ struct PeopleRecords {
     silent_refusals: u64,
 }
 
-struct PeopleClient {
+struct UserLoadClient {
     http: reqwest::Client,
     url: String,
-    people: Arc<PeopleLoad>,
+    load: Arc<UserLoad>,
     admin: Option<String>,
     number: u64,
     /// What the next request needs of the one before.
@@ -100,21 +100,21 @@ struct PeopleClient {
     interval: Option<Duration>,
 }
 
-pub(crate) async fn run(people: PeopleLoad) -> Result<(), String> {
-    let admin = people.token_file.as_ref().map(std::fs::read_to_string).transpose();
+pub(crate) async fn run(load: UserLoad) -> Result<(), String> {
+    let admin = load.token_file.as_ref().map(std::fs::read_to_string).transpose();
     let admin = admin.map_err(|error| format!("--token-file: {error}"))?;
-    let people = Arc::new(people);
-    let length = Duration::from_secs(people.seconds);
-    let interval = WriteRate { length, rate: people.rate }.interval(people.clients);
+    let load = Arc::new(load);
+    let length = Duration::from_secs(load.seconds);
+    let interval = WriteRate { length, rate: load.rate }.interval(load.clients);
     let http = http_client(Duration::from_secs(30))?;
     let mut clients = Vec::new();
-    for number in 0..people.clients {
-        let url = people.urls.get(number % people.urls.len()).cloned().unwrap_or_default();
+    for number in 0..load.clients {
+        let url = load.urls.get(number % load.urls.len()).cloned().unwrap_or_default();
         let number = u64::try_from(number).unwrap_or_default();
-        let mut client = PeopleClient {
+        let mut client = UserLoadClient {
             http: http.clone(),
             url: url.trim_end_matches('/').to_owned(),
-            people: Arc::clone(&people),
+            load: Arc::clone(&load),
             admin: admin.as_ref().map(|token| token.trim().to_owned()),
             number,
             access: String::new(),
@@ -124,7 +124,7 @@ pub(crate) async fn run(people: PeopleLoad) -> Result<(), String> {
             end: Instant::now(),
             interval,
         };
-        if matches!(people.scenario, Scenario::Refresh | Scenario::Me) {
+        if matches!(load.scenario, Scenario::Refresh | Scenario::Me) {
             client.log_in_first().await?;
         }
         clients.push(client);
@@ -132,8 +132,8 @@ pub(crate) async fn run(people: PeopleLoad) -> Result<(), String> {
     let begin = Instant::now() + WARM_UP;
     let tasks = clients
         .into_iter()
-        .map(|client| tokio::spawn(PeopleClient { begin, end: begin + length, ..client }.work()));
-    let mut all = PeopleRecords::default();
+        .map(|client| tokio::spawn(UserLoadClient { begin, end: begin + length, ..client }.work()));
+    let mut all = UserLoadRecords::default();
     for task in futures::future::join_all(tasks).await {
         let seen = task.map_err(|error| error.to_string())?;
         all.latencies.extend(seen.latencies);
@@ -143,13 +143,13 @@ pub(crate) async fn run(people: PeopleLoad) -> Result<(), String> {
         }
     }
     all.latencies.sort_unstable();
-    if all.latencies.is_empty() && !people.hopeless {
+    if all.latencies.is_empty() && !load.hopeless {
         return Err(format!("nobody was served: {:?}", all.statuses));
     }
     let served = u32::try_from(all.latencies.len()).unwrap_or(u32::MAX);
     let line = json!({
-        "scenario": format!("{:?}", people.scenario),
-        "clients": people.clients,
+        "scenario": format!("{:?}", load.scenario),
+        "clients": load.clients,
         "per_second": (f64::from(served) / length.as_secs_f64() * 10.0).round() / 10.0,
         "p50_ms": percentile(&all.latencies, 50),
         "p99_ms": percentile(&all.latencies, 99),
@@ -160,7 +160,7 @@ pub(crate) async fn run(people: PeopleLoad) -> Result<(), String> {
     Ok(())
 }
 
-impl PeopleClient {
+impl UserLoadClient {
     async fn log_in_first(&mut self) -> Result<(), String> {
         let deadline = Instant::now() + Duration::from_secs(120);
         loop {
@@ -175,10 +175,10 @@ impl PeopleClient {
         }
     }
 
-    async fn work(mut self) -> PeopleRecords {
-        let mut seen = PeopleRecords::default();
+    async fn work(mut self) -> UserLoadRecords {
+        let mut seen = UserLoadRecords::default();
         // Not all in one moment: each has its own place within the interval.
-        let places = u32::try_from(self.people.clients.max(1)).unwrap_or(u32::MAX);
+        let places = u32::try_from(self.load.clients.max(1)).unwrap_or(u32::MAX);
         let place = u32::try_from(self.number).unwrap_or_default();
         let mut due = Instant::now() + self.interval.unwrap_or_default() * place / places;
         let mut step = 0;
@@ -222,11 +222,11 @@ impl PeopleClient {
         }
     }
 
-    async fn step(&mut self, step: u64) -> Option<PeopleAnswer> {
-        let users = self.people.users.max(1);
+    async fn step(&mut self, step: u64) -> Option<UserLoadResponse> {
+        let users = self.load.users.max(1);
         let somebody = (self.number * 131 + step).wrapping_mul(STRIDE) % users;
-        let tenant = &self.people.tenant;
-        match self.people.scenario {
+        let tenant = &self.load.tenant;
+        match self.load.scenario {
             Scenario::Login => self.log_in(somebody).await,
             Scenario::Refresh => self.post("/v1/auth/refresh", &json!({"refresh_token": self.refresh})).await,
             Scenario::Me => self.get("/v1/me", &self.access).await,
@@ -259,34 +259,34 @@ impl PeopleClient {
         self.cursor = text("next_cursor").unwrap_or_default();
     }
 
-    async fn log_in(&self, user: u64) -> Option<PeopleAnswer> {
+    async fn log_in(&self, user: u64) -> Option<UserLoadResponse> {
         let body = json!({
-            "tenant_id": self.people.tenant,
+            "tenant_id": self.load.tenant,
             "client_id": "web",
-            "email": format!("user{user}@{}", self.people.domain),
-            "password": self.people.password,
+            "email": format!("user{user}@{}", self.load.domain),
+            "password": self.load.password,
         });
         self.post("/v1/auth/login", &body).await
     }
 
-    async fn post(&self, path: &str, body: &Value) -> Option<PeopleAnswer> {
+    async fn post(&self, path: &str, body: &Value) -> Option<UserLoadResponse> {
         read(self.http.post(format!("{}{path}", self.url)).body(body.to_string())).await
     }
 
-    async fn get(&self, path: &str, bearer: &str) -> Option<PeopleAnswer> {
+    async fn get(&self, path: &str, bearer: &str) -> Option<UserLoadResponse> {
         read(self.http.get(format!("{}{path}", self.url)).bearer_auth(bearer)).await
     }
 
-    async fn admin_get(&self, path: &str) -> Option<PeopleAnswer> {
+    async fn admin_get(&self, path: &str) -> Option<UserLoadResponse> {
         self.get(path, self.admin.as_deref().unwrap_or_default()).await
     }
 }
 
 /// The status, the body, and after how long a refusal says to try again.
-type PeopleAnswer = (StatusCode, Value, Option<Duration>);
+type UserLoadResponse = (StatusCode, Value, Option<Duration>);
 
 /// Nothing without an answer.
-async fn read(request: reqwest::RequestBuilder) -> Option<PeopleAnswer> {
+async fn read(request: reqwest::RequestBuilder) -> Option<UserLoadResponse> {
     let response = request.send().await.ok()?;
     let (status, retry_after) = (response.status(), response.headers().get("retry-after").cloned());
     let seconds = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());
