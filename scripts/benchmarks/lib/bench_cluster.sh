@@ -9,7 +9,7 @@
 . "$HJ_ROOT/scripts/lib/crowd.sh"
 
 case ${1:-} in -h | --help) show_help && exit ;; esac
-BENCH_COMMAND="scripts/benchmarks/${0##*/}${*:+ $*}"
+BENCH_COMMAND="scripts/bench ${0##*/}${*:+ $*}"
 # shellcheck disable=SC2034 # for the scripts that source this file
 CHEAP_HASHES=(ARGON2_MEMORY_KIB=8 ARGON2_ITERATIONS=1 ARGON2_PARALLELISM=1)
 MISSED_BOUNDS=''
