@@ -1,10 +1,10 @@
 <#
 .SYNOPSIS
-Runs one node with its own PostgreSQL, and prints the address of its hosted pages (hellojohn dev).
+Runs one node with its own PostgreSQL, and prints the URL of its hosted pages (hellojohn dev).
 
 .DESCRIPTION
-The hosted pages are those for logging in, registering and one's own account. There is no console for administrators.
-The node prints an email address and a password when it is ready. Ctrl-C stops it.
+The hosted pages are those for logging in, registering and one's own account.
+When the node is ready, it prints the URL of the console, and the administrator's email address and password. Ctrl-C stops it.
 
 .PARAMETER Port
 The port on this machine.
