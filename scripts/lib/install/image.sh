@@ -6,13 +6,17 @@
 # shellcheck source=scripts/lib/install/podman.sh
 . "$HJ_ROOT/scripts/lib/install/podman.sh"
 
+max_compressed_image_bytes=27500000
+
+# A registry serves the layers compressed with gzip, so this is the size of the download.
 check_image_size() {
   local bytes
-  bytes=$(stat -c %s "$image_file")
+  bytes=$(gzip -n <"$image_file" | wc -c)
+  note "the image has $bytes bytes compressed, and $(stat -c %s "$image_file") bytes unpacked"
   if [[ -n $binary ]] && [[ $(readelf -S "$binary") == *.debug_line* ]]; then
-    note "the image has $bytes bytes; the limit of 45 MB is for the dist profile, and this is another build"
-  else
-    ((bytes < 45000000)) || die "the image has $bytes bytes, and must stay below 45 MB"
+    note "the limit is for the dist profile, and this is another build"
+  elif ((bytes > max_compressed_image_bytes)); then
+    die "the compressed image may have at most $max_compressed_image_bytes bytes"
   fi
 }
 
