@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # A build of an older release, to try beside this tree; sourced by drill and the benchmarks.
 
-# The newest release. This build must work beside it, and be as fast.
+# The newest release. This build must work beside it, and be as fast. `scripts/release --set-version` sets it.
 # shellcheck disable=SC2034 # for the scripts that source this file
 PREVIOUS_RELEASE=7ca35b4c
 # shellcheck disable=SC2034 # for the scripts that source this file
