@@ -8,7 +8,7 @@ use hellojohn_domain::pasted;
 use serde_json::{Map, Value};
 use url::Url;
 
-use crate::login::AccountSettings;
+use crate::account_settings::AccountSettings;
 use crate::{Error, FieldError, Result};
 
 /// Most characters of a given or family name.

@@ -8,6 +8,7 @@
 //!
 //! The log lines have the `tracing` target `audit` and the level info.
 
+mod audited_error;
 mod event;
 mod item;
 mod named_users;
@@ -16,6 +17,7 @@ mod search;
 
 use std::time::Duration;
 
+pub(crate) use audited_error::{AuditReason, AuditedError, AuditedResult};
 pub use event::{AccountEvent, AdminEvent, Administrator, AuditEvent, Requester};
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Client;

@@ -21,7 +21,7 @@ use hellojohn_domain::clock::Clock;
 use hellojohn_domain::password_policy::Blacklist;
 use hellojohn_domain::rng::Rng;
 use hellojohn_service::account_fields::password_policy_of;
-use hellojohn_service::login::AccountSettings;
+use hellojohn_service::account_settings::AccountSettings;
 use hellojohn_store::{Database, Dsn, PoolSettings, Pools, TenantGeneration};
 pub use report::SeedReport;
 use users::UserSeeder;

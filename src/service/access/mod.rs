@@ -34,8 +34,8 @@ pub(crate) use self::lost_access::{end_lost_access, without_access};
 pub(crate) use self::password_api::{check_password_api, check_secret, passes_tokens_on};
 pub use self::point::AccessPoint;
 pub use self::refusal::AccessRefusal;
-use crate::login::SocialLogins;
 use crate::second_factors::both_factors::has_both_factors;
+use crate::social_logins::SocialLogins;
 use crate::{AdminRights, Result};
 
 /// Who may administer the installation.

@@ -29,7 +29,7 @@ use self::strangers::has_factor_or_link;
 use crate::access::{AccessPolicy, AccessRefusal, check_status};
 use crate::delivery::MailWriter;
 use crate::delivery::mail::Recipient;
-use crate::login::SocialLogins;
+use crate::social_logins::SocialLogins;
 use crate::{Code, Error, Result};
 
 /// What a kind of source does with an account that it takes.

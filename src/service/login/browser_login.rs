@@ -7,10 +7,9 @@ use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::return_to::ReturnTo;
 
 use crate::Result;
-use crate::audit::{AccountEvent, Requester};
-use crate::login::audited::AuditedResult;
-use crate::login::login_target::LoginTarget;
+use crate::audit::{AccountEvent, AuditedResult, Requester};
 use crate::login::{Credentials, LoginOutcome, LoginService};
+use crate::login_target::LoginTarget;
 use crate::sessions::NewSession;
 
 /// The request to log in at a browser.

@@ -12,16 +12,15 @@ use hellojohn_domain::sent_code::CodePurpose;
 use hellojohn_domain::user::User;
 
 use super::LoginService;
-use super::audited::{AuditedError, AuditedResult};
 use super::constant_time::with_constant_time;
-use super::login_target::LoginTarget;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use crate::access::{AccessRefusal, FactSource, check_status};
-use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedError, AuditedResult, Requester};
 use crate::delivery::mail::Recipient;
 use crate::delivery::sent_codes::CodeUse;
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::BrowserEntry;
+use crate::login_target::LoginTarget;
 use crate::{Code, Error, Result};
 
 impl LoginService {

@@ -3,7 +3,7 @@
 //! Must never depend on Raft, hold a database connection while a password is hashed, or answer wrong credentials with more than
 //! `invalid_credentials`.
 
-pub(crate) mod audited;
+mod audited;
 mod browser_login;
 mod change_notice;
 mod code_after_password;
@@ -12,7 +12,6 @@ mod directory;
 mod domain_check;
 mod federation;
 mod form_answers;
-pub(crate) mod login_target;
 mod mail_code;
 mod mailed_token;
 mod new_device_mail;
@@ -25,6 +24,7 @@ mod register;
 mod request_mail_link;
 mod reset_password;
 pub(crate) mod sequence;
+mod target_lookup;
 mod verify_email;
 
 use std::sync::Arc;
@@ -33,11 +33,10 @@ use std::time::Duration;
 pub use browser_login::{BrowserEntry, BrowserLogin};
 pub use federation::finish::{SocialLogin, SocialOutcome, SocialReturn};
 pub use federation::login_code::LoginCodeRequest;
-pub use federation::providers::{LoginMethod, SocialLogins};
+pub use federation::providers::LoginMethod;
 pub use federation::start::{ProviderRedirect, SocialStart, SocialTarget};
 pub use form_answers::FormTurn;
 use hellojohn_cluster::{ControlPlane, Sealing};
-use hellojohn_config::Config;
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_connectors::providers::directory::DirectoryClient;
 use hellojohn_control::{ClientId, Slug};
@@ -46,9 +45,8 @@ use hellojohn_crypto::password::Password;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::consent::ConsentPolicy;
-use hellojohn_domain::password_policy::{Blacklist, PasswordPolicy};
+use hellojohn_domain::password_policy::PasswordPolicy;
 use hellojohn_domain::rng::Rng;
-pub(crate) use login_target::{TenantClient, check_redirect_uri, client_ref};
 pub use password::Credentials;
 pub use pending_login::{CompletedLogin, MfaRequired, PendingLoginAnswer};
 pub use register::{FirstSession, NewAccount, Registration, RegistrationOutcome};
@@ -59,6 +57,7 @@ pub use sequence::LoginOutcome;
 use crate::access::AccessPolicy;
 use crate::account_fields::password_policy_of;
 use crate::account_linker::AccountLinker;
+use crate::account_settings::AccountSettings;
 use crate::authenticator::Authenticator;
 use crate::delivery::MailWriter;
 use crate::delivery::sent_codes::SentCodes;
@@ -67,76 +66,12 @@ use crate::limits::RateLimiter;
 use crate::passkey_ceremonies::PasskeyCeremonies;
 use crate::second_factors::SecondFactors;
 use crate::sessions::Sessions;
+use crate::social_logins::SocialLogins;
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 
 /// `Retry-After` for a busy node.
 pub(crate) const BUSY_RETRY: Duration = Duration::from_secs(1);
-
-/// The part of the configuration that accounts use.
-#[derive(Debug, Clone)]
-pub struct AccountSettings {
-    /// Rules for new passwords, unless the tenant has its own.
-    pub password_policy: PasswordPolicy,
-    /// Forbidden passwords.
-    pub blacklist: Blacklist,
-    /// Whether a registration is answered with tokens (`REGISTER_AUTO_LOGIN`).
-    pub auto_login: bool,
-    /// Whether a registration is answered the same for a taken address (`REGISTER_ENUMERATION_SAFE`).
-    pub enumeration_safe: bool,
-    /// Whether a password reset is answered with tokens (`AUTH_RESET_AUTO_LOGIN`).
-    pub reset_auto_login: bool,
-    /// Failed logins in a row that lock an account (`AUTH_MAX_FAILED_LOGINS`).
-    pub max_failed_logins: u32,
-    /// How long such a lockout lasts (`AUTH_LOCK_DURATION`).
-    pub lock_duration: Duration,
-    /// Lifetime of a browser session (`AUTH_SESSION_TTL`).
-    pub session_ttl: Duration,
-    /// The same for people who want to stay logged in; zero if they cannot (`AUTH_SESSION_STAY_TTL`).
-    pub stay_ttl: Duration,
-    /// Which scopes are granted without asking.
-    pub consent: ConsentPolicy,
-    /// The origin of the hosted pages, which passkeys sign.
-    pub origin: String,
-    /// `SERVER_PUBLIC_URL`.
-    pub public_url: String,
-}
-
-impl AccountSettings {
-    /// The settings of `config`. `blacklist` is the content of the file that it names.
-    pub fn new(config: &Config, blacklist: Blacklist) -> Self {
-        let chars = |count: u32| usize::try_from(count).unwrap_or(usize::MAX);
-        let rules = &config.password;
-        Self {
-            password_policy: PasswordPolicy {
-                min_length: chars(rules.min_length),
-                max_length: chars(rules.max_length),
-                require_upper: rules.require_upper,
-                require_lower: rules.require_lower,
-                require_digit: rules.require_digit,
-                require_symbol: rules.require_symbol,
-                refuse_predictable: false,
-            },
-            blacklist,
-            public_url: config.server.public_url.as_str().to_owned(),
-            origin: config.server.public_url.url().origin().ascii_serialization(),
-            auto_login: config.register.auto_login,
-            enumeration_safe: config.register.enumeration_safe,
-            reset_auto_login: config.auth.reset_auto_login,
-            max_failed_logins: config.auth.max_failed_logins,
-            lock_duration: config.auth.lock_duration,
-            session_ttl: config.auth.session_ttl,
-            stay_ttl: config.auth.session_stay_ttl,
-            consent: ConsentPolicy {
-                auto_scopes: if config.oauth.consent_auto {
-                    config.oauth.consent_auto_scopes.clone()
-                } else {
-                    Vec::new()
-                },
-            },
-        }
-    }
-}
 
 /// The parts of a [`LoginService`].
 #[derive(Debug)]

@@ -6,12 +6,11 @@ use hellojohn_domain::first_factor::FirstFactor;
 use serde_json::Value;
 
 use super::LoginService;
-use super::audited::{AuditedError, AuditedResult};
-use super::login_target::LoginTarget;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::audit::{AccountEvent, Requester};
+use crate::audit::{AccountEvent, AuditedError, AuditedResult, Requester};
 use crate::limits::LimitedAction;
 use crate::login::BrowserEntry;
+use crate::login_target::LoginTarget;
 use crate::passkey_ceremonies::PasskeyProof;
 use crate::{Code, Result};
 

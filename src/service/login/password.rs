@@ -12,13 +12,12 @@ use hellojohn_domain::email::Email;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::user::{PasswordHash, User};
 
-use super::audited::AuditedResult;
-use super::login_target::{LoginTarget, TenantClient};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
 use crate::access::{check_password_api, check_secret, check_status};
-use crate::audit::{AccountEvent, Requester};
+use crate::audit::{AccountEvent, AuditedResult, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
+use crate::login_target::{LoginTarget, TenantClient};
 use crate::oauth::PresentedClient;
 use crate::second_factors::SecondFactorProof;
 use crate::tokens::resources::find_allowed;

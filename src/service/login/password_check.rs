@@ -9,10 +9,9 @@ use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use uuid::Uuid;
 
-use super::audited::{AuditedError, AuditedResult};
 use super::{LoginService, hash_pool_error};
 use crate::access::check_status;
-use crate::audit::{AccountEvent, AuditOutcome};
+use crate::audit::{AccountEvent, AuditOutcome, AuditedError, AuditedResult};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::{Code, Error, Result};
 

@@ -15,13 +15,14 @@ use hellojohn_store::UnitOfWork;
 use subtle::ConstantTimeEq as _;
 
 use crate::access::check_status;
-use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
+use crate::audit::{
+    AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, AuditedError, AuditedResult, Requester,
+};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::LoginService;
-use crate::login::audited::{AuditedError, AuditedResult};
-use crate::login::login_target::{BrowserTarget, LoginTarget, TenantClient, referenced_client};
 use crate::login::password_check::check_status_and_lockout;
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::login_target::{BrowserTarget, LoginTarget, TenantClient, referenced_client};
 use crate::second_factors::SecondFactorProof;
 use crate::sessions::NewSession;
 use crate::{Code, Error, Result};

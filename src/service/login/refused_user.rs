@@ -9,11 +9,10 @@ use hellojohn_domain::email::Email;
 use hellojohn_domain::user::UserId;
 
 use super::LoginService;
-use super::audited::AuditedError;
 use super::constant_time::with_constant_time;
 use super::directory::DirectoryRoute;
 use crate::account_linker::find_provider_link;
-use crate::audit::AccountEvent;
+use crate::audit::{AccountEvent, AuditedError};
 use crate::limits::LimitedAction;
 use crate::{Code, Error};
 

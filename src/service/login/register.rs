@@ -11,7 +11,6 @@ use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_domain::rng;
 use hellojohn_domain::user::{PasswordHash, User, UserId};
 
-use super::login_target::{BrowserTarget, LoginTarget, TenantClient};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
 use crate::access::{check_password_api, is_in_sso_only_domain};
@@ -19,6 +18,7 @@ use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
 use crate::limits::{LimitedAccount, LimitedAction};
+use crate::login_target::{BrowserTarget, LoginTarget, TenantClient};
 use crate::new_accounts::{AccountOrigin, create_account};
 use crate::oauth::PresentedClient;
 use crate::sessions::NewSession;

@@ -8,7 +8,6 @@ use hellojohn_domain::user::{PasswordHash, User};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::mail_tokens::ResetToken;
 
-use super::login_target::{LoginTarget, TenantClient};
 use super::mailed_token::{MailedToken, event};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
@@ -16,6 +15,7 @@ use crate::access::check_password_api;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::limits::LimitedAction;
+use crate::login_target::{LoginTarget, TenantClient};
 use crate::oauth::PresentedClient;
 use crate::sessions::start::needs_no_consent_page;
 use crate::{Code, Error, Result};

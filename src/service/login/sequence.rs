@@ -17,13 +17,12 @@ use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
-use super::audited::{AuditedError, AuditedResult};
-use super::login_target::LoginTarget;
 use crate::Code;
 use crate::access::{AccessPoint, AccessRefusal, AccountFacts, AllowedGrant, FactSource};
-use crate::audit::{AccountAction, AccountEvent};
+use crate::audit::{AccountAction, AccountEvent, AuditedError, AuditedResult};
 use crate::events::report_login;
 use crate::login::pending_login::MfaRequired;
+use crate::login_target::LoginTarget;
 use crate::second_factors::{SecondFactorProof, VerifiedFactor, trusted_device};
 use crate::sessions::NewSession;
 

@@ -8,7 +8,7 @@ use hellojohn_crypto::secret::SecretString;
 
 use super::client_authentication::invalid_client;
 use super::{ClientProof, OAuthService, PresentedClient};
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::{Code, Error, Result};
 
 impl PresentedClient {

@@ -13,7 +13,7 @@ use super::device::device_user_code;
 use super::id_token_hint::hinted_person;
 use super::{Params, scope};
 use crate::access::longest_login_age;
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::{Code, Error, Result};
 
 /// Longest nonce, in bytes.

@@ -27,7 +27,7 @@ use super::device::{allow_device, deny_device, device_user_code};
 use super::{AuthorizationResponse, AuthorizeOutcome, LoginPrompt, OAuthService, Params, TenantHint};
 use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, check_client};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::login::{TenantClient, check_redirect_uri, client_ref};
+use crate::login_target::{TenantClient, check_redirect_uri, client_ref};
 use crate::tokens::resources::describe_apis;
 use crate::{AdminRights, Code, Error, Result, client_ip};
 

@@ -9,7 +9,7 @@ use subtle::{Choice, ConstantTimeEq as _};
 use super::agents::is_metadata_url;
 use super::{OAuthService, TenantHint};
 use crate::access::{AccessRefusal, check_client};
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::{Code, Error, Result};
 
 /// The credentials of a client.

@@ -5,7 +5,7 @@ use hellojohn_control::documents::GrantType;
 use super::authorization_request::may_not_use;
 use super::{OAuthService, Params, scope};
 use crate::access::client_tokens::grant_of_client;
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::tokens::TokenSet;
 use crate::{Code, Error, Result, client_ip};
 

@@ -17,7 +17,7 @@ use super::authorization_request::{AuthorizationRequest, TwoFactors};
 use super::authorize::AuthorizeInput;
 use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, Grant};
 use crate::authenticator::{TokenOwner, person_of};
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::second_factors::both_factors::has_both_factors;
 use crate::sessions::BrowserUser;
 use crate::{Code, Result, client_ip};

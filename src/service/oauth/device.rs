@@ -22,7 +22,7 @@ use super::exchange_code::CodeRedemption;
 use super::{OAuthService, Params, PresentedClient, TenantHint};
 use crate::audit::Requester;
 use crate::limits::LimitedAction;
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::tokens::TokenSet;
 use crate::{Code, Error, Result};
 

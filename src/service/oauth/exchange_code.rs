@@ -20,7 +20,7 @@ use crate::access::{
     AccessPoint, AccessRefusal, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening, check_status,
 };
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::sessions::start::NewTokenFamily;
 use crate::tokens::TokenSet;
 use crate::{Code, Error, Result, client_ip};

@@ -8,7 +8,7 @@ use hellojohn_domain::user::UserId;
 
 use super::OAuthService;
 use super::authorization_request::invalid_parameter;
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::{Error, Result};
 
 /// The person in an ID token that this client got from this tenant.

@@ -11,7 +11,7 @@ use subtle::ConstantTimeEq as _;
 
 use super::{ClientProof, OAuthService, PresentedClient, TenantHint};
 use crate::access::{AccessPoint, AccessRequest, FactSource, Grant};
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::sessions::start::may_refresh;
 use crate::tokens::{join_scopes, user_claims};
 use crate::{Code, Error, Result};

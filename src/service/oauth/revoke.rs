@@ -8,7 +8,7 @@ use hellojohn_domain::refresh_token::{RevocationReason, TokenHash};
 
 use super::{OAuthService, PresentedClient, TenantHint};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::{Code, Error, Result};
 
 impl OAuthService {

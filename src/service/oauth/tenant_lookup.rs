@@ -8,7 +8,7 @@ use super::agents::is_metadata_url;
 use super::token_request::tenant_of_grant;
 use super::{OAuthService, Params};
 use crate::implied_tenant::tenants_of_client;
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::{Code, Error, Result};
 
 /// What a request says about its tenant. All of it must agree.

@@ -15,7 +15,7 @@ use super::client_authentication::check_enabled;
 use super::exchange_code::CodeRedemption;
 use super::{OAuthService, Params, TenantHint};
 use crate::audit::Requester;
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::tokens::TokenSet;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 

@@ -8,7 +8,7 @@ use hellojohn_crypto::jwt::{ExpectedWorkload, ExternalTokenError, IssuerKeys, Wo
 
 use super::OAuthService;
 use super::client_authentication::invalid_client;
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::{Code, Error, Result};
 
 impl OAuthService {

@@ -14,12 +14,11 @@ use crate::access::{
     AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening, check_password_api,
 };
 use crate::account_fields::{FieldErrors, password_policy_of};
-use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedResult, Requester};
 use crate::authenticator::{TokenUser, person_of};
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login::audited::AuditedResult;
-use crate::login::login_target::LoginTarget;
 use crate::login::{hash_pool_error, parse_password};
+use crate::login_target::LoginTarget;
 use crate::second_factors::both_factors::ShownBothFactors;
 use crate::second_factors::{SecondFactorProof, events_with_factor};
 use crate::sessions::start::NewTokenFamily;

@@ -6,10 +6,9 @@ use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::User;
 
 use super::{OwnAccountService, event};
-use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::audit::{AccountAction, AccountEvent, AuditedResult, Requester};
 use crate::authenticator::{TokenUser, person_of};
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login::audited::AuditedResult;
 use crate::login::parse_password;
 use crate::second_factors::both_factors::ShownBothFactors;
 use crate::second_factors::{SecondFactorProof, events_with_factor};

@@ -34,16 +34,18 @@ pub use second_factor::{MfaStatus, Reauthentication};
 pub use tiles::ApplicationTile;
 
 use crate::access::AccessPolicy;
+use crate::account_settings::AccountSettings;
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::authenticator::{TokenUser, person_of};
 use crate::delivery::sent_codes::SentCodes;
 use crate::limits::RateLimiter;
-use crate::login::{AccountSettings, LoginService, SocialLogins};
+use crate::login::LoginService;
 use crate::passkey_ceremonies::PasskeyCeremonies;
 use crate::pictures::PictureService;
 use crate::second_factors::SecondFactors;
 pub use crate::second_factors::totp::NewTotpSecret;
 use crate::sessions::Sessions;
+use crate::social_logins::SocialLogins;
 use crate::user_store::UserStores;
 use crate::{Code, Principal, Result};
 

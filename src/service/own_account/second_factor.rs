@@ -11,10 +11,9 @@ use hellojohn_store::UnitOfWork;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
-use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedError, AuditedResult, Requester};
 use crate::authenticator::{TokenUser, person_of};
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login::audited::{AuditedError, AuditedResult};
 use crate::login::parse_password;
 use crate::second_factors::recovery_code::RecoveryCodeKind;
 use crate::second_factors::totp::{NewTotpSecret, TotpKind};

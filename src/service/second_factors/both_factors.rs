@@ -9,9 +9,8 @@ use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
 use super::VerifiedFactor;
-use crate::audit::AccountEvent;
+use crate::audit::{AccountEvent, AuditedResult};
 use crate::authenticator::TokenUser;
-use crate::login::audited::AuditedResult;
 use crate::second_factors::{SecondFactorProof, SecondFactors};
 use crate::{Code, Result};
 

@@ -9,8 +9,8 @@ use hellojohn_domain::user::User;
 
 use super::{FactorAccount, SecondFactorProof, VerifiedFactor};
 use crate::Result;
+use crate::audit::AuditReason;
 use crate::delivery::sent_codes::CodeUse;
-use crate::login::audited::AuditReason;
 
 /// Whether a user with these second factors gets the code.
 pub(crate) fn is_offered(tenant: &Tenant, user: &User, methods: &[&str]) -> bool {

@@ -11,7 +11,7 @@ use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 
 use super::{FactorAccount, FactorVerdict, SecondFactor, SecondFactors};
-use crate::login::audited::{AuditReason, AuditedError, AuditedResult};
+use crate::audit::{AuditReason, AuditedError, AuditedResult};
 use crate::second_factors::SecondFactorProof;
 use crate::{Code, Error, Result};
 

@@ -24,8 +24,7 @@ use crate::access::{
     AccessPoint, AccessRequest, AccountFacts, AllowedGrant, FactSource, Grant, GrantWidening,
 };
 use crate::audit::{AccountEvent, Requester};
-use crate::login::client_ref;
-use crate::login::login_target::{BrowserTarget, referenced_client};
+use crate::login_target::{BrowserTarget, client_ref, referenced_client};
 use crate::second_factors::both_factors::has_both_factors;
 use crate::sessions::Sessions;
 use crate::sessions::logout::logout_event;

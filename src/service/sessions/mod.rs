@@ -22,8 +22,8 @@ pub use self::refresh::{AuthenticatedRefresh, RefreshRequest};
 pub use self::start::NewSession;
 use crate::Result;
 use crate::access::AccessPolicy;
+use crate::account_settings::AccountSettings;
 use crate::authenticator::Authenticator;
-use crate::login::AccountSettings;
 use crate::tokens::TokenIssuer;
 use crate::user_store::UserStores;
 

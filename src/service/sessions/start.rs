@@ -14,8 +14,7 @@ use hellojohn_store::UnitOfWork;
 
 use crate::access::{AccessPoint, AccessRequest, AllowedGrant, Grant};
 use crate::audit::Requester;
-use crate::login::TenantClient;
-use crate::login::login_target::LoginTarget;
+use crate::login_target::{LoginTarget, TenantClient};
 use crate::sessions::{NewBrowserSession, Sessions};
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, TokenSet};

@@ -57,10 +57,11 @@ pub use search::UserSummary;
 
 use crate::access::AccessPolicy;
 use crate::account_linker::AccountLinker;
+use crate::account_settings::AccountSettings;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::MailWriter;
 use crate::implied_tenant::{client_with_uuid, implied_tenant};
-use crate::login::{AccountSettings, LoginService};
+use crate::login::LoginService;
 use crate::second_factors::SecondFactors;
 use crate::tokens::TokenIssuer;
 use crate::user_store::UserStores;

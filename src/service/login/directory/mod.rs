@@ -16,12 +16,11 @@ use hellojohn_domain::role::Role;
 use hellojohn_store::RequestScope;
 
 pub(super) use self::route::{DirectoryRoute, is_of_directory};
-use super::audited::{AuditedError, AuditedResult};
-use super::login_target::LoginTarget;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{Credentials, LoginService, parse_password};
-use crate::audit::{AccountEvent, Requester};
+use crate::audit::{AccountEvent, AuditedError, AuditedResult, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
+use crate::login_target::LoginTarget;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 
 impl LoginService {

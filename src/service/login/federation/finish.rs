@@ -20,12 +20,11 @@ use sha2::{Digest as _, Sha256};
 use super::account::{LinkedAccount, ProviderLogin};
 use super::start::{ProviderRedirect, SocialStart, SocialTarget, provider_failed, requested_freshness};
 use super::state::SocialState;
-use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::audit::{AccountAction, AccountEvent, AuditedResult, Requester};
 use crate::limits::LimitedAction;
 use crate::login::LoginService;
-use crate::login::audited::AuditedResult;
-use crate::login::login_target::{BrowserTarget, LoginTarget};
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::login_target::{BrowserTarget, LoginTarget};
 use crate::sessions::NewSession;
 use crate::{Code, Error, Result};
 

@@ -16,13 +16,12 @@ use hellojohn_store::UnitOfWork;
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 
-use crate::audit::{AccountEvent, Requester};
+use crate::audit::{AccountEvent, AuditedError, AuditedResult, Requester};
 use crate::limits::LimitedAction;
 use crate::login::LoginService;
-use crate::login::audited::{AuditedError, AuditedResult};
-use crate::login::login_target::client_ref;
 use crate::login::pending_login::fingerprint;
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::login_target::client_ref;
 use crate::{Code, Error, Result};
 
 /// The request to redeem a login code.

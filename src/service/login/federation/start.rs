@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::state::SocialState;
 use crate::access::longest_login_age;
 use crate::login::LoginService;
-use crate::login::login_target::check_redirect_uri;
+use crate::login_target::check_redirect_uri;
 use crate::{Code, Error, Result};
 
 /// Longest `state` of an application, in bytes.

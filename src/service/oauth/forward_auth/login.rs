@@ -12,7 +12,7 @@ use url::form_urlencoded::Serializer;
 use super::{ProtectedSite, SESSION, SiteSession};
 use crate::audit::Requester;
 use crate::authenticator::TokenUser;
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::oauth::Params;
 use crate::oauth::authorization_request::invalid_parameter;
 use crate::oauth::exchange_code::CodeRedemption;

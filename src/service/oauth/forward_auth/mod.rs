@@ -21,7 +21,7 @@ use crate::access::{
     AccessPoint, AccessRefusal, AccessRequest, AccountFacts, FactSource, Grant, check_client,
 };
 use crate::authenticator::{TokenUser, invalid_token, person_in};
-use crate::login::TenantClient;
+use crate::login_target::TenantClient;
 use crate::{Code, Error, Result, client_ip};
 
 /// The purpose of a sealed [`SiteSession`].
