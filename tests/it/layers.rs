@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a helper of tests that meets the unexpected should fail them")]
 
 mod planted;
+mod service_order;
 mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
