@@ -87,9 +87,11 @@ impl UserStores {
     /// Records a refusal. It gets a row unless it is of a kind that has none. No transaction may be open.
     pub(super) async fn record_refusal<E: AuditEvent>(&self, event: &E, why: &'static str, error: &Error) {
         let event = event.with_outcome(AuditOutcome::Refused(why));
+        let after_login =
+            [AccessRefusal::NotAllowed, AccessRefusal::ApiNotAllowed].map(AccessRefusal::audit_reason);
         match error.code() {
             // This user has logged in.
-            Code::AccessDenied if why == AccessRefusal::NotAllowed.audit_reason() => {
+            Code::AccessDenied if after_login.contains(&why) => {
                 self.record_event(&event).await;
             }
             // Anybody can cause these without limit, or there is no database to write to.

@@ -42,9 +42,10 @@ impl From<AccessRefusal> for AuditedError {
     fn from(refusal: AccessRefusal) -> Self {
         let audited = Self::from(Error::from(refusal));
         match refusal {
-            AccessRefusal::DirectoryOnly | AccessRefusal::SsoOnly | AccessRefusal::NotAllowed => {
-                Self { why: refusal.audit_reason(), ..audited }
-            }
+            AccessRefusal::DirectoryOnly
+            | AccessRefusal::SsoOnly
+            | AccessRefusal::NotAllowed
+            | AccessRefusal::ApiNotAllowed => Self { why: refusal.audit_reason(), ..audited },
             _ => audited,
         }
     }

@@ -74,6 +74,8 @@ async fn the_resource_of_a_login_lasts_through_the_second_factor_and_a_refresh()
     assert_eq!(world.post("/v1/auth/login", &login).await.status, 400);
     world.put_client("acme", "web", json!({"resources": [ORDERS]})).await;
     assert_eq!(world.post("/v1/auth/login", &login).await.status, 403);
+    let refusals = world.get("/v1/admin/audit?tenant_id=acme&outcome=refused", &world.root()).await;
+    assert!(refusals.text().contains("api_not_allowed"), "{}", refusals.text());
 
     world.set(json!({"apis": {"orders": {"everybody": true}}})).await;
     let pending = world.post("/v1/auth/login", &login).await.json();
