@@ -10,6 +10,7 @@ pub use views::Views;
 
 use std::io::Cursor;
 use std::sync::Arc;
+use std::time::Instant;
 
 use hellojohn_control::{Image, Issuer};
 use openraft::storage::RaftStateMachine;
@@ -81,7 +82,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     {
         let mut results = Vec::new();
         for entry in entries {
+            let started = Instant::now();
             let applied = self.replica.apply(&entry);
+            metrics::histogram!("hellojohn_raft_apply_seconds").record(started.elapsed().as_secs_f64());
             results.push(applied.map_err(|e| StorageIOError::apply(entry.log_id, &e))?);
             if entry.log_id.index.is_multiple_of(CHECKPOINT_INTERVAL) {
                 self.views.keep(self.number, AppliedState::of(&self.replica));

@@ -38,9 +38,12 @@ async fn a_process_serves_until_it_is_stopped_and_then_ends_without_fault() {
     until("the process is ready", || async { status(&client, &ready).await == Some(200) }).await;
     assert_eq!(status(&client, &format!("http://{addr}/metrics")).await, Some(404));
     let figures = client.get(format!("http://{metrics}/metrics")).send().await.unwrap().text().await.unwrap();
-    for name in
-        ["hellojohn_raft_term", "hellojohn_raft_role{role=\"single\"} 1", "hellojohn_http_requests_total"]
-    {
+    for name in [
+        "hellojohn_raft_term",
+        "hellojohn_raft_apply_seconds_bucket",
+        "hellojohn_raft_role{role=\"single\"} 1",
+        "hellojohn_http_requests_total",
+    ] {
         assert!(figures.contains(name), "{name} is missing in\n{figures}");
     }
 
