@@ -527,9 +527,15 @@ fn quotes_around_a_secret_are_a_warning_and_a_master_key_keeps_them() {
 
 #[test]
 fn variables_of_older_systems_get_a_warning_that_names_ours() {
-    for (name, ours) in
-        [("DB_URL", "STORAGE_DSN"), ("JWT_SECRET", "SIGNING_MASTER_KEY"), ("OAUTH_GOOGLE_ID", "GOOGLE_*")]
-    {
+    for (name, ours) in [
+        ("DB_URL", "STORAGE_DSN"),
+        ("JWT_SECRET", "SIGNING_MASTER_KEY"),
+        ("OAUTH_GOOGLE_ID", "GOOGLE_*"),
+        ("JWT_PRIVATE_KEY_PATH", "keys import"),
+        ("LDAP_PASSWORD", "settings.directories"),
+        ("SAML_CERT", "settings.socialProviders"),
+        ("TWILIO_AUTH_TOKEN", "settings.sms"),
+    ] {
         let warnings = loaded(&[(name, "planted")]).warnings;
         assert!(
             warnings.iter().any(|warning| warning.text.contains(name) && warning.text.contains(ours)),
