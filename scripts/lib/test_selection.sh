@@ -1,29 +1,5 @@
 # shellcheck shell=bash disable=SC2034 # the variables are for the scripts that source this file
-# Which tests a run has, and what cargo must build for them; sourced by scripts/test.
-
-# Parts of the names of the tests that plain scripts/test leaves out.
-ONLY_IN_ALL=(
-  # Browsers and outside programs.
-  browser::apache:: browser::console:: browser::double_tap:: browser::forgotten:: browser::framing:: browser::history::
-  browser::forward_auth:: account::pages::busy::a_browser_ account::pages::outage::a_browser_
-  browser::groups:: browser::instant_logout:: browser::keyboard:: browser::look:: browser::ways::
-  applications::gitea:: applications::kubernetes:: applications::minio:: applications::oauth2_proxy::
-  applications::upstreams:: applications::vault::
-  prometheus::
-  account::pictures::a_bucket_ cluster::backups::a_bucket_
-  applications::keycloak::
-  chart:: cluster::relying_parties:: account::ways::directory:: account::ways::setup_link:: store::poolers::
-  access::matrix::a_directory_ access::budgets::a_directory_that access::sessions::the_token_of_a_directory
-  access::lost_access::a_directory_
-  # Many users.
-  import_round_trip::ten_thousand_
-  # A second build.
-  cluster::mixed_releases::
-  # Faults that take long, or need strace or loop mounts.
-  cluster::crash_points:: cluster::dead_database:: cluster::killed_commands:: cluster::snapshot_transfer::
-  cluster::master_keys::both_ cluster::database_outage::five_thousand_
-  cluster::stalled_disks:: cluster::syncs:: failed_write:: node_snapshots:: power_cut:: syscalls::
-)
+# What cargo must build for the tests of a run; sourced by scripts/test.
 
 # With this package beside it, any other one gets the dependencies that the whole workspace has built.
 SAME_FEATURES=(-p hellojohn-test-features)

@@ -1,19 +1,22 @@
-//! Integration tests: one module a scenario.
+//! Integration tests, with a folder for each area. Plain `scripts/test` leaves out `full`.
 
-mod account;
-mod admin;
-mod applications;
-mod browser;
-mod chart;
+mod access;
+mod api;
 mod checklist;
 mod cli;
 mod cluster;
-mod gating;
+mod console;
+mod events;
+mod full;
 mod harness;
 mod layers;
 mod limits;
+mod login;
+mod mail;
 mod manual;
 mod monitoring;
+mod oauth;
 mod openapi;
-mod prometheus;
+mod pages;
 mod store;
+mod world;

@@ -6,11 +6,8 @@ use std::path::Path;
 use std::process::{Command, Output};
 use std::time::Duration;
 
-use hellojohn_config::Inputs;
-use hellojohn_connectors::outbound::S3Bucket;
 use hellojohn_control::Timestamp;
 use hellojohn_domain::clock::{Clock as _, SystemClock};
-use hellojohn_domain::rng::OsRng;
 use serde_json::{Value, json};
 
 use super::account_at_every_node::{EMAIL, text};
@@ -18,11 +15,9 @@ use super::snapshots::{error_output, json_output};
 use super::{PASSWORD, wait_everywhere, wait_for_same_state};
 use crate::harness::api::NodeApi;
 use crate::harness::cluster::{NAMES, PATIENCE, ProcessCluster};
-use crate::harness::minio::{S3_SECRET, start_minio};
 use crate::harness::node::until;
 use crate::harness::postgres::TestDb;
 use crate::harness::process::{BINARY, run, start_process};
-use crate::harness::programs::MINIO;
 use crate::harness::totp::totp;
 
 const UNIT: &str = include_str!("../../../deployments/systemd/hellojohn-backup.service");
@@ -31,14 +26,14 @@ const OTHER_KEY: &str = "YW5vdGhlciBtYXN0ZXIga2V5LCAzMiBieXRlcyBsb24=";
 const EMPTY_FRAME: usize = 4 + 12 + 16;
 
 /// Runs a command with the settings of node1, and these instead.
-fn command(cluster: &ProcessCluster, args: &[&str], changed: &[(&str, &str)]) -> Output {
+pub(crate) fn command(cluster: &ProcessCluster, args: &[&str], changed: &[(&str, &str)]) -> Output {
     let mut env = cluster.env("node1");
     env.extend(changed.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
     run(&[&["--env", "--output", "json"], args].concat(), &env)
 }
 
 #[track_caller]
-fn assert_refused(output: &Output, code: i32, reason: &str) {
+pub(crate) fn assert_refused(output: &Output, code: i32, reason: &str) {
     let error = error_output(output);
     assert!(output.status.code() == Some(code) && error.contains(reason), "{}: {error}", output.status);
 }
@@ -62,7 +57,7 @@ fn run_timer(cluster: &ProcessCluster) {
 }
 
 /// A running cluster with these tenants. Each has the client `web`, and some have their own database.
-pub(super) async fn start_with(tenants: &[(&str, Option<&TestDb>)]) -> ProcessCluster {
+pub(crate) async fn start_with(tenants: &[(&str, Option<&TestDb>)]) -> ProcessCluster {
     let mut cluster = ProcessCluster::prepare().await;
     let (location, direct) = (path_in(&cluster, "backups"), cluster.db.as_ref().unwrap().direct_dsn());
     cluster.set("BACKUP_LOCATION", &location);
@@ -80,7 +75,7 @@ pub(super) async fn start_with(tenants: &[(&str, Option<&TestDb>)]) -> ProcessCl
     cluster
 }
 
-async fn destroy_disks_and_global_database(cluster: &mut ProcessCluster) {
+pub(crate) async fn destroy_disks_and_global_database(cluster: &mut ProcessCluster) {
     for name in NAMES {
         cluster.kill9(name);
         fs::remove_dir_all(cluster.root(name)).unwrap();
@@ -265,46 +260,6 @@ async fn only_a_good_backup_counts_and_replaces_older_ones() {
     );
     assert!(records.iter().all(|record| Path::new(&record.place).exists() && record.key_ids.len() == 2));
     assert_eq!(fs::read_dir(path_in(&cluster, "backups")).unwrap().count(), 4);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_bucket_keeps_the_newest_backups_and_takes_large_ones_in_parts() {
-    let Some(programs) = MINIO.find().await else { return };
-    let data = tempfile::tempdir().unwrap();
-    let (_server, endpoint) = start_minio(&programs, data.path(), "backups").await;
-    let mut cluster = start_with(&[]).await;
-    for (name, value) in [
-        ("BACKUP_LOCATION", "s3://backups/of/hellojohn"),
-        ("BACKUP_KEEP", "1"),
-        ("BACKUP_S3_ENDPOINT", endpoint.as_str()),
-        ("BACKUP_S3_ACCESS_KEY_ID", "root"),
-        ("BACKUP_S3_SECRET_ACCESS_KEY", S3_SECRET),
-    ] {
-        cluster.set(name, value);
-    }
-    let wrong = [("BACKUP_S3_SECRET_ACCESS_KEY", "another-secret")];
-    assert_refused(&command(&cluster, &["backup"], &wrong), 1, "SignatureDoesNotMatch");
-    let [first, second] = [(); 2].map(|()| json_output(&command(&cluster, &["backup"], &[])));
-    assert_refused(
-        &command(&cluster, &["backup", "verify", first["place"].as_str().unwrap()], &[]),
-        1,
-        "NoSuchKey",
-    );
-    destroy_disks_and_global_database(&mut cluster).await;
-    assert_eq!(json_output(&command(&cluster, &["restore"], &[]))["place"], second["place"]);
-
-    let inputs = Inputs { env: cluster.env("node1"), ..Inputs::default() };
-    let config = hellojohn_config::load(&inputs).unwrap().config.backup;
-    let bucket = S3Bucket::for_backups(&config, "backups", &OsRng).unwrap();
-    let large = b"seventeen bytes. ".repeat(1 << 20);
-    let mut upload = bucket.upload("large").await.unwrap();
-    upload.write(&large).await.unwrap();
-    upload.finish().await.unwrap();
-    let mut read = bucket.read("large", 0).await.unwrap();
-    assert!(read.len() < large.len());
-    let rest = bucket.read("large", read.len() as u64).await.unwrap();
-    read.extend(rest);
-    assert!(read == large);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

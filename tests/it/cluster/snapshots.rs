@@ -45,13 +45,13 @@ pub(super) async fn jwks(cluster: &ProcessCluster, name: &str) -> Vec<Vec<u8>> {
 }
 
 /// Runs `cluster …` without the settings of a node.
-pub(super) fn cluster_command(args: &[&str]) -> Output {
+pub(crate) fn cluster_command(args: &[&str]) -> Output {
     run(&[&["cluster"], args].concat(), &BTreeMap::new())
 }
 
 /// The JSON output of a command that must succeed.
 #[track_caller]
-pub(super) fn json_output(output: &Output) -> Value {
+pub(crate) fn json_output(output: &Output) -> Value {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     serde_json::from_slice(&output.stdout).unwrap()
 }

@@ -1,9 +1,10 @@
-//! Counters of the rate limits in memory and in Redis, also when Redis does not answer.
+//! Rate limits: their counters in memory and in Redis, and the routes that they protect.
 
 #![expect(clippy::unwrap_used, reason = "helpers of tests fail the test")]
 
 mod behaviour;
 mod outages;
+mod routes;
 mod secrets;
 
 use std::collections::BTreeMap;

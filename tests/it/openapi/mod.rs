@@ -1,5 +1,5 @@
 //! `/openapi.json` describes every route (`structure`) and every answer of the other tests (`checked`).
-//! `account::generated` sends the bodies that it describes as valid or invalid.
+//! `api::generated` sends the bodies that it describes as valid or invalid.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail the test")]
 

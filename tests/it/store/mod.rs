@@ -3,13 +3,16 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail the test")]
 
 mod audit;
+mod failover;
 mod migrations;
 mod migrations_under_load;
 mod outages;
-mod poolers;
 mod private_postgres;
 mod readiness;
 mod refresh_tokens;
+mod released;
+mod round_trips;
+mod sweeps;
 mod tls;
 mod token_status;
 mod unit_of_work;
@@ -85,7 +88,7 @@ fn token(family: &TokenFamily, created_at: Timestamp) -> RefreshToken {
 }
 
 /// An account in the database.
-async fn registered(database: &Database, slug: &str, email: &str) -> User {
+pub(crate) async fn registered(database: &Database, slug: &str, email: &str) -> User {
     let user = user(email);
     let mut work = database.begin_in(&tenant(slug), &life()).await.unwrap();
     work.users().insert(&user).await.unwrap();
@@ -94,7 +97,7 @@ async fn registered(database: &Database, slug: &str, email: &str) -> User {
 }
 
 /// A family with its first token in the database.
-async fn logged_in(database: &Database, slug: &str, user: &User) -> (TokenFamily, RefreshToken) {
+pub(crate) async fn logged_in(database: &Database, slug: &str, user: &User) -> (TokenFamily, RefreshToken) {
     let family = family(slug, user);
     let first = token(&family, now());
     let mut work = database.begin_in(&tenant(slug), &life()).await.unwrap();
@@ -104,7 +107,7 @@ async fn logged_in(database: &Database, slug: &str, user: &User) -> (TokenFamily
 }
 
 /// Waits until `condition` holds, at most ten seconds.
-async fn eventually<F: Future<Output = bool>>(what: &str, mut condition: impl FnMut() -> F) {
+pub(crate) async fn eventually<F: Future<Output = bool>>(what: &str, mut condition: impl FnMut() -> F) {
     let wait = async {
         while !condition().await {
             tokio::time::sleep(Duration::from_millis(20)).await;

@@ -1,0 +1,119 @@
+//! The tenant's APIs: their scopes, and who may use them.
+
+use serde_json::json;
+
+use super::ADA;
+use crate::oauth::{ASK, basic, encoded, oauth_error, sent, value, with};
+use crate::world::{TokenPair, World};
+
+pub(super) const WIKI: (&str, &str) = ("resource", "https://wiki.example");
+const MAIL: (&str, &str) = ("resource", "https://mail.example/v1");
+const READ: (&str, &str) = ("scope", "wiki:read");
+
+async fn world_with_apis() -> World {
+    let world = World::with_apps().await;
+    world.add_scopes("acme", json!([{"name": "wiki:read"}])).await;
+    let wiki =
+        json!({"resource": WIKI.1, "displayName": "Acme Wiki", "scopes": ["wiki:read"], "allow": ["staff"]});
+    let mail = json!({"resource": MAIL.1, "everybody": true});
+    world.set(json!({"groups": {"staff": {}}, "apis": {"wiki": wiki, "mail": mail}})).await;
+    // Another spelling of the URL must not get past the API's rule.
+    world.put_client("acme", "app", json!({"resources": ["https://wiki.example/", MAIL.1]})).await;
+    world
+}
+
+#[tokio::test]
+async fn only_an_allowed_user_gets_and_keeps_tokens_for_an_api() {
+    let world = world_with_apis().await;
+    let (id, mut ada) = (world.make_user(ADA, true).await, world.visitor());
+    ada.sit(ADA).await;
+    let with_slash = ("resource", "https://wiki.example/");
+    let ask = format!("/oauth2/authorize?{}", encoded(&with(&ASK, &[with_slash, READ])));
+    assert_eq!(ada.open(&ask).await.sent("error").as_deref(), Some("access_denied"));
+    let refusals = world.get("/v1/admin/audit?tenant_id=acme&outcome=refused", &world.root()).await;
+    assert!(refusals.text().contains("api_not_allowed"), "{}", refusals.text());
+
+    world.change_role(&world.root(), &id, json!({"add": ["staff"]})).await;
+    let asked = ada.open(&ask).await;
+    let consent = ada.follow(&asked).await;
+    assert!(consent.text().contains("use Acme Wiki on your behalf"), "{}", consent.text());
+    let code = ada.submit(&consent, &[("answer", "allow")]).await.sent("code").unwrap();
+    let tokens = TokenPair::of(&world.redeem(&code, &[with_slash]).await);
+    let tokens = TokenPair::of(&world.refresh(&tokens.refresh).await);
+    assert_eq!(tokens.claims().aud, [WIKI.1]);
+    assert_eq!(tokens.claims().scope, READ.1);
+
+    world.set(json!({"apis": {"wiki": {"scopes": []}, "mail": {"scopes": ["wiki:read"]}}})).await;
+    let tokens = TokenPair::of(&world.refresh(&tokens.refresh).await);
+    assert_eq!(tokens.claims().scope, "");
+    world.change_role(&world.root(), &id, json!({"remove": ["staff"]})).await;
+    assert_eq!(world.refresh(&tokens.refresh).await.status, 401);
+    drop(ada);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_rule_of_an_api_stays_while_a_client_lists_its_url() {
+    let world = world_with_apis().await;
+    for wiki in [json!(null), json!({"resource": "https://moved.example"})] {
+        let answer = world.try_set(json!({"apis": {"wiki": wiki}})).await;
+        assert_eq!(answer.json()["errors"][0]["code"], "api_in_use", "{}", answer.text());
+    }
+    world.set(json!({"apis": {"mail": null, "wiki": null, "renamed": {"resource": WIKI.1}}})).await;
+    world.put_client("acme", "app", json!({"resources": []})).await;
+    world.set(json!({"apis": {"renamed": null}})).await;
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_scopes_of_an_api_come_only_with_that_api() {
+    let world = world_with_apis().await;
+    let cookie = world.log_in_browser(ADA).await;
+    for more in [&[READ][..], &[READ, MAIL]] {
+        let answer = sent(&world.authorize(&cookie, &with(&ASK, more)).await);
+        assert_eq!(value(&answer, "error"), Some("invalid_scope"), "{more:?}");
+    }
+    let server = basic("server", &world.secret("acme", "server").await);
+    let grant = async || {
+        world
+            .form(
+                "/oauth2/token",
+                &[("authorization", &server)],
+                &[("grant_type", "client_credentials"), WIKI],
+            )
+            .await
+    };
+    assert_eq!(oauth_error(&grant().await).1, "invalid_target");
+    world.put_client("acme", "server", json!({"resources": [WIKI.1], "scopes": []})).await;
+    assert_eq!(grant().await.json()["scope"], READ.1);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn an_api_has_no_reserved_scope_and_no_ambiguous_rule() {
+    let world = world_with_apis().await;
+    for (settings, code) in [
+        (json!({"apis": {"wiki": {"scopes": ["sys:admin"]}}}), "reserved"),
+        (json!({"apis": {"wiki": {"agents": true}}}), "invalid_value"),
+        (json!({"apis": {"wiki": {"everybody": true}}}), "invalid_value"),
+        (json!({"apis": {"wiki": {"allow": ["a,b"]}}}), "invalid_name"),
+        (json!({"apis": {"twin": {"resource": "https://wiki.example/"}}}), "duplicate"),
+        (json!({"groups": {"staff": null}}), "group_in_use"),
+    ] {
+        let answer = world.try_set(settings).await;
+        assert_eq!(answer.json()["errors"][0]["code"], code, "{}", answer.text());
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_client_stays_while_an_api_names_it() {
+    const SERVER: &str = "/v1/admin/tenants/acme/clients/server";
+    let world = world_with_apis().await;
+    world.set(json!({"apis": {"wiki": {"clients": ["server"]}}})).await;
+    let refused = world.ask("DELETE", SERVER, &world.root(), json!(null)).await;
+    assert_eq!(refused.json()["errors"][0]["code"], "client_in_use", "{}", refused.text());
+    world.set(json!({"apis": {"wiki": {"clients": []}}})).await;
+    assert!(world.ask("DELETE", SERVER, &world.root(), json!(null)).await.status.is_success());
+    world.end().await;
+}

@@ -1,0 +1,94 @@
+//! A confirmation link that is opened outside the account's session does not show who chose the password.
+
+use serde_json::json;
+
+use super::{ACME, ADA};
+use crate::api::scim::Source;
+use crate::mail::delivery::accepting;
+use crate::world::PASSWORD;
+use crate::world::mailing::Mailing;
+
+/// Registers, and confirms without a session. Returns the token of the link.
+async fn register_and_confirm(mailing: &Mailing, email: &str) -> String {
+    let token = mailing.mail_after(mailing.world.register("acme", email)).await.1.unwrap().token();
+    let path = format!("/v1/auth/verify-email?token={token}");
+    assert_eq!(mailing.world.send(accepting(&path, "application/json")).await.status, 200);
+    token
+}
+
+#[tokio::test]
+async fn takeovers_and_groups_trust_only_a_password_of_the_mailboxs_owner() {
+    let (mailing, _) = Mailing::with_company(&[]).await;
+    let (world, source) = (&mailing.world, Source::new(&mailing.world, "acme", "hr").await);
+    source.set(json!({"linkByEmail": true, "domains": ["company.example"]})).await;
+    world.set(json!({"groups": {"staff": {}}})).await;
+    let members = format!("{ACME}/groups/staff/members");
+    for (proof, is_trusted) in [("none", false), ("session", true), ("reset", true)] {
+        let email = format!("{proof}@company.example");
+        let token = register_and_confirm(&mailing, &email).await;
+        let id = world.id_of(&email).await;
+        if proof == "session" {
+            let mut browser = world.visitor();
+            browser.sit(&email).await;
+            let page = browser.open(&format!("/verify-email?token={token}")).await;
+            browser.post(&page.action(), &[], &[("token", &token)]).await;
+        } else if proof == "reset" {
+            assert!(mailing.reset_by_mail(&email).await);
+        }
+        let added = world.ask("POST", &members, &world.root(), json!({"add": [id], "by_email": true})).await;
+        assert_eq!(added.status.is_success(), is_trusted, "{proof}: {}", added.text());
+        assert_eq!(source.create("Users", json!({"userName": email})).await, id);
+        assert_eq!(
+            world.try_login("acme", &email, PASSWORD).await.status.is_success(),
+            is_trusted,
+            "{proof}"
+        );
+    }
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn no_takeover_keeps_a_passkey_that_may_be_a_strangers() {
+    let (mailing, company) = Mailing::with_company(&[]).await;
+    let (world, source) = (&mailing.world, Source::new(&mailing.world, "acme", "hr").await);
+    source.set(json!({"linkByEmail": true, "domains": ["company.example"]})).await;
+    register_and_confirm(&mailing, ADA).await;
+    let add_passkey = "INSERT INTO passkeys \
+        (tenant, id, user_id, rp_id, public_key, sign_count, transports, name, address_verified, created_at) \
+        SELECT tenant, 'id', id, 'localhost', 'key', 0, '{}', 'Key', true, created_at FROM users WHERE tenant = 'acme'";
+    world.sql(add_passkey).await;
+    source.expect(409, "POST", "Users", &json!({"userName": ADA})).await;
+    assert_eq!(world.count("SELECT count(*) FROM users WHERE password_hash IS NULL").await, 0);
+    assert!(mailing.reset_by_mail(ADA).await);
+    source.expect(409, "POST", "Users", &json!({"userName": ADA})).await;
+
+    let mut enforced = company.settings();
+    enforced["ssoOnly"] = json!(true);
+    world.set(json!({"socialProviders": {"corp": enforced}})).await;
+    company.log_in(world, ADA, &[]).await;
+    assert_eq!(world.count("SELECT count(*) FROM passkeys").await, 0);
+    assert_eq!(source.create("Users", json!({"userName": ADA})).await, world.id_of(ADA).await);
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn a_login_with_a_mailed_code_keeps_the_password() {
+    let mailing = Mailing::with_ways(json!({"logins": {"mailCode": true}})).await;
+    let (world, mut owner) = (&mailing.world, mailing.world.visitor());
+    register_and_confirm(&mailing, ADA).await;
+    let page = owner.ask_for_code(ADA).await;
+    let code = mailing.delivered(2).await[1].code();
+    assert_eq!(owner.submit(&page, &[("code", &code)]).await.answer.status, 303);
+    assert_eq!(world.try_login("acme", ADA, PASSWORD).await.status, 200);
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn a_companys_provider_removes_a_password_that_may_be_a_strangers() {
+    let (mailing, company) = Mailing::with_company(&[]).await;
+    let world = &mailing.world;
+    register_and_confirm(&mailing, ADA).await;
+    company.log_in(world, ADA, &[]).await;
+    assert_eq!(world.try_login("acme", ADA, PASSWORD).await.status, 401);
+    mailing.end().await;
+}

@@ -1,0 +1,215 @@
+//! Forward auth, as a proxy sees it. The access matrix has the reasons to refuse a user.
+
+use std::time::Duration;
+
+use axum::http::HeaderValue;
+use serde_json::json;
+
+use super::groups::change_members;
+use super::restricted_clients::{make_member, restrict};
+use super::{ACME, ADA};
+use crate::oauth::{ASK, encoded, query, value, with};
+use crate::world::page_browser::PageBrowser;
+use crate::world::{Choice, TestAnswer, World, call};
+
+pub(super) const SITE: &str = "https://site.example";
+const OTHER_SITE: &str = "https://other.example";
+const PAGE_LOAD: (&str, &str) = ("sec-fetch-mode", "navigate");
+
+pub(super) async fn ask_as_proxy(world: &World, uri: &str, headers: &[(&'static str, &str)]) -> TestAnswer {
+    let mut request = call("GET", "/t/acme/oauth2/proxy/app", None, "");
+    for (name, value) in [("x-hellojohn-origin", SITE), ("x-forwarded-uri", uri)].iter().chain(headers) {
+        request.headers_mut().insert(*name, HeaderValue::from_bytes(value.as_bytes()).unwrap());
+    }
+    Box::pin(world.send(request)).await
+}
+
+fn cookie_of(answer: &TestAnswer) -> String {
+    assert_eq!(answer.status, 303, "{}", answer.text());
+    let cookie = answer.header("set-cookie").unwrap();
+    assert!(cookie.starts_with("__Host-"));
+    cookie.strip_suffix("; Path=/; HttpOnly; SameSite=Lax; Secure").unwrap().to_owned()
+}
+
+/// The login cookie and the callback's URI, for a browser that has a session at the tenant.
+async fn begin_login(world: &World, browser: &mut PageBrowser<'_>, uri: &str) -> (String, String) {
+    let begun = ask_as_proxy(world, uri, &[PAGE_LOAD]).await;
+    let (cookie, granted) = (cookie_of(&begun), browser.open(begun.header("location").unwrap()).await);
+    assert_eq!(begun.header("strict-transport-security"), None);
+    (cookie, granted.answer.header("location").unwrap().strip_prefix(SITE).unwrap().to_owned())
+}
+
+/// The site's cookie.
+pub(super) async fn enter_site(world: &World, browser: &mut PageBrowser<'_>) -> String {
+    let (cookie, callback) = begin_login(world, browser, "/").await;
+    cookie_of(&ask_as_proxy(world, &callback, &[("cookie", &cookie)]).await)
+}
+
+/// Returns the id of Ada, who is in the allowed group, and her browser.
+async fn protect_sites(world: &World) -> (String, PageBrowser<'_>) {
+    world
+        .put_client("acme", "app", json!({"proxy": {"origins": [SITE, OTHER_SITE]}, "first_party": true}))
+        .await;
+    restrict(world, "app").await;
+    let (id, mut browser) = (make_member(world, ADA).await, world.visitor());
+    browser.sit(ADA).await;
+    (id, browser)
+}
+
+#[tokio::test]
+async fn a_site_receives_the_user_as_the_account_is_now() {
+    let world = World::with_apps().await;
+    let (id, mut browser) = protect_sites(&world).await;
+    let cookie = format!("city=Köln; {}", enter_site(&world, &mut browser).await);
+    let check = async || {
+        ask_as_proxy(&world, "/", &[("cookie", &cookie), ("authorization", "Bearer of-the-site")]).await
+    };
+    world
+        .sql("INSERT INTO user_roles SELECT tenant, id, 'sys:admin', now() FROM users ON CONFLICT DO NOTHING")
+        .await;
+    let passed = check().await;
+    let told = ["remote-id", "remote-user", "remote-name", "remote-email", "remote-groups"]
+        .map(|name| passed.header(name));
+    assert_eq!(told, [id.as_str(), "ada", "", ADA, "finance"].map(Some));
+
+    world.sql("UPDATE users SET email_verified = false, given_name = 'Adá'").await;
+    world.put_client("acme", "app", json!({"visible_groups": []})).await;
+    let passed = check().await;
+    assert_eq!(passed.headers["remote-name"].as_bytes(), "Adá".as_bytes());
+    assert_eq!((passed.header("remote-email"), passed.header("remote-groups")), (Some(""), Some("")));
+
+    change_members(&world, "finance", json!({"remove": [id]})).await;
+    assert_eq!(check().await.status, 401);
+    drop(browser);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_cookie_opens_one_site_while_its_browser_session_lasts() {
+    let world = World::with_apps().await;
+    let (_, mut browser) = protect_sites(&world).await;
+    world.sql("UPDATE browser_sessions SET expires_at = created_at + interval '10 minutes'").await;
+    let cookie = enter_site(&world, &mut browser).await;
+    for (origin, status) in [(SITE, 200), (OTHER_SITE, 401), ("https://unlisted.example", 400), ("", 400)] {
+        let answer = ask_as_proxy(&world, "/", &[("cookie", &cookie), ("x-hellojohn-origin", origin)]).await;
+        assert_eq!(answer.status.as_u16(), status, "{origin}");
+    }
+    let of_other_client = format!("Bearer {}", world.login("acme", ADA).await.access);
+    assert_eq!(ask_as_proxy(&world, "/", &[("authorization", &of_other_client)]).await.status, 401);
+    for origin in ["http://site.example", "capacitor://localhost", "https://site.example/path"] {
+        let patch = json!({"proxy": {"origins": [origin]}});
+        assert_eq!(
+            world.ask("PUT", &format!("{ACME}/clients/app"), &world.root(), patch).await.status,
+            422,
+            "{origin}"
+        );
+    }
+
+    world.clock.advance(Duration::from_secs(600));
+    for (uri, mode, status) in [("/", "navigate", 303), ("/", "cors", 401), ("", "navigate", 401)] {
+        let answer = ask_as_proxy(
+            &world,
+            uri,
+            &[("cookie", &cookie), ("accept", "text/html"), ("sec-fetch-mode", mode)],
+        )
+        .await;
+        assert_eq!(answer.status.as_u16(), status, "{uri} {mode}");
+    }
+    drop(browser);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_login_at_a_site_ends_in_the_browser_that_began_it() {
+    let world = World::with_apps().await;
+    let (_, mut browser) = protect_sites(&world).await;
+    let (own, callback) = begin_login(&world, &mut browser, "/a?b=%2F&c").await;
+    let (foreign, foreign_callback) = begin_login(&world, &mut browser, ".other.example/").await;
+    assert_eq!(ask_as_proxy(&world, &callback, &[]).await.status, 400);
+    let planted = ask_as_proxy(&world, &callback, &[("cookie", &foreign)]).await;
+    assert_eq!((planted.status.as_u16(), planted.header("set-cookie")), (303, None));
+    let home = ask_as_proxy(&world, &foreign_callback, &[("cookie", &foreign)]).await;
+    assert_eq!(home.header("location"), Some("https://site.example/"));
+
+    let done = ask_as_proxy(&world, &callback, &[("cookie", &own)]).await;
+    assert_eq!(done.header("location"), Some("https://site.example/a?b=%2F&c"));
+    // The back button repeats the callback.
+    let both = format!("{own}; {}", cookie_of(&done));
+    assert_eq!(ask_as_proxy(&world, &callback, &[("cookie", &both)]).await.status, 303);
+    assert_eq!(ask_as_proxy(&world, "/", &[("cookie", &both)]).await.status, 200);
+    drop(browser);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_site_closes_when_another_user_logs_in_with_the_browser() {
+    const EVE: &str = "eve@example.com";
+    let world = World::with_apps().await;
+    let (_, mut browser) = protect_sites(&world).await;
+    make_member(&world, EVE).await;
+    let cookie = enter_site(&world, &mut browser).await;
+    for (email, status) in [(ADA, 200), (EVE, 401)] {
+        world.clock.advance(Duration::from_secs(5));
+        let page = browser.open_login(&with(&ASK, &[("prompt", "login")])).await;
+        browser.submit_login(&page, email).await;
+        assert_eq!(ask_as_proxy(&world, "/", &[("cookie", &cookie)]).await.status, status, "{email}");
+    }
+    drop(browser);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_site_asks_for_a_login_at_the_tenants_new_domain() {
+    let world = World::with_apps().await;
+    let (_, mut browser) = protect_sites(&world).await;
+    let cookie = enter_site(&world, &mut browser).await;
+    let url = world.give_domain("acme").await;
+    let asked = ask_as_proxy(&world, "/", &[("cookie", &cookie), PAGE_LOAD]).await;
+    assert!(asked.header("location").unwrap().starts_with(&url));
+    drop(browser);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn an_outage_lets_nobody_pass_and_only_a_page_load_tries_again() {
+    let mut world = World::with_apps().await;
+    let link = world.link_database(0, &Choice::default()).await;
+    let cookie = enter_site(&world, &mut protect_sites(&world).await.1).await;
+    link.stop();
+    for (mode, method, tries_again) in
+        [("navigate", "GET", true), ("navigate", "POST", false), ("cors", "GET", false)]
+    {
+        let headers = [("cookie", cookie.as_str()), ("sec-fetch-mode", mode), ("x-forwarded-method", method)];
+        let answer = ask_as_proxy(&world, "/wiki?page=7", &headers).await;
+        assert_eq!((answer.status.as_u16(), answer.text().contains("href=\"?page=7\"")), (503, tries_again));
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn max_age_in_the_address_bar_does_not_lift_the_limit_of_a_site() {
+    let world = World::with_apps().await;
+    let (_, mut ada) = protect_sites(&world).await;
+    world.put_client("acme", "app", json!({"default_max_age": 60})).await;
+    let begun = ask_as_proxy(&world, "/", &[PAGE_LOAD]).await;
+    for gets_code in [true, false] {
+        let answer = ada.open(&format!("{}&max_age=99999", begun.header("location").unwrap())).await.answer;
+        assert_eq!(answer.header("location").unwrap().starts_with(SITE), gets_code);
+        world.clock.advance(Duration::from_secs(61));
+    }
+    drop(ada);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn only_the_check_redeems_the_code_of_a_site() {
+    let world = World::with_apps().await;
+    let (_, mut ada) = protect_sites(&world).await;
+    let callback = [("redirect_uri", "https://site.example/_hellojohn/callback")];
+    let granted = ada.open(&format!("/oauth2/authorize?{}", encoded(&with(&ASK, &callback)))).await;
+    let back = query(granted.answer.header("location").unwrap().split_once('?').unwrap().1);
+    let answer = world.redeem(value(&back, "code").unwrap(), &callback).await;
+    assert!(answer.text().contains("only forward auth"), "{}", answer.text());
+    drop(ada);
+    world.end().await;
+}

@@ -1,0 +1,352 @@
+//! The rows of routes that reach an access point by code of their own. They run with the password alone.
+//!
+//! Each cell has a new user, because a new password ends all sessions of its account.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::http::Request;
+use futures::future::LocalBoxFuture;
+use futures::{FutureExt as _, SinkExt as _, StreamExt as _};
+use hellojohn::boot::lifecycle::Shutdown;
+use hellojohn::boot::listeners::{Limits, Listener, ListenerSettings};
+use hellojohn_config::value::net::ListenAddr;
+use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_harness::grpc::verify_token;
+use hellojohn_http::Credential;
+use hellojohn_http::server::response_cache::ListenerService;
+use hellojohn_service::access::{AccessPoint, AccessRefusal};
+use serde_json::{Value, json};
+use tokio::net::TcpStream;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use tokio_tungstenite::client_async;
+use tokio_tungstenite::tungstenite::Message;
+use tokio_util::sync::CancellationToken;
+
+use super::agent_rows::AGENT;
+use super::drivers::{DRIVEN, RouteDriver};
+use super::{GATEWAY_PASSWORD, Matrix, Reason, is_open, reasons};
+use crate::access::agents::authorization_path;
+use crate::api::tenant_roles::AUDITOR;
+use crate::oauth::{ASK, basic, encoded, with};
+use crate::world::answer::send_unchecked;
+use crate::world::mailing::Mailing;
+use crate::world::page_browser::{PageBrowser, VisitedPage};
+use crate::world::{PASSWORD, TestAnswer, World, call, text_of};
+
+const NEW_PASSWORD: &str = "quartz lantern meadow";
+const PATIENCE: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum RouteRow {
+    Grpc,
+    WebSocket,
+    ConfirmationMail,
+    BearerSession,
+    Consent,
+    RefreshByBody,
+    RefreshByCookie,
+    PasswordApi,
+    PasswordPage,
+    SessionApi,
+    MfaApi,
+    MfaPage,
+    ResetApi,
+    ResetPage,
+    RegisterApi,
+    RegisterPage,
+}
+
+impl RouteRow {
+    fn point(self) -> AccessPoint {
+        match self {
+            Self::Grpc | Self::WebSocket => AccessPoint::Introspection,
+            Self::ConfirmationMail | Self::PasswordApi => AccessPoint::AccountApi,
+            Self::BearerSession | Self::Consent => AccessPoint::Authorize,
+            Self::RefreshByBody | Self::RefreshByCookie => AccessPoint::Refresh,
+            Self::PasswordPage => AccessPoint::AccountPages,
+            Self::MfaApi | Self::ResetApi | Self::RegisterApi => AccessPoint::TokenLogin,
+            Self::SessionApi | Self::MfaPage | Self::ResetPage | Self::RegisterPage => {
+                AccessPoint::BrowserLogin
+            }
+        }
+    }
+
+    fn registers(self) -> bool {
+        matches!(self, Self::RegisterApi | Self::RegisterPage)
+    }
+
+    /// A row is open where its access point is, with these exceptions.
+    fn is_open(self, reason: Reason) -> bool {
+        use AccessRefusal::{
+            ApiNotAllowed, AudienceRemoved, ClientDisabled, EmailUnverified, MethodClosed, MfaRequired,
+            NotAllowed, RegistrationUnconfirmed, TenantSuspended,
+        };
+        let at_point = is_open(&FirstFactor::Password, self.point(), reason);
+        match (self, reason) {
+            // The consent is for an agent, which asks for an API.
+            (Self::Consent, Reason::Refusal(AudienceRemoved | ApiNotAllowed)) => false,
+            (Self::MfaApi, Reason::MfaForAll | Reason::Refusal(MfaRequired)) => true,
+            // The link confirms the email address.
+            (Self::ResetApi, Reason::Refusal(RegistrationUnconfirmed | EmailUnverified)) => true,
+            // The link names no client.
+            (Self::ResetPage, Reason::Refusal(ClientDisabled)) => true,
+            // The other reasons are written into the accounts that exist.
+            (_, Reason::Refusal(refusal)) if self.registers() => {
+                at_point || !matches!(refusal, TenantSuspended | ClientDisabled | MethodClosed | NotAllowed)
+            }
+            _ => at_point,
+        }
+    }
+}
+
+/// A request that is sent when it is awaited. It yields what the route has given, or `None` for a refusal.
+type PreparedRequest<'a> = LocalBoxFuture<'a, Option<Vec<Credential>>>;
+
+/// The credentials in a response, if it has any.
+fn given_by(response: &TestAnswer) -> Option<Vec<Credential>> {
+    let text = format!("{} {}", response.header("location").unwrap_or_default(), response.text());
+    let sets_cookie = |name: &str| {
+        let mut cookies =
+            response.headers.get_all("set-cookie").iter().map(|cookie| cookie.to_str().unwrap());
+        cookies.any(|cookie| cookie.starts_with(name) && !cookie.contains("Max-Age=0"))
+    };
+    let found = [
+        (Credential::AccessToken, text.contains(r#""access_token":""#)),
+        (Credential::IdToken, text.contains(r#""id_token":""#)),
+        (Credential::RefreshToken, text.contains("hjr_acme.")),
+        (Credential::OneTimeCode, text.contains("hjc_acme.")),
+        (Credential::SessionCookie, sets_cookie("__Host-hj_session=")),
+        (Credential::RefreshCookie, sets_cookie("__Host-hj_refresh.")),
+    ];
+    let given: Vec<_> = found.into_iter().filter_map(|(kind, is_there)| is_there.then_some(kind)).collect();
+    (!given.is_empty()).then_some(given)
+}
+
+fn json_request(path: &str, bearer: Option<&str>, body: &Value) -> Request<Body> {
+    let mut request = call("POST", path, bearer, &body.to_string());
+    request.headers_mut().insert("content-type", "application/json".parse().unwrap());
+    request
+}
+
+/// Unchecked, because a difference from the OpenAPI description would hide the remaining cells.
+fn prepare_call(world: &World, request: Request<Body>) -> PreparedRequest<'_> {
+    async move { given_by(&send_unchecked(&world.router, request).await) }.boxed_local()
+}
+
+fn prepare_form<'a>(
+    mut browser: PageBrowser<'a>,
+    page: VisitedPage,
+    fields: &[(&'static str, &str)],
+) -> PreparedRequest<'a> {
+    let owned: Vec<(&'static str, String)> =
+        fields.iter().map(|&(name, value)| (name, value.to_owned())).collect();
+    async move {
+        let fields: Vec<_> = owned.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        let submitted = browser.submit(&page, &fields).await;
+        given_by(&submitted.answer)
+    }
+    .boxed_local()
+}
+
+async fn can_listen(addr: SocketAddr, token: &str) -> bool {
+    let stream = TcpStream::connect(addr).await.unwrap();
+    let upgrade = Box::pin(client_async(format!("ws://{addr}/v1/me/events"), stream));
+    let (mut socket, _) = timeout(PATIENCE, upgrade).await.unwrap().unwrap();
+    socket.send(Message::text(token)).await.unwrap();
+    let first = timeout(PATIENCE, socket.next()).await.unwrap().unwrap().unwrap();
+    first == Message::text(r#"{"type":"ready"}"#)
+}
+
+async fn serve(tasks: &mut JoinSet<()>, setting: &'static str, service: ListenerService) -> SocketAddr {
+    let settings =
+        ListenerSettings { setting, addr: ListenAddr::loopback(0), tls: None, limits: Limits::default() };
+    let listener = Listener::bind(settings).await.unwrap();
+    let addr = listener.local_addr().unwrap();
+    tasks.spawn(listener.serve(service, Shutdown::default()));
+    addr
+}
+
+/// A world with listeners for the rows that need a socket.
+struct ServedWorld<'a> {
+    mailing: &'a Mailing,
+    http: SocketAddr,
+    grpc: SocketAddr,
+    _listeners: JoinSet<()>,
+}
+
+impl<'a> ServedWorld<'a> {
+    async fn start(mailing: &'a Mailing) -> Self {
+        let (world, mut tasks) = (&mailing.world, JoinSet::new());
+        world.set(json!({"events": {}})).await;
+        let grpc =
+            hellojohn_http::grpc::service(&world.services.edge, &world.state, CancellationToken::new())
+                .unwrap();
+        let grpc = Box::pin(serve(&mut tasks, "GRPC_ADDR", grpc)).await;
+        let http = Box::pin(serve(&mut tasks, "SERVER_ADDR", world.router.clone().into())).await;
+        Self { mailing, http, grpc, _listeners: tasks }
+    }
+
+    async fn reset_token(&self, email: &str) -> String {
+        let body = json!({"tenant_id": "acme", "email": email});
+        let forgot = Box::pin(self.mailing.world.post("/v1/auth/forgot", &body));
+        let (_, mail) = Box::pin(self.mailing.mail_after(forgot)).await;
+        mail.unwrap().token()
+    }
+
+    /// Gets the credential of the row while nothing refuses the user.
+    async fn prepare(&self, row: RouteRow, email: &str) -> PreparedRequest<'a> {
+        let world: &'a World = &self.mailing.world;
+        if !row.registers() {
+            let id = world.make_user(email, true).await;
+            world.change_role(&world.root(), &id, json!({"add": [AUDITOR]})).await;
+        }
+        let mut browser = world.visitor();
+        let login_at = |client: &str| json!({"tenant_id": "acme", "client_id": client, "email": email, "password": PASSWORD});
+        match row {
+            RouteRow::Grpc => {
+                let (url, token) = (format!("http://{}", self.grpc), world.login("acme", email).await.access);
+                let gateway = basic("gateway", GATEWAY_PASSWORD);
+                async move { verify_token(&url, &gateway, &token).await.then(Vec::new) }.boxed_local()
+            }
+            RouteRow::WebSocket => {
+                let (addr, token) = (self.http, world.login("acme", email).await.access);
+                async move { can_listen(addr, &token).await.then(Vec::new) }.boxed_local()
+            }
+            RouteRow::ConfirmationMail => {
+                let token = world.login("acme", email).await.access;
+                let request = call("POST", "/v1/auth/verify-email/start", Some(&token), "");
+                async move { send_unchecked(&world.router, request).await.status.is_success().then(Vec::new) }
+                    .boxed_local()
+            }
+            RouteRow::BearerSession => {
+                let token = world.login("acme", email).await.access;
+                let path = format!("/oauth2/authorize?{}", encoded(&with(&ASK, &[("scope", "openid")])));
+                prepare_call(world, call("GET", &path, Some(&token), ""))
+            }
+            RouteRow::Consent => {
+                browser.sit(email).await;
+                let begun = browser.open(&authorization_path(AGENT, &[])).await;
+                let page = browser.follow(&begun).await;
+                prepare_form(browser, page, &[("answer", "allow")])
+            }
+            RouteRow::RefreshByBody => {
+                let token = world.login("acme", email).await.refresh;
+                prepare_call(world, json_request("/v1/auth/refresh", None, &json!({"refresh_token": token})))
+            }
+            RouteRow::RefreshByCookie => {
+                let login = world.post("/v1/auth/login", &login_at("spa")).await;
+                let (cookie, _) = login.header("set-cookie").unwrap().split_once(';').unwrap();
+                let mut request =
+                    json_request("/v1/auth/refresh", None, &json!({"tenant_id": "acme", "client_id": "spa"}));
+                request.headers_mut().insert("cookie", cookie.parse().unwrap());
+                prepare_call(world, request)
+            }
+            RouteRow::PasswordApi => {
+                let token = world.login("acme", email).await.access;
+                let body = json!({"current_password": PASSWORD, "new_password": NEW_PASSWORD});
+                prepare_call(world, json_request("/v1/me/password", Some(&token), &body))
+            }
+            RouteRow::PasswordPage => {
+                browser.sit(email).await;
+                let page = browser.open("/t/acme/account/password").await;
+                prepare_form(browser, page, &[("password", PASSWORD), ("new_password", NEW_PASSWORD)])
+            }
+            RouteRow::SessionApi => {
+                prepare_call(world, json_request("/v1/session/login", None, &login_at("web")))
+            }
+            RouteRow::MfaApi => {
+                let secret = world.enrol_totp(&world.login("acme", email).await.access).await;
+                let token = text_of(&world.try_login("acme", email, PASSWORD).await.json(), "mfa_token");
+                async move {
+                    let body = json!({"mfa_token": token, "code": world.next_code(&secret)});
+                    prepare_call(world, json_request("/v1/mfa/totp/challenge", None, &body)).await
+                }
+                .boxed_local()
+            }
+            RouteRow::MfaPage => {
+                let secret = world.enrol_totp(&world.login("acme", email).await.access).await;
+                let login = browser.open("/login?tenant_id=acme&client_id=web").await;
+                let pending = browser.submit_login(&login, email).await;
+                let page = browser.follow(&pending).await;
+                async move {
+                    let code = world.next_code(&secret);
+                    prepare_form(browser, page, &[("code", code.as_str())]).await
+                }
+                .boxed_local()
+            }
+            RouteRow::ResetApi => {
+                let token = self.reset_token(email).await;
+                let body = json!({"token": token, "new_password": NEW_PASSWORD, "client_id": "web"});
+                prepare_call(world, json_request("/v1/auth/reset", None, &body))
+            }
+            RouteRow::ResetPage => {
+                let token = self.reset_token(email).await;
+                let page = browser.open(&format!("/reset?token={token}")).await;
+                prepare_form(browser, page, &[("token", token.as_str()), ("new_password", NEW_PASSWORD)])
+            }
+            RouteRow::RegisterApi => {
+                prepare_call(world, json_request("/v1/auth/register", None, &login_at("spa")))
+            }
+            RouteRow::RegisterPage => {
+                let page = browser.open("/register?tenant_id=acme&client_id=spa").await;
+                prepare_form(
+                    browser,
+                    page,
+                    &[("email", email), ("password", PASSWORD), ("given_name", "Ada")],
+                )
+            }
+        }
+    }
+}
+
+/// What is wrong with the outcome of one cell.
+fn faults_of(row: RouteRow, reason: Reason, given: Option<&[Credential]>) -> Vec<String> {
+    let mut faults = Vec::new();
+    if given.is_some() != row.is_open(reason) {
+        faults.push(format!("{row:?} with {reason:?}: accepted is {}", given.is_some()));
+    }
+    for route in DRIVEN.iter().filter(|route| route.driver == RouteDriver::Row(row)) {
+        for undeclared in given.unwrap_or_default().iter().filter(|kind| !route.gives.contains(kind)) {
+            faults.push(format!("{} does not declare that it gives {undeclared:?}", route.name));
+        }
+    }
+    faults
+}
+
+#[tokio::test]
+async fn every_route_with_a_row_meets_every_reason_to_refuse() {
+    let mut rows = BTreeSet::new();
+    for route in DRIVEN.iter() {
+        if let RouteDriver::Row(row) = route.driver {
+            rows.insert(row);
+        }
+    }
+    let matrix = Box::pin(Matrix::new(None, &[FirstFactor::Password])).await;
+    let served = Box::pin(ServedWorld::start(&matrix.mailing)).await;
+    let mut reasons: Vec<_> = reasons().filter(|reason| *reason != Reason::LinkRemoved).collect();
+    // Last, because the clients stay closed to new users.
+    reasons.sort_by_key(|reason| *reason == Reason::Refusal(AccessRefusal::NotAllowed));
+    let mut wrong = BTreeSet::new();
+    for (round, reason) in reasons.into_iter().enumerate() {
+        matrix.mailing.world.clock.advance(Duration::from_secs(1));
+        let mut requests = Vec::new();
+        for (number, &row) in rows.iter().enumerate() {
+            let email = format!("user{round}.{number}@example.com");
+            requests.push((row, Box::pin(served.prepare(row, &email)).await));
+        }
+        Box::pin(matrix.set_reason(&FirstFactor::Password, reason, true)).await;
+        for (row, request) in requests {
+            let given = request.await;
+            println!("{row:?} with {reason:?} gives {given:?}");
+            wrong.extend(faults_of(row, reason, given.as_deref()));
+        }
+        Box::pin(matrix.set_reason(&FirstFactor::Password, reason, false)).await;
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+    drop(served);
+    matrix.mailing.end().await;
+}

@@ -1,0 +1,80 @@
+//! The filters of `GET /v1/admin/users`.
+
+use serde_json::json;
+
+use crate::world::{World, text_of};
+
+/// The local parts of the email addresses that are found, read in pages of one.
+async fn find(world: &World, filters: &str) -> String {
+    let (mut names, mut cursor) = (Vec::new(), String::new());
+    loop {
+        let path = format!("/v1/admin/users?tenant_id=acme&limit=1&{filters}{cursor}");
+        let answer = world.get(&path, &world.root()).await;
+        assert_eq!(answer.status, 200, "{filters}: {}", answer.text());
+        let page = answer.json();
+        let users = page["items"].as_array().into_iter().flatten();
+        names.extend(users.map(|user| text_of(user, "email").replace("@example.com", "")));
+        let Some(next) = page["next_cursor"].as_str() else { return names.join(" ") };
+        cursor = format!("&cursor={next}");
+    }
+}
+
+#[tokio::test]
+async fn filters_combine_with_text_status_and_pages() {
+    let world = World::new().await;
+    world.wait_for_newest_format().await;
+    let groups = json!({"staff": {"roles": ["viewer"]}, "ops": {"roles": ["staff"]}, "old": {}});
+    world.put_tenant("acme", json!({"settings": {"groups": groups}})).await;
+    for (name, role) in [("ann", "ops"), ("bob", "staff"), ("cy", "viewer"), ("di", "old")] {
+        let email = format!("{name}@example.com");
+        let user = json!({"tenant_id": "acme", "email": email, "given_name": "Kim", "family_name": "Lee"});
+        let made = world.ask("POST", "/v1/admin/users", &world.root(), user).await.json();
+        world.change_role(&world.root(), &text_of(&made["user"], "id"), json!({"add": [role]})).await;
+    }
+    world.put_tenant("acme", json!({"settings": {"groups": {"old": null}}})).await;
+    for statement in [
+        "UPDATE users SET last_login_at = '2027-01-01T00:00:00Z', directory = 'ad' WHERE email LIKE 'ann@%'",
+        "UPDATE users SET status = 'disabled' WHERE email LIKE 'bob@%'",
+        "INSERT INTO phone_numbers SELECT tenant, id, '+15550100', true, now() FROM users WHERE email LIKE 'bob@%'",
+        "INSERT INTO identities SELECT tenant, 'i', 's', id, now(), true, 'corp' FROM users WHERE email LIKE 'bob@%'",
+        "INSERT INTO scim_users SELECT tenant, id, 'hr', 'cy', NULL, '{}', now(), now() FROM users WHERE email LIKE 'cy@%'",
+    ] {
+        assert_eq!(world.sql(statement).await, 1);
+    }
+    for (filters, names) in [
+        ("role=&group=&source=", "ann bob cy di"),
+        ("role=viewer", "ann bob cy"),
+        ("group=staff", "ann bob"),
+        ("group=viewer", ""),
+        ("role=old", ""),
+        ("source=ldap:ad", "ann"),
+        ("source=provider:corp", "bob"),
+        ("source=scim:hr", "cy"),
+        ("source=ad", "ann"),
+        ("source=corp", "bob"),
+        ("source=hr", "cy"),
+        ("invited=true", ""),
+        ("source=local", "di"),
+        ("mfa=true", "bob"),
+        ("last_login_before=2027-01-01T00:00:00Z", "bob cy di"),
+        ("q=lee&role=viewer&mfa=false&last_login_after=2027-01-01T00:00:00Z", "ann"),
+        ("q=kim&role=viewer&group=ops", "ann"),
+        ("status=disabled&group=staff", "bob"),
+    ] {
+        assert_eq!(find(&world, filters).await, names, "{filters}");
+        assert_eq!(find(&world, &format!("quick=true&{filters}")).await, names, "quick {filters}");
+    }
+    let bob = world.get("/v1/admin/users?tenant_id=acme&q=bob&summary=true", &world.root()).await.json();
+    let summary = json!({"roles": ["staff"], "sources": ["provider:corp"], "mfa": true, "invited": false});
+    assert_eq!(bob["items"][0]["summary"], summary);
+
+    // These come before Ann, and fill the first page of a quick search without a match.
+    let many = "INSERT INTO users (tenant, id, email, email_key, created_at, updated_at) \
+        SELECT 'acme', gen_random_uuid(), n || '@x.example', n || '@x.example', now(), now() FROM generate_series(1, 2000) n";
+    world.sql(many).await;
+    let recent = "quick=true&last_login_after=2027-01-01T00:00:00Z";
+    let first = world.get(&format!("/v1/admin/users?tenant_id=acme&{recent}"), &world.root()).await.json();
+    assert_eq!(first["items"], json!([]));
+    assert_eq!(find(&world, recent).await, "ann");
+    world.end().await;
+}

@@ -1,0 +1,172 @@
+//! `hellojohn restore --tenant`.
+
+use serde_json::{Value, json};
+
+use super::moves::move_to;
+use super::{ACME, ANN, OperatorHost, count, execute};
+use crate::api::pictures::{fetch, upload_photo};
+use crate::api::tenant_roles::AUDITOR;
+use crate::harness::minio::{S3_SECRET, start_minio};
+use crate::harness::postgres::TestDb;
+use crate::harness::programs::MINIO;
+use crate::login::authenticator::SoftPasskey;
+use crate::world::{PASSWORD, World, slug};
+
+/// The signing keys, the secret of the client `service`, and the SCIM token.
+fn secrets(world: &World) -> [Value; 3] {
+    let entry = world.plane.view().tenant(&slug("acme")).cloned().unwrap();
+    let service = entry.clients.values().find(|client| client.client_id.as_str() == "service").unwrap();
+    let kids: Vec<_> = entry.keys.keys().keys().collect();
+    [json!(kids), json!(service.secrets), json!(entry.tenant.settings.scim_sources)]
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deleted_tenant_comes_back_with_its_keys_passkeys_and_totp() {
+    let (world, host) = OperatorHost::start(&[]).await;
+    world.furnish_apps("acme").await;
+    world.put_tenant("acme", json!({"settings": {"passkeys": {}}})).await;
+    let (session, key) = (world.session("acme", ANN).await, SoftPasskey::new(1));
+    world.sql("UPDATE users SET email_verified = true").await;
+    let mut ann = world.visitor();
+    ann.sit(ANN).await;
+    ann.add_passkey(&key).await;
+    let ben = world.holder("acme", "ben@example.com").await;
+    host.succeeds("backup");
+    host.fails("restore --tenant acme", 4, "--replace");
+    host.succeeds("tenants delete acme");
+    host.succeeds("users erase --deleted-tenant acme");
+    let other = world.session("local", "cy@example.com").await;
+
+    let report = host.succeeds("restore --tenant acme");
+    assert_eq!((&report["users"], &report["notes"]), (&json!(2), &json!([])));
+    let mut ann = world.visitor();
+    assert_eq!(ann.show_passkey(&key).await.answer.status, 303);
+    assert_eq!(world.id_token_of(&mut ann).await["sub"], json!(session.claims().sub));
+    world.full_login(&ben).await;
+    assert_eq!(world.refresh(&session.refresh).await.status, 401);
+    assert_eq!(world.refresh(&other.refresh).await.status, 200);
+    assert_eq!(host.succeeds("changes list")["items"][0]["action"], "tenant.restore");
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keys_and_secrets_that_were_replaced_stay_replaced() {
+    let (world, host) = OperatorHost::start(&[]).await;
+    let scim = |token: &str| json!({"settings": {"issuerMode": "path", "scimSources": {"hr": {"token": token, "domains": ["example.com"]}}}});
+    world.put_tenant("acme", scim("Zq3vK8xT1mB7wR5nY2cH9dL4fJ6gS0aPeU")).await;
+    world.put_client("acme", "service", json!({"client_type": "confidential"})).await;
+    let (session, saved) = (world.session("acme", ANN).await, secrets(&world));
+    host.succeeds("backup");
+    host.succeeds("tenants delete acme");
+    host.succeeds("restore --tenant acme --keep-sessions");
+    assert_eq!(secrets(&world), saved);
+    assert_eq!(world.refresh(&session.refresh).await.status, 200);
+
+    world.put_tenant("acme", scim("Xw7bN2kQ9rT4yM1vC6hD3jL8gF5sA0pZoI")).await;
+    for (path, body) in [
+        ("keys/rotate", json!({"activate": "now", "graceSeconds": 0})),
+        ("clients/service/secret", json!({})),
+    ] {
+        assert_eq!(world.ask("POST", &format!("{ACME}/{path}"), &world.root(), body).await.status, 200);
+    }
+    world.session("acme", "later@example.com").await;
+    let (replaced, events) = (secrets(&world), count(&world.db, "audit_events WHERE tenant = 'acme'").await);
+    host.succeeds("restore --tenant acme --replace");
+    assert_eq!(
+        (secrets(&world), count(&world.db, "audit_events WHERE tenant = 'acme'").await),
+        (replaced, events)
+    );
+    assert_eq!(world.try_login("acme", "later@example.com", PASSWORD).await.status, 401);
+
+    host.succeeds("tenants delete acme");
+    assert_eq!(host.succeeds("restore --tenant acme")["notes"].as_array().unwrap().len(), 3);
+    for (now, stolen) in secrets(&world).iter().zip(&saved) {
+        assert_ne!(now, stolen);
+    }
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_pictures_of_a_bucket_come_back_too() {
+    let Some(programs) = MINIO.find().await else { return };
+    let data = tempfile::tempdir().unwrap();
+    let (_server, endpoint) = start_minio(&programs, data.path(), "pictures").await;
+    let (world, mut host) = OperatorHost::start(&[
+        ("PICTURES_STORE", "s3"),
+        ("PICTURES_S3_ENDPOINT", endpoint.as_str()),
+        ("PICTURES_S3_BUCKET", "pictures"),
+        ("PICTURES_S3_ACCESS_KEY_ID", "root"),
+        ("PICTURES_S3_SECRET_ACCESS_KEY", S3_SECRET),
+    ])
+    .await;
+    let url = upload_photo(&world, &world.session("acme", ANN).await.access).await;
+    host.succeeds("backup");
+    host.succeeds("tenants delete acme");
+    host.succeeds("users erase --deleted-tenant acme");
+    host.succeeds("restore --tenant acme");
+    host.succeeds(&format!("backup extract --part _pictures --to {}", host.path("out")));
+    let file = std::fs::read_dir(host.path("out/acme")).unwrap().next().unwrap().unwrap().path();
+    assert!(fetch(&world, &url).await.body == std::fs::read(file).unwrap());
+    host.set("PICTURES_S3_SECRET_ACCESS_KEY", "another secret");
+    host.fails("backup", 1, "the archive lacks the pictures");
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_was_switched_off_after_the_backup_stays_off() {
+    let (world, host) = OperatorHost::start(&[]).await;
+    for client in ["deleted", "disabled"] {
+        let service = json!({"client_type": "confidential", "grant_types": ["client_credentials"], "admin_role": AUDITOR});
+        world.put_client("acme", client, service).await;
+    }
+    host.succeeds("backup");
+    world.delete_client("acme", "deleted").await;
+    world.put_client("acme", "disabled", json!({"enabled": false, "admin_role": null})).await;
+    world.put_tenant("acme", json!({"status": "suspended"})).await;
+    let entry = || world.plane.view().tenant(&slug("acme")).cloned().unwrap();
+    let enabled = || entry().clients.values().map(|client| client.enabled).collect::<Vec<_>>();
+
+    host.succeeds("restore --tenant acme --replace");
+    assert_eq!((json!(entry().tenant.status), enabled()), (json!("suspended"), vec![false, false, true]));
+    assert_eq!(entry().clients.get("disabled").unwrap().admin_role, None);
+    host.succeeds("tenants delete acme");
+    host.succeeds("restore --tenant acme");
+    assert_eq!((json!(entry().tenant.status), enabled()), (json!("suspended"), vec![false, false, true]));
+    assert_eq!(entry().clients.get("disabled").unwrap().admin_role, None);
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deleted_tenants_newer_users_are_neither_lost_nor_left_behind_in_silence() {
+    let ((world, host), own) = (OperatorHost::start(&[]).await, TestDb::empty().await);
+    host.succeeds("backup");
+    world.session("acme", ANN).await;
+    host.succeeds("tenants delete acme");
+    host.fails("restore --tenant acme", 4, "came after the backup");
+    host.succeeds("restore --tenant acme --replace");
+
+    world.session("acme", ANN).await;
+    move_to(&world, Some(own.dsn())).await;
+    host.succeeds("backup");
+    move_to(&world, None).await;
+    host.succeeds("tenants delete acme");
+    host.fails("restore --tenant acme", 4, "users erase");
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_user_who_comes_just_before_the_tenant_closes_stops_the_restore() {
+    let (world, host) = OperatorHost::start(&[]).await;
+    host.succeeds("backup");
+    world.register("acme", ANN).await;
+    host.succeeds("tenants delete acme");
+    // The user appears when the command claims the tenant.
+    let late = "CREATE TABLE late_users AS SELECT * FROM users; DELETE FROM users; \
+        CREATE FUNCTION register_late() RETURNS trigger LANGUAGE plpgsql AS \
+        $$ BEGIN INSERT INTO users SELECT * FROM late_users; RETURN NULL; END $$; \
+        CREATE TRIGGER register_late AFTER INSERT ON tenant_moves EXECUTE FUNCTION register_late()";
+    execute(&world.db, late).await;
+    host.fails("restore --tenant acme", 4, "came after the backup");
+    assert_eq!((count(&world.db, "users").await, count(&world.db, "tenant_moves").await), (1, 0));
+    world.end().await;
+}

@@ -1,0 +1,44 @@
+//! `clients put --for`.
+
+use serde_json::json;
+
+use super::import::{ran_with, serve};
+use crate::world::{Choice, World};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_preset_keeps_the_name_id_of_an_existing_application() {
+    let (world, scratch) = (Box::pin(World::with(Choice::default())).await, tempfile::tempdir().unwrap());
+    world.wait_for_newest_format().await;
+    let (url, admin) = (serve(world.router.clone(), &[]).await.0, world.admin().await);
+    let command = "hellojohn admin clients put --tenant acme crm --for salesforce --url https://crm.example \
+                   --file DIR/crm.json --output json";
+    for (saml, name_id) in [(json!({}), "email"), (json!({"name_id": "id"}), "id"), (json!({}), "id")] {
+        std::fs::write(scratch.path().join("crm.json"), json!({"saml": saml}).to_string()).unwrap();
+        let run = ran_with(&url, scratch.path(), command, &[("HELLOJOHN_BEARER", admin.as_str())]).await;
+        assert_eq!(run.code, 0, "{}", run.err);
+        assert_eq!(run.json()["saml"]["name_id"], name_id);
+    }
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_preset_leaves_the_password_api_only_to_a_proxy_or_an_existing_client() {
+    let (world, scratch) = (Box::pin(World::with(Choice::default())).await, tempfile::tempdir().unwrap());
+    world.wait_for_newest_format().await;
+    let (url, admin) = (serve(world.router.clone(), &[]).await.0, world.admin().await);
+    for (client, preset, is_on) in [
+        ("charts", "grafana", false),
+        ("crm", "salesforce", false),
+        ("site", "nginx", true),
+        ("web", "grafana", true),
+    ] {
+        let command = format!(
+            "hellojohn admin clients put --tenant acme {client} --for {preset} --url https://{client}.example --output json"
+        );
+        let run = ran_with(&url, scratch.path(), &command, &[("HELLOJOHN_BEARER", admin.as_str())]).await;
+        assert_eq!(run.code, 0, "{}", run.err);
+        // A response leaves out the default, which is on.
+        assert_eq!(run.json()["password_api"].as_bool().unwrap_or(true), is_on, "{client}");
+    }
+    world.end().await;
+}

@@ -1,0 +1,49 @@
+//! The cluster page.
+
+use hellojohn_store::pg::backups::BackupRecord;
+use hellojohn_store::{Dsn, PoolSettings, Pools};
+
+use super::{ROOT, with_console};
+use crate::harness::silent_server::dead_dsn;
+use crate::world::World;
+
+#[tokio::test]
+async fn the_cluster_page_tells_of_the_last_good_backup() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    for (time, is_complete, shown) in [
+        ("2026-03-05T03:00:00Z", false, "No backup is recorded"),
+        ("2026-03-04T03:00:00Z", true, "2026-03-04"),
+    ] {
+        let made_at = time.parse().unwrap();
+        let record = BackupRecord { made_at, place: time.to_owned(), key_ids: Vec::new(), is_complete };
+        world.db.database().record_backup(&record, &[]).await.unwrap();
+        world.state.control_plane.look_up_last_backup(&world.state.stores).await.unwrap();
+        root.visit("/cluster").await.says(200, shown);
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn an_open_cluster_page_learns_that_the_database_is_the_cause() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    root.visit("/cluster").await.says(200, "Key sets are served");
+    let settings = PoolSettings { max_idle: 0, ..PoolSettings::default() };
+    let dead = Pools::new(settings, Some(&Dsn::parse(&dead_dsn()).unwrap()));
+    let mut later = world.at_console(&world.services_with(dead, &with_console()));
+    later.jar = root.jar;
+    later.visit("/cluster/live").await.says(503, "data-problem=\"storage_unavailable\"");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_cluster_page_shows_the_primary_and_does_not_wait_for_it() {
+    let mut world = World::with_console().await;
+    let link = world.link_database(600, &with_console()).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    root.visit("/cluster").await.says(200, "<li class=\"primary\"><div><h3>127.0.0.1:");
+    link.stop();
+    root.visit("/cluster/live").await.says(503, "data-problem=\"storage_unavailable\"");
+    world.end().await;
+}

@@ -1,0 +1,215 @@
+//! Login methods, providers, companies, and the tabs of an application.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::ROOT;
+use crate::api::scim::Source;
+use crate::api::tenant_roles::AUDITOR;
+use crate::harness::identity_provider::{CLIENT, FakeProvider, SECRET};
+use crate::harness::smtp::SmtpSink;
+use crate::harness::sweeps::make_due;
+use crate::world::World;
+use crate::world::page_browser::VisitedPage;
+
+const SAVED: &str = "Your changes are saved";
+
+pub(super) async fn stored(world: &World, below: &str) -> Value {
+    world.get(&format!("/v1/admin/tenants/acme{below}"), &world.root()).await.json()
+}
+
+fn secret_on(page: &VisitedPage) -> String {
+    let text = page.text();
+    text.split_once("id=\"secret\">").unwrap().1.split('<').next().unwrap().replace("&#x2f;", "/")
+}
+
+#[tokio::test]
+async fn a_new_provider_is_tested_unsaved_and_offered_at_the_ticked_applications() {
+    const PAGE: &str = "/tenants/acme/providers/okta?new=okta&offer=robot";
+    let world = World::with_console().await;
+    world.put_client("acme", "web", json!({"scopes": ["openid"]})).await;
+    let grants = ["authorization_code", "client_credentials"];
+    let robot = json!({"client_type": "confidential", "grant_types": grants, "admin_role": AUDITOR});
+    world.put_client("acme", "robot", robot).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let provider = FakeProvider::start(world.clock.clone()).await;
+    root.visit(PAGE).await.says(200, r#"value="web" checked"#);
+    let fields = |secret, action| {
+        [
+            ("kind", "oidc"),
+            ("enabled", "true"),
+            ("button", "true"),
+            ("issuer", provider.issuer.as_str()),
+            ("clientId", CLIENT),
+            ("clientSecret", secret),
+            ("offer", "web"),
+            ("do", action),
+        ]
+    };
+    root.fill_in(PAGE, &fields("wrong", "test")).await.says(200, "invalid_client");
+    root.fill_in(PAGE, &fields(SECRET, "test")).await.says(200, "Nothing is saved yet");
+    assert!(stored(&world, "").await["settings"]["socialProviders"]["okta"].is_null());
+
+    root.fill_in(PAGE, &fields(SECRET, "")).await.says(200, SAVED);
+    assert_eq!(stored(&world, "/clients/web").await["providers"], json!(["password", "okta"]));
+    assert_eq!(
+        stored(&world, "/clients/robot").await["providers"],
+        json!(["password"]),
+        "a link ticks no box"
+    );
+    root.fill_in(PAGE, &fields("", "test")).await.says(403, "the provider exists");
+    root.visit("/tenants/acme/connect/web").await.says(200, r#"value="okta" checked"#);
+
+    let logins = root.fill_in("/tenants/acme/logins", &[("provider", "")]).await;
+    logins.says(200, "okta-2?new=okta");
+    assert_eq!(stored(&world, "").await["settings"]["socialProviders"]["okta"]["enabled"], false);
+
+    world.clock.advance(Duration::from_secs(11 * 60));
+    let late = root.send_to("/tenants/acme/providers/late?new=okta", &logins, &fields(SECRET, "test")).await;
+    late.says(403, "needs a fresh login");
+    let tests = "SELECT count(*) FROM audit_events WHERE action = 'provider.test' AND target LIKE 'okta _%'";
+    assert_eq!(world.count(tests).await, 2);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_company_gets_its_link_by_mail_and_its_page_shows_what_scim_sent() {
+    const COMPANY: &str = "/tenants/acme/companies/globex";
+    const LINK: &str = "/tenants/acme/setup_links/globex";
+    let (world, sink) = (World::with_console().await, SmtpSink::start().await);
+    let smtp =
+        json!({"host": "127.0.0.1", "port": sink.addr.port(), "tls": "none", "from": "id@acme.example"});
+    world.put_tenant("acme", json!({"settings": {"smtp": smtp, "budgets": {"mailsPerRecipient": 1}}})).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let form = root.fill_in("/tenants/acme/companies?new=1", &[("name", "Globex"), ("kind", "link")]).await;
+    assert_eq!(form.url.path(), LINK);
+    let fields = [("domains", "globex.example"), ("mail_to", "it@globex.example")];
+    root.send_to(LINK, &form, &fields).await.says(200, "mailed to it@globex.example");
+    let mailed = sink.mails()[0].link();
+    assert_eq!(world.visitor().open(&mailed).await.answer.status, 200);
+    root.visit(COMPANY).await.says(200, "Waiting for the company");
+
+    let over_budget = root.fill_in(LINK, &fields).await;
+    over_budget.says(200, "The mail was not sent");
+    let mails =
+        "SELECT count(*) FROM audit_events WHERE action = 'setup_link.mail' AND target = 'it@globex.example'";
+    assert_eq!(world.count(mails).await, 1);
+    assert_eq!(world.visitor().open(&secret_on(&over_budget)).await.answer.status, 200);
+    assert_eq!(world.visitor().open(&mailed).await.answer.status, 400);
+
+    let source = Source::new(&world, "acme", "globex").await;
+    root.visit(COMPANY).await.says(200, "The setup link does not open");
+    let ada = source.create("Users", json!({"userName": "ada@globex.example"})).await;
+    source.create("Groups", json!({"displayName": "Finance", "members": [{"value": ada}]})).await;
+    let page = root.visit(COMPANY).await;
+    page.says(200, "ada@globex.example");
+    page.says(200, "Finance");
+    assert_eq!(page.text().matches(r#"class="is-done""#).count(), 3);
+    assert_eq!(stored(&world, "/sources/globex").await["items"][0]["recent_groups"][0]["members"], 1);
+    root.fill_in("/tenants/acme/do/delete_connection?of=scim%2Fglobex", &[])
+        .await
+        .says(200, "Waiting for the company");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn an_application_keeps_its_instructions_and_gets_a_test_user() {
+    const APPLICATION: &str = "/tenants/acme/applications/charts";
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    root.visit("/tenants/acme/connect/grafana").await.says(200, "Anybody can register");
+    let fields =
+        [("client_id", "charts"), ("url", "https://charts.example"), ("who", "only"), ("chosen", "ops")];
+    let secret = secret_on(&root.fill_in("/tenants/acme/connect/grafana", &fields).await);
+    let setup = root.visit(&format!("{APPLICATION}/setup")).await;
+    setup.says(200, "YOUR-SECRET");
+    assert!(!setup.text().contains(&secret));
+
+    let trial = format!("{APPLICATION}/try");
+    root.visit(&trial).await.says(200, "has no users yet");
+    let password = secret_on(&root.fill_in(&trial, &[]).await);
+    assert_eq!(world.try_login("acme", "test-user@hellojohn.example", &password).await.status, 200);
+    assert_eq!(world.count("SELECT count(*) FROM user_roles WHERE role = 'ops'").await, 1);
+    assert!(root.visit(&trial).await.url.path().ends_with("/login"));
+    root.visit(&format!("{APPLICATION}/activity")).await.says(200, "Refusals only");
+
+    for (hours, users) in [(23, 2), (2, 1)] {
+        world.clock.advance(Duration::from_secs(hours * 3600));
+        make_due(&world.db).await;
+        world.state.control_plane.sweep_global(&world.state.stores).await.unwrap();
+        assert_eq!(world.count("SELECT count(*) FROM users").await, users);
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_site_behind_a_proxy_is_connected_by_its_url() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let fields = [("client_id", "wiki"), ("who", "everybody"), ("url", "https://wiki.example/")];
+    root.fill_in("/tenants/acme/connect/proxy", &fields).await.says(200, "forward_auth");
+    assert_eq!(stored(&world, "/clients/wiki").await["proxy"]["origins"][0], "https://wiki.example");
+    root.visit("/tenants/acme/applications/wiki").await.says(200, "Stop using forward auth");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_device_is_connected_without_a_url_and_gets_its_codes() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let setup =
+        root.fill_in("/tenants/acme/connect/device", &[("client_id", "tv"), ("who", "everybody")]).await;
+    setup.says(200, "device_authorization -d client_id=tv");
+    assert!(!setup.text().contains(">Try it<"));
+    let codes = world.form("/t/acme/oauth2/device_authorization", &[], &[("client_id", "tv")]).await;
+    assert!(codes.json()["user_code"].is_string(), "{}", codes.text());
+    world.end().await;
+}
+
+#[tokio::test]
+async fn saml_applications_are_connected_by_their_values_or_a_preset() {
+    const CONNECT: &str = "/tenants/acme/connect/saml";
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let fields = [
+        ("client_id", "wiki"),
+        ("who", "everybody"),
+        ("saml.entity_id", "urn:wiki"),
+        ("saml.acs_urls", "https://wiki.example/acs"),
+    ];
+    root.fill_in(CONNECT, &fields[..2]).await.says(422, "Nothing was saved");
+    root.fill_in(CONNECT, &fields).await.says(200, "BEGIN CERTIFICATE");
+    assert_eq!(stored(&world, "/clients/wiki").await["saml"]["entity_id"], "urn:wiki");
+    let fields = [("client_id", "git"), ("who", "everybody"), ("url", "https://git.example")];
+    root.fill_in("/tenants/acme/connect/gitlab-saml", &fields).await.says(200, "git.example");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn an_old_login_connects_no_application() {
+    const CONNECT: &str = "/tenants/acme/connect/service";
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let form = root.visit(CONNECT).await;
+    world.clock.advance(Duration::from_secs(31 * 60));
+    root.send_to(CONNECT, &form, &[("client_id", "robot")]).await.says(403, "needs a fresh login");
+    assert!(stored(&world, "/clients/robot").await["client_id"].is_null());
+    assert_eq!(root.visit(CONNECT).await.url.path(), "/t/local/login");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_console_leaves_the_password_api_only_to_a_proxy() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    for kind in ["spa", "grafana", "gitlab-saml", "proxy"] {
+        let fields = [("client_id", kind), ("who", "everybody"), ("url", "https://site.example")];
+        root.fill_in(&format!("/tenants/acme/connect/{kind}"), &fields).await;
+        let client = stored(&world, &format!("/clients/{kind}")).await;
+        assert_eq!(client["client_id"], kind);
+        // A response leaves out the default, which is on.
+        assert_eq!(client["password_api"].as_bool().unwrap_or(true), kind == "proxy", "{kind}");
+    }
+    world.end().await;
+}

@@ -1,0 +1,121 @@
+//! The console, used as by a browser without scripts.
+
+#![expect(clippy::unwrap_used, reason = "helpers of tests fail the test")]
+
+mod access;
+mod apis;
+mod cluster;
+mod connections;
+mod controls;
+mod crawl;
+mod documents;
+mod domain;
+mod forms;
+mod groups;
+mod import;
+mod key_import;
+mod managed_by_files;
+mod overview;
+mod own_pages;
+mod pictures;
+mod search;
+mod tenant_database;
+mod tenant_list;
+mod trials;
+mod users;
+mod webhooks;
+mod workloads;
+
+use hellojohn::boot::{Services, console_service};
+use url::Url;
+
+use crate::world::page_browser::{PageBrowser, VisitedPage};
+use crate::world::{Choice, ISSUER, World};
+
+pub(crate) const CONSOLE: &str = "https://console.example";
+const ROOT: &str = "root@example.com";
+
+fn with_console() -> Choice {
+    let env = [
+        ("SERVER_PUBLIC_URL", ISSUER),
+        ("CONSOLE_PUBLIC_URL", CONSOLE),
+        ("SERVER_OUTBOUND_NETWORKS", "127.0.0.0/8"),
+    ];
+    Choice { env: env.map(|(name, value)| (name, value.to_owned())).into(), ..Choice::default() }
+}
+
+impl World {
+    /// A world with a console, and an administrator of the installation.
+    async fn with_console() -> Self {
+        let world = Self::with(with_console()).await;
+        world.wait_for_newest_format().await;
+        world.register("local", ROOT).await;
+        world.sql("UPDATE users SET sys_admin = true").await;
+        world
+    }
+
+    /// A browser that reaches the console of these services.
+    pub(crate) fn at_console(&self, services: &Services) -> PageBrowser<'_> {
+        PageBrowser { console: Some(console_service(services).unwrap().router().clone()), ..self.visitor() }
+    }
+
+    /// A browser in which somebody has logged in to the console, and the page at which that ended.
+    async fn in_console(&self, tenant: &str, email: &str) -> (PageBrowser<'_>, VisitedPage) {
+        let mut browser = self.at_console(&self.services);
+        let login = browser.visit(&format!("/login?tenant={tenant}")).await;
+        let page = browser.log_in_at(&login, email).await;
+        (browser, page)
+    }
+}
+
+impl PageBrowser<'_> {
+    /// Opens a page of the console and follows all redirects.
+    pub(crate) async fn visit(&mut self, path: &str) -> VisitedPage {
+        let page = self.open(&format!("{CONSOLE}{path}")).await;
+        self.settle(page).await
+    }
+
+    pub(crate) async fn settle(&mut self, mut page: VisitedPage) -> VisitedPage {
+        while page.answer.status == 303 {
+            page = self.open(page.url.join(page.answer.header("location").unwrap()).unwrap().as_str()).await;
+        }
+        page
+    }
+
+    async fn log_in_at(&mut self, login: &VisitedPage, email: &str) -> VisitedPage {
+        let entered = self.submit_login(login, email).await;
+        let back = self.go_on(&entered).await;
+        self.settle(back).await
+    }
+
+    /// Sends fields to `path`, with the hidden fields of `page` and its other controls as they are.
+    async fn send_to(&mut self, path: &str, page: &VisitedPage, fields: &[(&str, &str)]) -> VisitedPage {
+        let mut others = page.controls();
+        others.retain(|(name, _)| fields.iter().all(|(given, _)| given != name));
+        others.extend(page.hidden());
+        let fields: Vec<_> =
+            fields.iter().copied().chain(others.iter().map(|(name, value)| (&**name, &**value))).collect();
+        let answer = self.post(&Url::parse(&format!("{CONSOLE}{path}")).unwrap(), &[], &fields).await;
+        self.settle(answer).await
+    }
+
+    /// Opens a page and sends its form.
+    async fn fill_in(&mut self, path: &str, fields: &[(&str, &str)]) -> VisitedPage {
+        let page = self.visit(path).await;
+        self.send_to(path, &page, fields).await
+    }
+}
+
+impl VisitedPage {
+    #[track_caller]
+    fn says(&self, status: u16, words: &str) {
+        let text = self.text();
+        let body = text.split("<body>").last().unwrap();
+        assert!(
+            self.answer.status == status && body.contains(words),
+            "{} {}: {body}",
+            self.answer.status,
+            self.url
+        );
+    }
+}

@@ -1,0 +1,89 @@
+//! The table of users, invitations, and a user's history.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::ROOT;
+use crate::world::World;
+
+const USERS: &str = "/tenants/acme/people";
+const INVITE: &str = "/tenants/acme/invite";
+
+#[tokio::test]
+async fn several_users_are_invited_and_disabled_at_once() {
+    let world = World::with_console().await;
+    world.put_tenant("acme", json!({"settings": {"groups": {"staff": {}}}})).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    root.visit(USERS).await.says(200, "No users yet");
+    let eve = world.session("acme", "eve@example.com").await.claims().sub;
+    root.fill_in(INVITE, &[("emails", "cy@example.com oops")]).await.says(422, "oops");
+    root.visit(&format!("{USERS}?q=cy")).await.says(200, "No user matches");
+
+    let form = [
+        ("emails", "ann@example.com, bob@example.com eve@example.com"),
+        ("chosen", "staff"),
+        ("delivery", "link"),
+    ];
+    let report = root.fill_in(INVITE, &form).await;
+    report.says(200, "Anybody may have registered this unverified address");
+    assert_eq!(report.text().matches("reset?token=").count(), 2);
+    let table = root.visit(&format!("{USERS}?status=invited&role=staff")).await;
+    assert_eq!(table.text().matches(">Invited</span>").count(), 2);
+
+    let ann = table.after(r#"name="user" value=""#);
+    root.visit(&format!("{USERS}/{ann}")).await.says(200, ">Invited</span>");
+    let question = root.fill_in(USERS, &[("do", "ask"), ("user", &ann), ("user", &eve)]).await;
+    root.send_to(USERS, &question, &[("do", "disable")]).await.says(200, "users are disabled");
+    assert_eq!(world.count("SELECT count(*) FROM users WHERE status = 'disabled'").await, 2);
+    root.fill_in(USERS, &[("do", "enable"), ("user", &ann)]).await.says(200, "users are enabled");
+
+    world.clock.advance(Duration::from_secs(11 * 60));
+    for (path, step) in [(USERS, "disable"), (USERS, "invite"), (INVITE, "")] {
+        let delivery = if step == "disable" { "" } else { "link" };
+        let form = [("do", step), ("user", &ann), ("emails", "ann@example.com"), ("delivery", delivery)];
+        assert!(!root.fill_in(path, &form).await.text().contains("reset?token="), "the login is too old");
+    }
+    assert_eq!(world.count("SELECT count(*) FROM users WHERE status = 'disabled'").await, 1);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn history_audit_and_changes_speak_in_sentences() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    world.put_client("acme", "web", json!({"name": "Our <wiki>"})).await;
+    let ann = world.session("acme", "ann@example.com").await.claims().sub;
+    world.stored_passkey(&ann, "Old phone").await;
+    world.try_login("acme", "ann@example.com", "wrong wrong wrong").await;
+    let page = root.visit(&format!("{USERS}/{ann}")).await;
+    for words in ["could not log in to", "Our &lt;wiki&gt;", "Wrong password", "Old phone"] {
+        page.says(200, words);
+    }
+    assert!(!page.text().contains(">Unlock<"), "one wrong password locks nothing");
+    for (step, sentence) in
+        [("end_session", "ended a session of"), ("remove_passkey", "removed a passkey of")]
+    {
+        let path = format!("/tenants/acme/do/{step}?of={ann}&");
+        let id = page.after(&format!("{path}amp;link="));
+        root.fill_in(&format!("{path}link={id}"), &[]).await.says(200, sentence);
+    }
+
+    root.visit("/audit?tenant_id=acme&user=ann@example.com&outcome=refused")
+        .await
+        .says(200, "Events found: 1<");
+    root.visit(&format!("/audit?actor={ROOT}&action=user.session_revoke"))
+        .await
+        .says(200, "Events found: 1<");
+    let changes = root.visit("/changes?tenant_id=acme&target=web").await;
+    world.put_client("acme", "shop", json!({})).await;
+    root.visit("/changes?tenant_id=acme&target=shop").await.says(200, "connected the application");
+    root.language = "es";
+    let change = format!("/changes/{}", changes.after("<li><a href=\"/changes/"));
+    root.visit(&change).await.says(200, "guardó la aplicación");
+    assert_eq!(
+        root.fill_in(&change, &[]).await.text().matches("revirtió un cambio de la aplicación").count(),
+        1
+    );
+    world.end().await;
+}

@@ -1,0 +1,34 @@
+//! The pages of webhooks.
+
+use axum::http::StatusCode;
+
+use super::ROOT;
+use crate::harness::sms_gateway::FakeSmsGateway as FakeReceiver;
+use crate::world::World;
+
+#[tokio::test]
+async fn a_webhook_is_added_tested_switched_on_and_deleted() {
+    const LIST: &str = "/tenants/acme/webhooks";
+    const NEW: &str = "/tenants/acme/webhooks/_new";
+    const PAGE: &str = "/tenants/acme/webhooks/crm";
+    let (world, receiver) = (World::with_console().await, FakeReceiver::start().await);
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let refused = root.fill_in(NEW, &[("name", "CRM"), ("url", &receiver.url), ("events", "users.*")]).await;
+    refused.says(422, "matches no event");
+    root.send_to(NEW, &refused, &[("events", "user.*")]).await.says(200, ">whsec_");
+    root.fill_in(NEW, &[("name", "crm"), ("url", &receiver.url)]).await.says(422, "already in use");
+    root.fill_in(&format!("{PAGE}/settings"), &[("maxBacklog", "2000")])
+        .await
+        .says(200, "Your changes are saved");
+
+    receiver.answer_with(StatusCode::GONE, "");
+    root.fill_in(PAGE, &[("do", "test")]).await.says(200, "webhook.test");
+    let refused = "SELECT count(*) FROM webhook_outbox WHERE refusals = 1";
+    world.send_webhooks_until("the attempt", async || world.count(refused).await == 1).await;
+    root.visit(LIST).await.says(200, "Switched off");
+    root.visit(&format!("{PAGE}?only=failing")).await.says(200, "it answered 410");
+    root.fill_in(PAGE, &[("do", "enable")]).await.says(200, "Send a test event");
+    root.fill_in(PAGE, &[("do", "resend")]).await.says(200, "queued again");
+    root.fill_in("/tenants/acme/do/delete_webhook?of=crm", &[]).await.says(200, "No webhooks yet");
+    world.end().await;
+}

@@ -1,0 +1,68 @@
+//! Workloads and their issuers.
+
+use serde_json::{Value, json};
+
+use super::ROOT;
+use super::connections::stored;
+use crate::world::World;
+
+/// The public key of RFC 8037, appendix A.
+fn public_key(kid: &str) -> Value {
+    json!({"kty": "OKP", "crv": "Ed25519", "kid": kid, "x": "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"})
+}
+
+#[tokio::test]
+async fn the_key_set_of_a_cluster_is_pasted_again_with_a_new_key() {
+    let world = World::with_console().await;
+    let cluster = json!({"url": "https://cluster.example", "jwks": {"keys": [public_key("old")]}});
+    world.put_tenant("acme", json!({"settings": {"workloadIssuers": {"cluster": cluster}}})).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let keys = json!({"keys": [public_key("old"), public_key("new")]});
+    let pasted = keys.to_string();
+    let fields = [("settings.workloadIssuers.0.value.jwks.pem", pasted.as_str())];
+    root.fill_in("/tenants/acme", &fields).await.says(200, "Your changes are saved");
+    assert_eq!(stored(&world, "").await["settings"]["workloadIssuers"]["cluster"]["jwks"], keys);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_workload_is_connected_and_leaves_the_issuers_of_others_alone() {
+    const CONNECT: &str = "/tenants/acme/connect/workload";
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    for (client, cluster, issuer) in
+        [("one", "a", "kubernetes"), ("two", "b", "kubernetes-2"), ("three", "a", "kubernetes")]
+    {
+        let keys = json!({"keys": [public_key(cluster)]}).to_string();
+        let fields = [
+            ("client_id", client),
+            ("platform", "kubernetes"),
+            ("namespace", "shop"),
+            ("service_account", "orders"),
+            ("issuer_url", "https://cluster.example"),
+            ("keys", keys.as_str()),
+        ];
+        root.fill_in(CONNECT, &fields).await.says(200, "serviceAccountToken");
+        let made = stored(&world, &format!("/clients/{client}")).await;
+        assert_eq!(made["workload"]["issuer"], issuer);
+        assert_eq!(made["workload"]["subject"], "system:serviceaccount:shop:orders");
+        assert!(made["admin_role"].is_null());
+    }
+
+    let fields = [
+        ("client_id", "deploy"),
+        ("admin_role", "sys:tenant-admin"),
+        ("project_id", "7"),
+        ("branch", "main"),
+        ("keys", "BEGIN PRIVATE KEY"),
+    ];
+    root.fill_in(CONNECT, &fields[..3]).await.says(422, "is empty");
+    let refused = root.fill_in(CONNECT, &fields).await;
+    refused.says(422, "no set of public keys");
+    assert!(!refused.text().contains("BEGIN PRIVATE"));
+    root.fill_in(CONNECT, &fields[..4]).await.says(200, "HELLOJOHN_CLIENT_ID=deploy");
+    root.fill_in(CONNECT, &fields[..4]).await.says(422, "already in use");
+    let claims = json!({"repository_id": "7", "ref": "refs/heads/main", "event_name": "push"});
+    assert_eq!(stored(&world, "/clients/deploy").await["workload"]["claims"], claims);
+    world.end().await;
+}

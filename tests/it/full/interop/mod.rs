@@ -1,0 +1,25 @@
+//! Runs the programs of `tests/interop`.
+//!
+//! The relying parties are written as their libraries' documentation shows, and some come from `docs/connect/`. They get
+//! their settings from the environment, and send each request to another of three nodes. The test acts as the user.
+
+mod client_script;
+mod device;
+mod fixture;
+mod generated_clients;
+mod grpc;
+mod guide;
+mod mcp;
+mod new_services;
+mod node;
+mod paseto;
+mod passkey_answers;
+mod program;
+mod python;
+mod runtimes;
+mod rust;
+mod saml;
+mod scim;
+mod token_checks;
+mod traces;
+mod webhooks;

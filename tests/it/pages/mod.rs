@@ -1,0 +1,22 @@
+//! The hosted pages, used as by a browser without scripts.
+
+#![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail the test")]
+
+mod account;
+mod apps;
+pub(crate) mod busy;
+mod consent;
+mod email;
+mod error;
+mod forgot;
+mod guard;
+mod language;
+mod login;
+mod look;
+mod mfa;
+mod outage;
+mod register;
+mod repeated;
+mod security;
+mod sessions;
+mod stay;
