@@ -10,7 +10,7 @@ copy_tracked() {
 
 # fill_prefix DIRECTORY: the files as they lie below /usr or /usr/local.
 fill_prefix() {
-  local prefix=$1 program=$work/hellojohn
+  local prefix=$1 program=$work/hellojohn linked
   install -D "$program" "$prefix/bin/hellojohn"
   install -Dm644 -t "$prefix/lib/systemd/system" "$HJ_ROOT"/deployments/systemd/*.{service,timer}
   install -Dm644 "$HJ_ROOT/deployments/systemd/sysusers.conf" "$prefix/lib/sysusers.d/hellojohn.conf"
@@ -25,8 +25,10 @@ fill_prefix() {
   grep -qF "localhost/hellojohn:$version}" "$HJ_ROOT/deployments/compose/compose.yaml" ||
     die "deployments/compose/compose.yaml names another image than localhost/hellojohn:$version; correct it"
   # Small systems drop share/doc, so the examples are not in it. The links keep the manual's references right.
-  copy_tracked "$prefix/share/hellojohn" configs deployments ':!configs/services' ':!deployments/debian' ':!deployments/image' ':!*.gitignore'
-  copy_tracked "$prefix/share/doc/hellojohn" README.md docs
+  copy_tracked "$prefix/share/hellojohn" configs deployments ':!deployments/debian' ':!deployments/image' ':!*.gitignore'
+  # The manual also links to a few texts and example programs among the sources.
+  mapfile -t linked < <(git -C "$HJ_ROOT" grep -hoE '\]\((\.\./)+(src|tests)/[^)#]+' -- docs | sed -E 's#^\]\((\.\./)+##')
+  copy_tracked "$prefix/share/doc/hellojohn" README.md docs "${linked[@]}"
   ln -s ../../hellojohn/configs ../../hellojohn/deployments "$prefix/share/doc/hellojohn/"
   fill_notices "$prefix/share/doc/hellojohn"
 }

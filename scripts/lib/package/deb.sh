@@ -11,6 +11,8 @@ make_deb() {
   fill_prefix "$root/usr"
   # Debian's zsh looks for the completions of packages there.
   mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
+  # The README links to it.
+  ln -s ../../common-licenses/Apache-2.0 "$root/usr/share/doc/hellojohn/LICENSE"
   install -Dm644 "$from/lintian-overrides" "$root/usr/share/lintian/overrides/hellojohn"
   printf 'hellojohn (%s) unstable; urgency=medium\n\n  * Release %s.\n\n -- %s  %s\n' \
     "$version" "$version" "$maintainer" "$(date -uR -d "@$SOURCE_DATE_EPOCH")" |
