@@ -16,9 +16,11 @@ login_connections=4
 # Sets $compose_program. Debian 12 has version 1 only, which cannot read the file.
 find_compose() {
   local tools=${CARGO_TARGET_DIR:-$HJ_ROOT/target}/try-install/compose
-  for compose_program in docker-compose "$tools/bin/docker-compose"; do
-    if [[ $("$compose_program" version --short 2>/dev/null) == [2-9].* ]]; then return 0; fi
-  done
+  compose_program=docker-compose
+  if [[ $("$compose_program" version --short 2>/dev/null) == [2-9].* ]]; then return 0; fi
+  # The build of conda-forge calls its version `dev`.
+  compose_program=$tools/bin/docker-compose
+  [[ ! -x $compose_program ]] || return 0
   have micromamba && quietly timeout 600 micromamba create -y -q -p "$tools" -c conda-forge docker-compose && return 0
   skip "install by compose: docker-compose 2 or newer is not on the PATH, and there is no micromamba to install it"
   return 1
