@@ -122,7 +122,7 @@ fn every_setting_and_metric_that_the_manual_names_exists() {
     let texts: Vec<_> = sources
         .iter()
         .flatten()
-        .filter(|path| !is_markdown(path))
+        .filter(|path| !path.ends_with("README.md"))
         .filter_map(|path| std::fs::read_to_string(path).ok())
         .collect();
     let words: BTreeSet<_> = texts

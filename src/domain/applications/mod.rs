@@ -1,15 +1,16 @@
 //! Well-known applications: the document of their client, and what to enter there. `--for` and the console offer them.
 
-mod agents;
-mod known;
-mod proxies;
+mod files;
+mod proxy_presets;
 mod saml_presets;
 
+use std::sync::LazyLock;
+
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-pub use self::agents::AgentIdentity;
-pub use self::known::APPLICATIONS;
-pub use self::proxies::{PROXY_PRESETS, PROXY_SCOPES, ProxyPreset, proxy_client};
+use self::files::{OIDC_FILES, load};
+pub use self::proxy_presets::{PROXY_PRESETS, PROXY_SCOPES, ProxyPreset, proxy_client};
 pub use self::saml_presets::{SAML_PRESETS, SamlPreset};
 
 /// Stands for a client's secret that is not known here.
@@ -23,43 +24,59 @@ const CLAIMS: [(&str, &str); 4] = [
     ("roles", "roles"),
 ];
 
+/// The applications that `--for`, the console and `docs/connect/applications.md` know.
+pub static APPLICATIONS: LazyLock<Vec<Application>> =
+    LazyLock::new(|| load(OIDC_FILES, |preset, steps| Application { steps, ..preset }));
+
 /// An application that this program knows how to connect.
 ///
 /// Texts may name values: `<url>` of the application, `<client>`, `<secret>`, `<issuer>` and
 /// `<issuer-host>`, the endpoints `<authorize>`, `<token>`, `<userinfo>` and `<logout>`, and the client's scopes as
 /// `<scopes>`, with commas as `<scopes,>`, and each in double quotes as `<"scopes">`.
-#[derive(Debug)]
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct Application {
     /// What `--for` calls it.
     pub name: &'static str,
     /// What people call it.
     pub title: &'static str,
     /// The release that logged people in with these lines; `None` if they follow its documentation alone.
-    pub run: Option<&'static str>,
+    pub tested_with: Option<&'static str>,
     /// An example of its address.
     pub url: &'static str,
     /// Whether it cannot keep a secret.
     pub public: bool,
-    /// Set for an MCP agent.
+    /// Set for an MCP agent. Its redirect URIs are listed too, so that a login needs no fetch of a document.
     pub agent: Option<AgentIdentity>,
     /// Where it wants authorization responses.
-    pub redirect_uris: &'static [&'static str],
+    pub redirect_uris: Vec<&'static str>,
     /// Where it wants people after a logout.
-    pub logout_uris: &'static [&'static str],
+    pub logout_uris: Vec<&'static str>,
     /// Whether its pages call the API from the browser.
     pub calls_from_browser: bool,
     /// Where it is told of logouts.
     pub backchannel_logout_uri: Option<&'static str>,
     /// The scopes that it asks for.
-    pub scopes: &'static [&'static str],
+    pub scopes: Vec<&'static str>,
     /// Whether it finds accounts by the address of the person, which must then be confirmed.
     pub knows_addresses: bool,
     /// What roles do there; empty if nothing.
     pub rights: &'static str,
     /// What to enter there.
-    pub steps: &'static [Step],
+    #[serde(skip)]
+    pub steps: Vec<Step>,
     /// What else to know.
     pub note: &'static str,
+}
+
+/// How an agent finds its client.
+#[derive(Debug, Clone, Copy, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AgentIdentity {
+    /// It sends this URL as its `client_id`.
+    MetadataUrl(&'static str),
+    /// It registers its redirect URIs.
+    Registration,
 }
 
 /// Lines for one place of an application.
@@ -180,7 +197,7 @@ impl Application {
         let mut client = json!({
             "name": self.title,
             "client_type": if self.public { "public" } else { "confidential" },
-            "redirect_uris": fill(self.redirect_uris),
+            "redirect_uris": fill(&self.redirect_uris),
             "scopes": self.scopes,
             "first_party": self.agent.is_none(),
             "require_verified_email": self.knows_addresses,
@@ -197,7 +214,7 @@ impl Application {
             }
         }
         if !self.logout_uris.is_empty() {
-            client["post_logout_redirect_uris"] = json!(fill(self.logout_uris));
+            client["post_logout_redirect_uris"] = json!(fill(&self.logout_uris));
         }
         if self.calls_from_browser {
             let origin = url.splitn(4, '/').take(3).collect::<Vec<_>>().join("/");
@@ -225,7 +242,7 @@ impl Application {
              Enter in {}:\n",
             self.title
         ));
-        for step in self.steps {
+        for step in &self.steps {
             text.push_str(&format!("\n# {}\n\n{}\n", step.place, values.fill(step.lines)));
         }
         if !self.note.is_empty() {
@@ -263,20 +280,21 @@ mod tests {
 
     fn values<'a>(application: &'a Application, provider: &'a ProviderMetadata) -> ApplicationValues<'a> {
         let (url, client, secret) = (application.url, application.name, SECRET);
-        ApplicationValues { url, client, secret, scopes: application.scopes.to_vec(), provider }
+        ApplicationValues { url, client, secret, scopes: application.scopes.clone(), provider }
     }
 
     #[test]
-    fn every_application_has_a_valid_client_and_complete_lines() {
+    fn every_oidc_preset_has_a_valid_client_and_complete_lines() {
         let provider = provider();
-        for application in APPLICATIONS {
+        for application in APPLICATIONS.iter() {
             let name = application.name;
             let client =
                 Client::new(uuid::Uuid::nil(), ClientId::parse(name).unwrap(), Timestamp::from_secs(0));
             let patch: ClientPatch =
                 serde_json::from_value(application.client(application.url).into()).unwrap();
             let client = client.merged(&patch, FORMAT).unwrap_or_else(|errors| panic!("{name}: {errors:?}"));
-            assert!(!client.redirect_uris.is_empty() && !application.steps.is_empty(), "{name}");
+            assert!(!client.redirect_uris.is_empty() && !application.title.is_empty(), "{name}");
+            assert!(application.scopes.contains(&"openid"), "{name}");
             let text = application.instructions(&values(application, &provider));
             assert!(!text.contains(['<', '>']), "{name} names an unknown value: {text}");
             assert!(
@@ -285,7 +303,7 @@ mod tests {
             );
             assert_eq!(application.url.is_empty(), !application.needs_url(), "{name}");
         }
-        let order = |one: &&Application| (one.run.is_none(), one.name);
+        let order = |one: &Application| (one.tested_with.is_none(), one.name);
         assert!(APPLICATIONS.is_sorted_by_key(order));
     }
 
@@ -293,11 +311,11 @@ mod tests {
     fn page() -> [(&'static str, String); 2] {
         let provider = provider();
         let (mut rows, mut sections) = (String::new(), String::new());
-        for application in APPLICATIONS {
-            let Application { name, title, run, rights, note, .. } = application;
+        for application in APPLICATIONS.iter() {
+            let Application { name, title, tested_with, rights, note, .. } = application;
             let anchor = title.to_lowercase().replace(' ', "-").replace(['(', ')', ','], "");
             let (run, knows) =
-                (run.unwrap_or("untested"), if application.knows_addresses { "yes" } else { "" });
+                (tested_with.unwrap_or("untested"), if application.knows_addresses { "yes" } else { "" });
             rows.push_str(&format!("| [{title}](#{anchor}) | `{name}` | {run} | {knows} | {rights} |\n"));
             let url = if application.url.is_empty() {
                 String::new()
@@ -314,12 +332,12 @@ mod tests {
                  Redirect URI: {uris}. Scopes: `{}`.\n",
                 application.scopes.join(" ")
             ));
-            if application.run.is_none() {
+            if application.tested_with.is_none() {
                 sections
                     .push_str("These settings follow the application's documentation and are untested.\n");
             }
             let values = values(application, &provider);
-            for Step { place, language, lines } in application.steps {
+            for Step { place, language, lines } in &application.steps {
                 sections.push_str(&format!("\nIn {place}:\n\n```{language}\n{}\n```\n", values.fill(lines)));
             }
             if !note.is_empty() {
@@ -330,9 +348,9 @@ mod tests {
         [("overview", format!("{head}{rows}")), ("applications", sections)]
     }
 
-    /// If the page differs from the table, the test writes it anew: look at the change and commit it.
+    /// If the page differs from the presets, the test writes it anew: look at the change and commit it.
     #[test]
-    fn the_page_of_applications_is_made_from_the_table() {
+    fn the_page_of_applications_is_made_from_the_presets() {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/connect/applications.md");
         let page_now = std::fs::read_to_string(&path).unwrap();
         let mut new = page_now.clone();

@@ -44,7 +44,7 @@ pub(super) async fn connect(visit: Visit) -> Shown {
     if preset.is_some() || visit.id == "saml" {
         return Box::pin(connect_by_saml(&visit, &entry, preset)).await;
     }
-    let known = APPLICATIONS.iter().copied().find(|application| application.name == visit.id);
+    let known = APPLICATIONS.iter().find(|application| application.name == visit.id);
     if known.is_none() && !PLAIN.contains(&visit.id.as_str()) {
         return Err(Error::new(Code::RouteNotFound).into());
     }

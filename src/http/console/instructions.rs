@@ -49,7 +49,7 @@ pub(super) struct SetupInstructions {
 
 impl SetupInstructions {
     pub(super) fn for_oidc(known: Option<&Application>, values: &ApplicationValues<'_>) -> Self {
-        let steps = known.map(|known| known.steps).unwrap_or_default();
+        let steps = known.map(|known| known.steps.as_slice()).unwrap_or_default();
         Self {
             steps: steps.iter().map(|step| (step.place, values.fill(step.lines))).collect(),
             note: known.map_or("", |known| known.note).replace('`', ""),
@@ -111,10 +111,9 @@ pub(super) async fn show(visit: Visit) -> Shown {
     };
     let mut sites = Vec::new();
     for origin in open.client.proxy.iter().flat_map(|proxy| &proxy.origins) {
-        sites.push((
-            origin,
-            PROXY_PRESETS.each_ref().map(|preset| (preset.title, preset.steps(origin, &visit.id, &provider))),
-        ));
+        let proxies =
+            PROXY_PRESETS.iter().map(|preset| (preset.title, preset.steps(origin, &visit.id, &provider)));
+        sites.push((origin, proxies.collect::<Vec<_>>()));
     }
     open.show_tab(&visit, "setup", json!({"instructions": instructions, "sites": sites}), None)
 }
@@ -133,7 +132,7 @@ pub(super) async fn read_metadata(
 /// redirect URIs have to tell.
 fn recognise(client: &Client) -> Option<(&'static Application, &str)> {
     // Backwards, so that "Claude Code" is not taken for "Claude".
-    APPLICATIONS.iter().rev().copied().find_map(|known| {
+    APPLICATIONS.iter().rev().find_map(|known| {
         if !client.name.starts_with(known.title) && client.client_id.as_str() != known.name {
             return None;
         }

@@ -25,7 +25,7 @@ pub(super) fn known_application() -> impl TypedValueParser<Value = ClientPreset>
         .iter()
         .map(|known| PossibleValue::new(known.name).help(format!("a site behind {}", known.title)));
     PossibleValuesParser::new(names.chain(of_saml).chain(proxies)).try_map(|name| {
-        let oidc = APPLICATIONS.iter().copied().find(|known| known.name == name).map(ClientPreset::Oidc);
+        let oidc = APPLICATIONS.iter().find(|known| known.name == name).map(ClientPreset::Oidc);
         let saml = SAML_PRESETS.iter().find(|known| known.name == name).map(ClientPreset::Saml);
         let proxy = PROXY_PRESETS.iter().find(|known| known.name == name).map(ClientPreset::Proxy);
         oidc.or(saml).or(proxy).ok_or("it is not known")

@@ -1,9 +1,13 @@
 //! Reverse proxies that protect a site by forward auth: the document of their client, and their configuration.
 
+use std::sync::LazyLock;
+
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use url::{Position, Url};
 
-use super::ProviderMetadata;
+use super::files::{PROXY_FILES, load};
+use super::{ProviderMetadata, Step};
 
 /// The scopes of a proxy's client.
 pub const PROXY_SCOPES: [&str; 3] = ["openid", "profile", "email"];
@@ -12,40 +16,19 @@ pub const PROXY_SCOPES: [&str; 3] = ["openid", "profile", "email"];
 const IF_HTTPS: &str = "<if-https>\n";
 
 /// A reverse proxy that `--for` and the console know.
-#[derive(Debug)]
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct ProxyPreset {
     /// What `--for` calls it.
     pub name: &'static str,
     pub title: &'static str,
     /// Each place in its configuration, with the lines.
-    steps: &'static [(&'static str, &'static str)],
+    #[serde(skip)]
+    steps: Vec<Step>,
 }
 
-pub static PROXY_PRESETS: [ProxyPreset; 4] = [
-    ProxyPreset {
-        name: "traefik",
-        title: "Traefik",
-        steps: &[("Traefik's dynamic configuration", include_str!("traefik.txt"))],
-    },
-    ProxyPreset { name: "caddy", title: "Caddy", steps: &[("the Caddyfile", include_str!("caddy.txt"))] },
-    ProxyPreset {
-        name: "nginx",
-        title: "nginx",
-        steps: &[
-            ("nginx's http block", include_str!("nginx_upstream.txt")),
-            ("the site's server block", include_str!("nginx_locations.txt")),
-        ],
-    },
-    // Not `ext_authz`, which asks with the caller's method and host. A CORS preflight would get 200 from any node.
-    ProxyPreset {
-        name: "envoy",
-        title: "Envoy",
-        steps: &[
-            ("the site's http_filters, before the router", include_str!("envoy_filter.txt")),
-            ("Envoy's clusters", include_str!("envoy_cluster.txt")),
-        ],
-    },
-];
+pub static PROXY_PRESETS: LazyLock<Vec<ProxyPreset>> =
+    LazyLock::new(|| load(PROXY_FILES, |preset, steps| ProxyPreset { steps, ..preset }));
 
 /// The fields of a new client that protects this origin.
 pub fn proxy_client(origin: &str) -> Map<String, Value> {
@@ -81,11 +64,13 @@ impl ProxyPreset {
             ("<path>", check.path()),
         ];
         let fill = |lines: &str| {
-            let lines: String =
-                lines.split(IF_HTTPS).step_by(if check.scheme() == "https" { 1 } else { 2 }).collect();
+            let lines: String = format!("{lines}\n")
+                .split(IF_HTTPS)
+                .step_by(if check.scheme() == "https" { 1 } else { 2 })
+                .collect();
             values.iter().fold(lines.trim_end().to_owned(), |lines, (name, value)| lines.replace(name, value))
         };
-        self.steps.iter().map(|&(place, lines)| (place, fill(lines))).collect()
+        self.steps.iter().map(|step| (step.place, fill(step.lines))).collect()
     }
 }
 
@@ -94,12 +79,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_lines_of_every_proxy_are_complete_and_verify_certificates() {
+    fn the_lines_of_every_proxy_preset_are_complete_and_verify_certificates() {
         for scheme in ["http", "https"] {
             let discovery =
                 json!({"issuer": "", "userinfo_endpoint": format!("{scheme}://id.example/auth/userinfo")});
             let provider = ProviderMetadata::new(&json!({"slug": "acme"}), &discovery).unwrap();
-            for preset in &PROXY_PRESETS {
+            for preset in PROXY_PRESETS.iter() {
                 let steps = preset.steps("https://wiki.example", "wiki", &provider);
                 let lines: String = steps.into_iter().map(|(_, lines)| lines).collect();
                 assert!(!lines.contains('<') && lines.contains("/auth/t/acme/oauth2/proxy/wiki"), "{lines}");
