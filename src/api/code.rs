@@ -183,7 +183,7 @@ codes! {
     /// Nobody is logged in, and the request forbids to ask (OpenID Connect Core §3.1.2.6).
     LoginRequired = "login_required", 3049, 401, 401 "login_required", "Somebody must log in";
     /// The person has not consented, and the request forbids to ask (OpenID Connect Core §3.1.2.6).
-    ConsentRequired = "consent_required", 3050, 400, 400 "consent_required", "The person must consent";
+    ConsentRequired = "consent_required", 3050, 400, 400 "consent_required", "The user must consent";
     /// Request objects are not supported (OpenID Connect Core §3.1.2.6).
     RequestNotSupported = "request_not_supported", 3051, 400, 400 "request_not_supported", "Request objects are not supported";
     /// Request URIs are not supported (OpenID Connect Core §3.1.2.6).

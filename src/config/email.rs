@@ -33,7 +33,7 @@ impl EmailConfig {
                 self.debug_links = false;
                 intake.warn("email.debug_links", "is off, because the issuer is https");
             } else {
-                intake.warn("email.debug_links", "the log has links that log people in and change passwords");
+                intake.warn("email.debug_links", "the log has links that log users in and change passwords");
             }
         }
         if issuer.is_https() && !self.base_url.is_https() && !self.base_url.is_loopback() {

@@ -62,10 +62,7 @@ fn scopes(raw: &RawValue) -> Result<Vec<ScopeName>, Invalid> {
     names
         .map(|name| {
             ScopeName::parse(name).map_err(|error| {
-                Invalid::new(
-                    format!("{} is no scope: {error}", quoted(name)),
-                    "name scopes as in a catalogue",
-                )
+                Invalid::new(format!("{} is no scope: {error}", quoted(name)), "use the names of scopes")
             })
         })
         .collect()

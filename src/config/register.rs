@@ -27,7 +27,7 @@ impl RegisterConfig {
         if self.enumeration_safe && !mail_server {
             intake.warn(
                 "register.enumeration_safe",
-                "without smtp.host, people of tenants without a mail server get no mail after a registration",
+                "without smtp.host, users of tenants without a mail server get no mail after a registration",
             );
         }
     }

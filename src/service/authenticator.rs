@@ -277,9 +277,8 @@ impl Authenticator {
         let (claims, slug) = (&verified.claims, &verified.entry.tenant.slug);
         let role = verified.entry.clients.get(claims.client_id.as_str()).and_then(|client| client.admin_role);
         let role = role.filter(|_| claims.sub == claims.client_id && !self.access.is_admin_tenant(slug));
-        let role = role.ok_or_else(|| {
-            invalid_token("the token speaks for no person, and its client has no admin_role")
-        })?;
+        let role = role
+            .ok_or_else(|| invalid_token("the token speaks for no user, and its client has no admin_role"))?;
         check_client_token(
             &self.stores,
             &verified.entry,
@@ -385,7 +384,7 @@ fn person(
     jti: &str,
     end: Timestamp,
 ) -> Result<TokenUser> {
-    let nobody = || invalid_token("the token speaks for no person");
+    let nobody = || invalid_token("the token speaks for no user");
     let session = session.and_then(|sid| sid.parse().ok()).map(FamilyId);
     Ok(TokenUser {
         tenant: Slug::parse(tenant).map_err(|_| nobody())?,

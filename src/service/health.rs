@@ -347,7 +347,7 @@ impl HealthService {
         let key_ids = sealing.secretbox_ids();
         let asked = database.is_sealed_with_another_key(&key_ids);
         let other = timeout(DATABASE_DEADLINE, asked).await.ok()?.ok()?;
-        Some(other.then_some("the second factors of people"))
+        Some(other.then_some("the second factors of users"))
     }
 }
 

@@ -88,10 +88,10 @@ pub enum Outage {
     #[error("its schema is not up to date; run the migration")]
     NotMigrated,
     /// It still has rows of a deleted tenant with the same slug. They are being removed.
-    #[error("the people of a deleted tenant of this name are being removed")]
+    #[error("the users of a deleted tenant of this name are being removed")]
     RemovingOldGeneration,
     /// Its rows belong to another tenant with the same slug than this node knows.
-    #[error("it holds the people of another tenant of this name")]
+    #[error("it holds the users of another tenant of this name")]
     OtherGeneration,
     /// It lacks the identity that the control plane has recorded.
     #[error(

@@ -237,7 +237,7 @@ impl Database {
                     work.commit().await?;
                     removed += portion;
                     if portion == 0 {
-                        tracing::info!(%tenant, removed, "the people of a deleted tenant of this name are removed");
+                        tracing::info!(%tenant, removed, "the users of a deleted tenant of this name are removed");
                         return Ok(());
                     }
                 }
@@ -252,7 +252,7 @@ impl Database {
                     return Err(StoreError::unavailable(
                         Outage::OtherGeneration,
                         NAME,
-                        "it has people of a tenant of this name of whose deletion it was not told; nothing is removed and nobody let in \
+                        "it has users of a tenant of this name of whose deletion it was not told; nothing is removed and nobody let in \
                          until you run `hellojohn databases earlier-users`: docs/operate/deleted-tenants.md",
                     ));
                 }

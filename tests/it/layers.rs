@@ -5,6 +5,7 @@
 mod planted;
 mod service_order;
 mod source;
+mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -137,7 +137,7 @@ impl ProviderClient {
         };
         // OpenID Connect Core §5.3.2: otherwise the claims may be another person's.
         if more.get("sub") != claims.get("sub") {
-            let foreign = ProviderError::invalid_answer("userinfo", "the claims belong to another person");
+            let foreign = ProviderError::invalid_answer("userinfo", "the claims belong to another user");
             return if is_needed { Err(foreign) } else { Ok(()) };
         }
         // `email_verified` is about the address beside it.

@@ -101,7 +101,7 @@ fn read(file: Vec<u8>, now: Timestamp) -> Result<(Vec<UserRecord>, Vec<String>),
     let unusable = |why: String| Error::invalid_field("file", "unreadable", why);
     let too_large = || {
         let why = format!(
-            "has more than {MAX_PEOPLE} people or {} KiB; use `hellojohn users import`",
+            "has more than {MAX_PEOPLE} users or {} KiB; use `hellojohn users import`",
             MAX_BYTES / 1024
         );
         Error::invalid_field("file", "too_large", why)
@@ -118,7 +118,7 @@ fn read(file: Vec<u8>, now: Timestamp) -> Result<(Vec<UserRecord>, Vec<String>),
         }
     }
     if records.is_empty() {
-        return Err(unusable("has no people in it".to_owned()));
+        return Err(unusable("has no users in it".to_owned()));
     }
     Ok((records, file.columns.left_out.into_iter().collect()))
 }

@@ -19,7 +19,7 @@ impl LeaderGate for ControlPlaneService {
         // without them it knows nothing yet.
         if !self.plane.node().caught_up() || self.plane.view().global_keys().is_empty() {
             return Err(
-                Error::new(Code::ClusterNotFormed).detail("this node has not learned the catalogue yet")
+                Error::new(Code::ClusterNotFormed).detail("this node has not received the control plane yet")
             );
         }
         Ok(())

@@ -62,7 +62,7 @@ pub(super) async fn check_passkey_domain(
     match stores.read(tenant).await?.passkeys().other_domain(wanted).await? {
         None => Ok(()),
         Some(other) => {
-            let why = format!("people have passkeys for {other}; it cannot change while they exist");
+            let why = format!("users have passkeys for {other}; it cannot change while they exist");
             Err(Error::invalid_field("settings.passkeys.rpId", "in_use", why))
         }
     }

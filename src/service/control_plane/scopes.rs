@@ -148,7 +148,7 @@ impl ControlPlaneService {
         match consented_scope(stores, &entry.tenant, &removed).await? {
             None => Ok(()),
             Some(scope) => Err(Error::new(Code::ScopeInUse)
-                .detail(format!("people let clients have the scope {scope}; revoke those consents first"))),
+                .detail(format!("users let clients have the scope {scope}; revoke those consents first"))),
         }
     }
 }

@@ -105,7 +105,7 @@ impl LoginService {
         // The account would stand in the way of the directory's person.
         if super::directory::is_of_directory(tenant, &email) {
             return Err(Error::new(Code::RegistrationClosed)
-                .detail("people with such an address log in with their company's password"));
+                .detail("users with such an address log in with their company's password"));
         }
 
         if is_in_sso_only_domain(tenant, &email) {

@@ -37,7 +37,7 @@ impl LoginService {
         let entry = view.tenant(tenant).cloned().ok_or(Code::TenantNotFound)?;
         let client = entry.clients.get(client_id).cloned().ok_or(Code::ClientNotFound)?;
         if client.grant_types == [GrantType::ClientCredentials] {
-            let detail = "the client is for programs only: its grant_types have none for people";
+            let detail = "the client is for programs only: its grant_types have none for users";
             return Err(Error::new(Code::UnauthorizedClient).detail(detail));
         }
         Ok(TenantClient { view, entry, client })

@@ -160,7 +160,7 @@ fn parse_expected_person(
     let named: UserId = sub.parse().map_err(|_| another_person_expected().context("sub is nobody's"))?;
     match hinted {
         Some(hinted) if hinted != named => {
-            let detail = "id_token_hint and claims name two people: have the application send one of them";
+            let detail = "id_token_hint and claims name two users: have the application send one of them";
             Err(invalid_parameter(detail))
         }
         Some(_) | None => Ok(Some(named)),
@@ -238,7 +238,7 @@ fn parse_prompt(params: &Params) -> Result<Prompt> {
 
 /// The error for a login as somebody else than the application expects.
 pub(super) fn another_person_expected() -> Error {
-    let detail = "the application expects another person: log in with the account that you used there";
+    let detail = "the application expects another user: log in with the account that you used there";
     Error::new(Code::LoginRequired).detail(detail)
 }
 

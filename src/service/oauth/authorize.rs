@@ -215,14 +215,14 @@ impl OAuthService {
         };
         if answered && login.as_ref().is_some_and(weak) {
             self.0.stores.record_access_refusal(&event, AccessRefusal::MfaRequired).await;
-            let detail = "the application insists on a second factor: the person must set one up at /account";
+            let detail = "the application insists on a second factor: the user must set one up at /account";
             return Err(Error::new(Code::UnmetAuthenticationRequirements).detail(detail));
         }
         let login = login.filter(|login| login.satisfies(&request, begun, now));
         let Some(login) = login else {
             if answered {
                 // The provider was told to authenticate again and did not. It would not do so the next time either.
-                let detail = "the person's provider did not ask them to log in again";
+                let detail = "the user's provider did not ask them to log in again";
                 let refused = Err(Error::new(Code::LoginRequired).detail(detail));
                 return Box::pin(self.0.stores.audit_refusal(&event, refused)).await;
             }
@@ -418,7 +418,7 @@ impl OAuthService {
         if !answered && (request.prompt.consent || !given || client.is_agent()) {
             if request.prompt.none {
                 return Err(Error::new(Code::ConsentRequired).detail(
-                    "the person must consent: the application asks again without prompt=none, if it wants that",
+                    "the user must consent: the application asks again without prompt=none, if it wants that",
                 ));
             }
             work.rollback();

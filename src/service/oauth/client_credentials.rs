@@ -33,7 +33,7 @@ impl OAuthService {
         let of_people = scope.iter().position(|scope| OF_PEOPLE.contains(&scope.as_str()));
         if named && let Some(of_people) = of_people.and_then(|index| scope.get(index)) {
             return Err(Error::new(Code::InvalidScope)
-                .detail(format!("{of_people} is about a person, and there is none: leave it out")));
+                .detail(format!("{of_people} is about a user, and there is none: leave it out")));
         }
         scope.retain(|scope| !OF_PEOPLE.contains(&scope.as_str()));
         let now = self.0.clock.now();

@@ -246,9 +246,9 @@ fn invalid_code(why: &'static str) -> Error {
     let error = Error::new(Code::InvalidGrant).context(why);
     match why {
         "expired" => {
-            error.detail("the code has expired: it is good for a minute, and the person can log in again")
+            error.detail("the code has expired: it is good for a minute, and the user can log in again")
         }
-        USED => error.detail("the code was used before: each is good once, and the person can log in again"),
+        USED => error.detail("the code was used before: each is good once, and the user can log in again"),
         OF_SITE => error.detail("only forward auth redeems this code: use another redirect_uri"),
         // One text for all of them, so it does not tell which codes exist.
         "unknown" | "malformed" | "another client's" | "another tenant's" => error.detail(
@@ -273,6 +273,6 @@ fn invalid_code(why: &'static str) -> Error {
             "the authorization request had no code_challenge, and this client needs one by now: \
              switch on PKCE with the method S256 in the application",
         ),
-        _ => error.detail("the code is not valid any more: let the person log in again"),
+        _ => error.detail("the code is not valid any more: let the user log in again"),
     }
 }

@@ -218,12 +218,12 @@ impl SamlService<'_> {
         if must_be_new && (session.created_at < *begun || session.auth_time.plus(SKEW) < *begun) {
             return Ok(Some(
                 Error::new(Code::LoginRequired)
-                    .detail("the person's provider did not ask them to log in again"),
+                    .detail("the user's provider did not ask them to log in again"),
             ));
         }
         // The decision about the assertion asks for a factor that the tenant or a role requires.
         let is_weak = !lacks_mfa && request.two_factors && !login.has_both_factors();
-        let detail = "the application insists on a second factor: the person must set one up at /account";
+        let detail = "the application insists on a second factor: the user must set one up at /account";
         Ok(is_weak.then(|| Error::new(Code::UnmetAuthenticationRequirements).detail(detail)))
     }
 
@@ -291,7 +291,7 @@ impl SamlService<'_> {
         }
         let no_name = || {
             Error::new(Code::EmailUnverified)
-                .detail("the application knows people by their address, and the account has none")
+                .detail("the application knows users by their address, and the account has none")
         };
         let value = match settings.name_id {
             // mod_auth_mellon finds the session to end by this name alone, so each must have its own.

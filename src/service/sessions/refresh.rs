@@ -326,7 +326,7 @@ fn log_refusal(event: &AccountEvent<'_>, why: InvalidityReason) -> Error {
 }
 
 fn invalid_token(why: InvalidityReason) -> Error {
-    let detail = "the refresh token is not valid any more: let the person log in again";
+    let detail = "the refresh token is not valid any more: let the user log in again";
     Error::new(Code::InvalidRefreshToken).detail(detail).context(why)
 }
 

@@ -159,7 +159,7 @@ impl Sessions {
         let known = work.consents().find(user.id, client.id).await?;
         grant.keep_scopes(|scope| self.0.settings.consent.allows(client, known.as_ref(), scope));
         if grant.scope().is_empty() {
-            let detail = "the person has not consented to this client: send them to /oauth2/authorize";
+            let detail = "the user has not consented to this client: send them to /oauth2/authorize";
             return Err(Error::new(Code::ConsentRequired).detail(detail));
         }
         Ok(())

@@ -73,7 +73,7 @@ impl UserService {
         }
         let allowed = allowed_scopes(&entry, client, scopes);
         let not_allowed = |(index, _): (usize, &ScopeName)| {
-            let message = "the client does not have this scope, or it is not in the catalogue";
+            let message = "the client or the tenant does not have this scope";
             FieldError::new(format!("scopes[{index}]"), "not_allowed", message)
         };
         let outside = scopes.iter().enumerate().filter(|(_, scope)| !allowed.contains(scope));

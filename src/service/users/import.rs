@@ -210,8 +210,7 @@ impl UserService {
             match check_stored(hash) {
                 // Costly hashes would occupy the workers that check the passwords of all tenants.
                 Ok(()) if by.rights.check_installation().is_err() => {
-                    let message =
-                        "only sys:admin imports password hashes; leave it out, and invite the person";
+                    let message = "only sys:admin imports password hashes; leave it out, and invite the user";
                     findings.add("password_hash", "forbidden", message.to_owned());
                 }
                 Err(error) => findings.add("password_hash", "invalid_hash", error.to_string()),

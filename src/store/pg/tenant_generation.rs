@@ -170,7 +170,7 @@ impl UnitOfWork {
         let Some(TenantGeneration { created_at, .. }) = self.generation(NAME)? else {
             return Err(StoreError::internal(
                 NAME,
-                "people are written in a unit of work of `begin_in` alone",
+                "users are written in a unit of work of `begin_in` alone",
             ));
         };
         if self.held(NAME, created_at).await? {

@@ -42,7 +42,7 @@ async fn a_preview_changes_nothing_and_the_import_does_what_it_showed() {
     for words in ["New accounts <strong>600<", "Line 602", "Choose the same file once more"] {
         large.says(200, words);
     }
-    browser.upload("").await.says(422, "has no people in it");
+    browser.upload("").await.says(422, "has no users in it");
     browser.upload("<users/>").await.says(422, "is neither JSON nor");
     browser
         .upload(&format!("email\n{}", "a@example.com\n".repeat(5001)))

@@ -71,7 +71,7 @@ impl KeycloakClaim {
 /// A text names no source of a claim.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "a claim comes from `roles`, `groups`, `permissions` or `custom.NAME`, where NAME is an attribute of the person"
+    "a claim comes from `roles`, `groups`, `permissions` or `custom.NAME`, where NAME is an attribute of the user"
 )]
 pub struct UnknownClaimSource;
 

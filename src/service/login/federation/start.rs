@@ -109,7 +109,7 @@ impl LoginService {
             let client = client.ok_or_else(|| bad("the parameter client_id is missing"))?;
             if client.client_type == ClientType::Confidential {
                 // Here it would get tokens without authenticating.
-                let detail = "a confidential client must send people to /oauth2/authorize, which offers the same providers";
+                let detail = "a confidential client must send users to /oauth2/authorize, which offers the same providers";
                 return Err(Error::new(Code::UnauthorizedClient).detail(detail));
             }
             check_redirect_uri(client, redirect_uri)?;
