@@ -1,9 +1,9 @@
 //! hellojohn: a multi-tenant identity provider with a replicated control plane.
 //!
-//! This crate is the top layer: it builds a node from the crates beside it, and has the command line.
+//! This crate is the top layer: it builds a node from the crates beside it, and joins their commands into one command line.
 
 pub mod boot;
-pub mod cli;
+pub mod commands;
 pub mod jobs;
 
 use hellojohn_domain::build_info::BuildInfo;

@@ -4,13 +4,11 @@ use std::time::Duration;
 
 use hellojohn_control::Timestamp;
 use openraft::ServerState;
-use serde::Serialize;
 
 use crate::types::Metrics;
 
 /// The role of a node, as load balancers and operators see it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     /// Takes writes: a quorum answered it a moment ago.
     Leader,
@@ -24,7 +22,7 @@ pub enum Role {
 }
 
 /// A peer, as this node knows it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerStatus {
     /// `NODE_ID`.
     pub id: String,
@@ -37,15 +35,13 @@ pub struct PeerStatus {
     /// Milliseconds since the last message of the peer; `null` if there was none.
     pub last_contact_ms: Option<u64>,
     /// The same, or the time since this process started if there was none.
-    #[serde(skip)]
     pub silence: Duration,
     /// Milliseconds by which the peer's clock is ahead of this node's; absent unless this node leads.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub clock_ahead_ms: Option<i64>,
 }
 
 /// Raft's own view of the node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftStatus {
     /// Members without this node.
     pub num_peers: usize,
@@ -66,7 +62,7 @@ pub struct RaftStatus {
     pub peers: Vec<PeerStatus>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FsStatus {
     /// Log index of the state that the files show.
     pub projected_index: u64,
@@ -76,7 +72,7 @@ pub struct FsStatus {
     pub quarantined: u64,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeStatus {
     /// `embedded` or `off`.
     pub mode: &'static str,
@@ -92,34 +88,25 @@ pub struct NodeStatus {
     pub peers_configured: usize,
     pub cluster_id: Option<String>,
     /// Why the node is not in a cluster yet; absent when it is.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub waiting: Option<String>,
     /// Why this disk seems to belong to another cluster: the node has no quorum, and most of its peers are
     /// members of another cluster.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub other_cluster: Option<String>,
     /// Why the peers refuse this node, if it has no quorum and knows the cause.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub cut_off: Option<String>,
     /// How the states of the members differ.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub state_differs: Option<String>,
     pub fs: FsStatus,
     pub raft: RaftStatus,
     /// When the certificate for the peer connections ends; absent without TLS.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_ends: Option<Timestamp>,
     /// Whether the node has applied everything that its disk knew to be committed at the start.
-    #[serde(skip)]
     pub caught_up: bool,
     /// Whether the node waits for the first comparison of its state with that of the others.
-    #[serde(skip)]
     pub awaits_comparison: bool,
     /// Whether a majority of the members contradicts this node's state.
-    #[serde(skip)]
     pub is_outvoted: bool,
     /// Why the files are behind the state; `None` if they are not.
-    #[serde(skip)]
     pub fs_degraded: Option<String>,
 }
 

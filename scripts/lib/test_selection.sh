@@ -29,7 +29,7 @@ test_files() (
   grep -rlZE --include='*.rs' '#\[(tokio::)?test' src raft tests/it tests/drill tests/harness scripts/benchmarks/load | xargs -0 awk -v name="$1" '
     FNR == 1 {
       module = FILENAME
-      if (module ~ /^src\/(boot|cli|jobs)\//) sub(/^src\//, "", module)
+      if (module ~ /^src\/(boot|commands|jobs)\//) sub(/^src\//, "", module)
       else sub(/^(src\/[a-z]+|.*\/it|.*\/src|scripts\/load)\//, "", module)
       sub(/(\/mod)?\.rs$/, "", module)
       sub(/_tests$/, "", module)

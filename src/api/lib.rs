@@ -5,6 +5,7 @@
 mod call;
 mod code;
 mod credential;
+mod field_paths;
 mod guard;
 pub mod json;
 pub mod openapi;

@@ -30,6 +30,8 @@ pub struct OperationSpec {
     /// The credentials that an operation behind a guard gives.
     pub gives: &'static [Credential],
     pub(crate) takes_optional_token: bool,
+    /// Whether a browser gets its errors as pages.
+    pub(crate) has_error_pages: bool,
     pub(crate) parameters: &'static [Parameter],
     pub(crate) query: SchemaFn,
     pub(crate) request: Option<BodySpec>,
@@ -63,6 +65,7 @@ macro_rules! operations {
             guard: $guard:expr,
             $(gives: [$($gives:ident),+],)?
             $(takes_optional_token: $optional_token:literal,)?
+            $(has_error_pages: $error_pages:literal,)?
             $(parameters: [$($parameter:expr),+ $(,)?],)?
             $(query: $query:ty,)?
             $(request: $request:ty,)?
@@ -99,6 +102,7 @@ macro_rules! operations {
                         guard: $guard,
                         gives: &[$($($crate::Credential::$gives),+)?],
                         takes_optional_token: false $(|| $optional_token)?,
+                        has_error_pages: false $(|| $error_pages)?,
                         parameters: &[$($segment_parameter,)* $($($parameter),+)?],
                         query: <<$name as $crate::Operation>::Query as schemars::JsonSchema>::json_schema,
                         request: <<$name as $crate::Operation>::Request as $crate::request::BodyKind>::SPEC,

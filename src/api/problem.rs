@@ -2,8 +2,56 @@
 
 use std::borrow::Cow;
 
-use schemars::JsonSchema;
+use hellojohn_control::named_schema;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
+
+use crate::Code;
+
+/// Problem details (RFC 9457).
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct Problem {
+    #[serde(rename = "type")]
+    #[schemars(pattern("^urn:hellojohn:problem:[a-z0-9_]+$"))]
+    pub kind: String,
+    /// The same for every occurrence of the code.
+    pub title: String,
+    #[schemars(range(min = 400, max = 599))]
+    pub status: u16,
+    /// What went wrong in this case.
+    pub detail: String,
+    /// Later releases can add codes.
+    #[schemars(schema_with = "any_code")]
+    pub code: String,
+    /// The code as a number.
+    #[schemars(range(min = 1000, max = 5999))]
+    pub appcode: u16,
+    pub request_id: String,
+    /// Every unacceptable field, with `validation_failed`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub errors: Vec<FieldError>,
+    /// The revision of the document, with `precondition_failed`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub current_revision: Option<u64>,
+    /// Name of the leader, with `follower_conflict`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader: Option<String>,
+    /// The URL of the leader, with `follower_conflict`, if `LEADER_REDIRECTS` has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(url)]
+    pub leader_url: Option<String>,
+}
+
+named_schema!(Code, "ProblemCode", {
+    "type": "string",
+    "description": "Codes are never renamed or reused.",
+    "enum": Code::ALL.iter().map(|code| code.as_str()).collect::<Vec<_>>(),
+});
+
+fn any_code(generator: &mut SchemaGenerator) -> Schema {
+    json_schema!({"anyOf": [generator.subschema_for::<Code>(), {"type": "string"}]})
+}
 
 /// A field that is not acceptable.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, thiserror::Error)]

@@ -1,7 +1,7 @@
 //! Schemas that several areas share. A field takes one with `#[schemars(with = "…")]`.
 
-use hellojohn_control::documents::{MemberSchemas, SchemaSide, Schemas};
-use hellojohn_control::{Timestamp, named_schema};
+use hellojohn_control::documents::{ClientJwks, MemberSchemas, SchemaSide, Schemas};
+use hellojohn_control::{ClientId, ScopeName, Timestamp, named_schema};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::user::UserId;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -24,6 +24,8 @@ pub(crate) fn with_document_fields(
     let (mut schema, mut named) = (schema.to_value(), Schemas::default());
     describe(side, &mut named).extend(&mut schema);
     generator.definitions_mut().extend(named.0);
+    // Documents refer to these by name only.
+    schema_of::<(ClientId, ClientJwks, IgnoredSchema, ScopeName)>(generator);
     schema.try_into().unwrap_or_default()
 }
 

@@ -7,17 +7,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use hellojohn_cluster::ControlPlane;
-use hellojohn_config::{Config, text_file};
+use hellojohn_config::Config;
 use hellojohn_connectors::mail::Templates;
 use hellojohn_crypto::hash_pool::{HashPool, HashPoolLimits};
 use hellojohn_crypto::password::HashParams;
-use hellojohn_crypto::sealed::Sealer;
 use hellojohn_domain::clock::{Clock, SystemClock};
-use hellojohn_domain::password_policy::Blacklist;
 use hellojohn_domain::rng::{OsRng, Rng};
+use hellojohn_host::node::{blacklist, sealers};
 use hellojohn_raft::Node;
 use hellojohn_service::oauth::OAuthService;
 use hellojohn_store::failover::FailoverSettings;
@@ -26,7 +23,6 @@ use hellojohn_store::{Dsn, Pools};
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
-use zeroize::Zeroizing;
 
 use super::services::{ServiceInputs, Services};
 use super::{BootError, languages, raft};
@@ -78,7 +74,7 @@ pub async fn assemble(config: Arc<Config>, process: &ProcessHandles) -> Result<A
         for fault in languages::install(read.server.languages_dir.as_deref())? {
             tracing::warn!(fault, "a language file needs a correction");
         }
-        let blacklist = blacklist(read.password.blacklist_path.as_deref())?;
+        let blacklist = blacklist(read.password.blacklist_path.as_deref()).map_err(BootError::Blacklist)?;
         Ok::<_, BootError>((blacklist, templates(read.email.templates_dir.as_deref())?))
     })
     .await??;
@@ -123,14 +119,6 @@ impl Assembled {
     }
 }
 
-/// The passwords in the file of `SECURITY_PASSWORD_BLACKLIST_PATH`.
-pub(crate) fn blacklist(path: Option<&Path>) -> Result<Blacklist, BootError> {
-    let Some(path) = path else { return Ok(Blacklist::default()) };
-    let text = text_file::read(path, Blacklist::MAX_BYTES)
-        .map_err(|error| BootError::Blacklist { path: path.to_owned(), reason: error.to_string() })?;
-    Ok(Blacklist::parse(&text))
-}
-
 pub(super) fn templates(directory: Option<&Path>) -> Result<Templates, BootError> {
     Ok(Templates::load(directory)?)
 }
@@ -164,14 +152,4 @@ fn pools(config: &Config, process: &ProcessHandles) -> Result<Pools, BootError> 
 /// The address of the global database.
 pub(super) fn dsn(config: &Config) -> Result<Option<Dsn>, BootError> {
     Ok(config.storage.dsn.as_ref().map(|dsn| Dsn::parse(dsn.expose())).transpose()?)
-}
-
-pub(crate) fn sealers(config: &Config) -> Result<(Arc<Sealer>, Arc<Sealer>), BootError> {
-    let keys = &config.keys;
-    let secondary = keys.secondary_signing_master_key.as_ref().map(|key| Sealer::signing(key.expose()));
-    let signing = Sealer::signing(keys.signing_master_key.expose())?.with_secondary(secondary.transpose()?);
-    let sealer_of = |key: &[u8; 32]| Sealer::secretbox(Zeroizing::new(STANDARD.encode(key)).as_str());
-    let (primary, secondary) = keys.secretbox_keys();
-    let secretbox = sealer_of(&primary)?.with_secondary(secondary.as_deref().map(sealer_of).transpose()?);
-    Ok((Arc::new(signing), Arc::new(secretbox)))
 }

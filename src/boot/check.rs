@@ -9,13 +9,15 @@ use hellojohn_config::Config;
 use hellojohn_config::value::net::ListenAddr;
 use hellojohn_connectors::outbound::{AllowedAddresses, OutboundClient, S3Bucket};
 use hellojohn_domain::clock::Clock;
+use hellojohn_domain::database_servers::DatabaseServers;
+use hellojohn_host::node::{blacklist, sealers};
 use hellojohn_service::limits::RateLimiter;
 use hellojohn_store::migrate::test_connection;
-use hellojohn_store::{DatabaseServers, MigrationError, MigrationState};
+use hellojohn_store::{MigrationError, MigrationState};
 use nix::unistd::{AccessFlags, access};
 use tokio::runtime::Handle;
 
-use super::assemble::{blacklist, dsn, hash_params, sealers, templates};
+use super::assemble::{dsn, hash_params, templates};
 use super::grpc_tls::GrpcTls;
 use super::services::mail_server;
 use super::tls::ServerTls;
@@ -42,7 +44,9 @@ pub fn check(config: &Config, clock: &Arc<dyn Clock>) -> Findings {
         }));
     }
     if let Some(path) = config.password.blacklist_path.as_deref()
-        && findings.attempt(blacklist(Some(path))).is_some_and(|list| list.is_empty())
+        && findings
+            .attempt(blacklist(Some(path)).map_err(BootError::Blacklist))
+            .is_some_and(|list| list.is_empty())
     {
         let text = "SECURITY_PASSWORD_BLACKLIST_PATH: the file has no passwords; check that it was copied completely";
         findings.warnings.push(text.to_owned());
@@ -61,7 +65,7 @@ pub fn check(config: &Config, clock: &Arc<dyn Clock>) -> Findings {
     if let Some(Some(dsn)) = findings.attempt(dsn(config)) {
         findings.warnings.extend(dsn.file_faults().iter().map(|fault| format!("STORAGE_DSN: {fault}")));
     }
-    findings.attempt(sealers(config));
+    findings.attempt(sealers(config).map_err(BootError::from));
     findings.attempt(RateLimiter::new(config, Arc::clone(clock)).map_err(BootError::from));
     findings
 }

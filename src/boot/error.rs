@@ -1,14 +1,12 @@
 //! Why the process does not start, or ended. Every text names the setting or file and the remedy.
 
-use std::path::PathBuf;
-
+use hellojohn_config::value::dsn_parts::InvalidDsn;
 use hellojohn_crypto::CipherFailure;
 use hellojohn_crypto::hash_pool;
 use hellojohn_crypto::password::HashParamsError;
 use hellojohn_crypto::sealed::MasterKeyError;
 use hellojohn_http::server::router::RouteError;
 use hellojohn_service::limits::UnusableLimits;
-use hellojohn_store::InvalidDsn;
 
 use crate::boot::listeners::BindError;
 use crate::boot::tls::TlsError;
@@ -47,13 +45,8 @@ pub enum BootError {
     #[error(transparent)]
     HashPool(#[from] hash_pool::HashPoolStartError),
     /// The password blacklist.
-    #[error("SECURITY_PASSWORD_BLACKLIST_PATH: {}: {reason}", path.display())]
-    Blacklist {
-        /// The file.
-        path: PathBuf,
-        /// Why it cannot be used.
-        reason: String,
-    },
+    #[error("{0}")]
+    Blacklist(String),
     /// A file of texts. The message names it.
     #[error("{0}")]
     Languages(String),

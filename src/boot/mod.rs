@@ -3,7 +3,6 @@
 pub mod assemble;
 mod certificates;
 pub mod check;
-mod derived_key;
 pub mod error;
 mod file_limit;
 mod forwarding;
@@ -24,10 +23,8 @@ pub mod tls;
 mod traces;
 
 pub use assemble::{Assembled, ProcessHandles, assemble};
-pub use derived_key::load_config;
 pub use error::BootError;
 pub use node_list::ConfigReader;
-pub(crate) use raft::name as node_name;
 pub use run::{run, run_until};
 pub use services::{ServiceInputs, Services};
 pub use surface::{console_service, surface};

@@ -11,6 +11,7 @@ use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::{Issuer, Timestamp};
 use hellojohn_crypto::sealed::Sealer;
 use hellojohn_domain::clock::Clock;
+use hellojohn_host::node::node_name;
 use hellojohn_raft::network::{AddressBook, PeerTls};
 use hellojohn_raft::{
     EmbeddedSettings, FLUSH_PATIENCE, KeyFingerprints, NodeMode, NodeSettings, NodeStartError, NowFn,
@@ -18,9 +19,6 @@ use hellojohn_raft::{
 };
 
 use super::BootError;
-
-/// Name of a node that runs alone and was given none.
-const ALONE: &str = "single";
 
 /// The settings of this node.
 pub(super) async fn settings(
@@ -35,7 +33,7 @@ pub(super) async fn settings(
         Some(embedded) => NodeMode::Embedded(member(embedded).await?),
     };
     Ok(NodeSettings {
-        name: name(config),
+        name: node_name(config),
         mode,
         root: config.control_plane.fs_root.clone(),
         issuer: issuer(config),
@@ -63,7 +61,7 @@ pub(super) fn identity(config: &Config, now: Timestamp) -> Result<Option<PeerTls
     let Some(Security::Tls(tls)) = config.cluster.embedded.as_ref().map(|embedded| &embedded.security) else {
         return Ok(None);
     };
-    Ok(Some(peer_pem(tls).identity(&name(config), now).map_err(NodeStartError::from)?))
+    Ok(Some(peer_pem(tls).identity(&node_name(config), now).map_err(NodeStartError::from)?))
 }
 
 fn issuer(config: &Config) -> Issuer {
@@ -76,11 +74,6 @@ fn issuer(config: &Config) -> Issuer {
         Some(smallest) if smallest == own => Issuer::proposed(own),
         _ => Issuer::new(own),
     }
-}
-
-/// The name of this node.
-pub(crate) fn name(config: &Config) -> String {
-    config.cluster.node_id.as_ref().map_or_else(|| ALONE.to_owned(), ToString::to_string)
 }
 
 fn peer_pem(tls: &RaftTls) -> PeerPem {

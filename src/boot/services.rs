@@ -21,6 +21,7 @@ use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::password_policy::Blacklist;
 use hellojohn_domain::rng::Rng;
+use hellojohn_host::identity_file::IdentityFile;
 use hellojohn_http::api::health::HealthState;
 use hellojohn_http::api::health::state::HealthParts;
 use hellojohn_http::api::openapi::LazyOpenApi;
@@ -62,7 +63,6 @@ use hellojohn_store::Pools;
 
 use super::file_limit::make_room_for_listeners;
 use super::{BootError, ProcessHandles, forwarding, process_metrics};
-use crate::jobs::IdentityFile;
 
 /// What the services of a node are built from.
 #[derive(Debug)]

@@ -1,16 +1,19 @@
 //! `hellojohn changes …`: writes to the control plane, and their revert.
 
 use clap::{Args, Subcommand};
+use hellojohn_api::ApiCall;
+use hellojohn_api::operations::changes::{
+    ChangeFilter, GetChange, ListChanges, RevertChange, ShownChange, ShownMember,
+};
+use hellojohn_control::audit::DocumentFate;
 use hellojohn_domain::change_id::ChangeId;
 use serde_json::Value;
-use url::form_urlencoded::Serializer;
 
 use super::connection::ApiConnection;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::{cell, pairs, printable, table};
-
-const CHANGES: &str = "/v1/admin/changes";
+use crate::runtime::block_on;
 
 /// The commands below `changes`.
 #[derive(Debug, Subcommand)]
@@ -21,7 +24,7 @@ pub enum ChangesCommand {
     #[command(after_long_help = "Examples:
   hellojohn changes list
   hellojohn changes list --tenant acme --target grafana")]
-    List(ListChanges),
+    List(ListChangesArgs),
     /// Show the fields of a change, with their old and new values
     #[command(after_long_help = "Examples:
   hellojohn changes show 42-9f3ac1")]
@@ -38,7 +41,7 @@ pub enum ChangesCommand {
 }
 
 #[derive(Debug, Args)]
-pub struct ListChanges {
+pub struct ListChangesArgs {
     /// Only changes to this tenant
     #[arg(long, value_name = "SLUG")]
     tenant: Option<String>,
@@ -65,81 +68,78 @@ pub struct OneChange {
 }
 
 impl ChangesCommand {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        match self {
-            Self::List(list) => {
-                let page = list.connection.authorised(context).await?.get(&list.path()).await?.body;
-                context.terminal.show(&page, || listed(&page))?;
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            match self {
+                Self::List(list) => {
+                    let answer = list.connection.authorised(context).await?.send(list.call()).await?;
+                    let page = answer.body()?;
+                    context.terminal.show(&answer.json, || listed(&page.items))?;
+                }
+                Self::Show(OneChange { id, connection }) => {
+                    let answer = connection.authorised(context).await?.send(GetChange::call(id)).await?;
+                    let change = answer.body()?;
+                    let fields = difference(&change, |field| [&field.before, &field.after]);
+                    context.terminal.show(&answer.json, || facts(&change) + &fields)?;
+                }
+                Self::Revert(OneChange { id, connection }) => {
+                    let answer = connection.authorised(context).await?.send(RevertChange::call(id)).await?;
+                    let fields = difference(&answer.body()?, |field| [&field.after, &field.before]);
+                    context.terminal.show(&answer.json, || format!("reverted {id}\n{fields}"))?;
+                }
             }
-            Self::Show(OneChange { id, connection }) => {
-                let change =
-                    connection.authorised(context).await?.get(&format!("{CHANGES}/{id}")).await?.body;
-                context
-                    .terminal
-                    .show(&change, || facts(&change) + &difference(&change, ["before", "after"]))?;
-            }
-            Self::Revert(OneChange { id, connection }) => {
-                let api = connection.authorised(context).await?;
-                let change = api.post(&format!("{CHANGES}/{id}/revert"), &serde_json::json!({})).await?.body;
-                context.terminal.show(&change, || {
-                    format!("reverted {id}\n{}", difference(&change, ["after", "before"]))
-                })?;
-            }
-        }
-        Ok(ExitKind::Ok)
+            Ok(ExitKind::Ok)
+        })
     }
 }
 
-impl ListChanges {
-    fn path(&self) -> String {
-        let given = [("tenant_id", &self.tenant), ("target", &self.target), ("cursor", &self.cursor)];
-        let mut query = Serializer::new(String::new());
-        query.append_pair("limit", &self.limit.to_string());
-        query.extend_pairs(given.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?))));
-        format!("{CHANGES}?{}", query.finish())
+impl ListChangesArgs {
+    fn call(&self) -> ApiCall<ListChanges> {
+        let filter =
+            ChangeFilter { tenant_id: self.tenant.clone(), target: self.target.clone(), action: None };
+        ListChanges::call()
+            .query(&filter)
+            .limit(self.limit as usize)
+            .cursor(self.cursor.as_deref().unwrap_or_default())
     }
 }
 
-fn members(change: &Value) -> impl Iterator<Item = &Value> {
-    change["members"].as_array().into_iter().flatten()
-}
-
-fn listed(page: &Value) -> String {
-    let row = |change: &Value| {
-        let touched = match cell(change, "/document") {
-            _ if change["undone"] == true => "(undone by a restore)".to_owned(),
-            fate if fate == "changed" => {
-                members(change).map(|one| cell(one, "/member")).collect::<Vec<_>>().join(" ")
+fn listed(changes: &[ShownChange]) -> String {
+    let row = |change: &ShownChange| {
+        let touched = match change.document {
+            _ if change.undone => "(undone by a restore)".to_owned(),
+            Some(DocumentFate::Changed) => {
+                change.members.iter().map(|field| field.member.as_str()).collect::<Vec<_>>().join(" ")
             }
-            fate => fate,
+            fate => cell(&fate),
         };
-        let columns = ["/id", "/at", "/tenant_id", "/action", "/target", "/actor"];
-        columns.iter().map(|column| cell(change, column)).chain([touched]).collect()
+        let ShownChange { id, at, tenant_id, action, target, actor, .. } = change;
+        vec![cell(id), cell(at), cell(tenant_id), cell(action), cell(target), cell(actor), touched]
     };
-    let rows: Vec<Vec<String>> = page["items"].as_array().into_iter().flatten().map(row).collect();
+    let rows: Vec<Vec<String>> = changes.iter().map(row).collect();
     table(&["ID", "TIME", "TENANT", "ACTION", "TARGET", "ACTOR", "FIELDS"], &rows, "no changes")
 }
 
-fn facts(change: &Value) -> String {
+fn facts(change: &ShownChange) -> String {
     pairs(&[
-        ("change", cell(change, "/id")),
-        ("time", cell(change, "/at")),
-        ("tenant", cell(change, "/tenant_id")),
-        ("action", cell(change, "/action")),
-        ("target", cell(change, "/target")),
-        ("actor", cell(change, "/actor")),
-        ("IP address", cell(change, "/ip")),
-        ("request", cell(change, "/request_id")),
-        ("undone", if change["undone"] == true { "by a restore" } else { "" }.to_owned()),
-        ("no revert", cell(change, "/no_revert")),
+        ("change", cell(&change.id)),
+        ("time", cell(&change.at)),
+        ("tenant", cell(&change.tenant_id)),
+        ("action", cell(&change.action)),
+        ("target", cell(&change.target)),
+        ("actor", cell(&change.actor)),
+        ("IP address", cell(&change.ip)),
+        ("request", cell(&change.request_id)),
+        ("undone", if change.undone { "by a restore" } else { "" }.to_owned()),
+        ("no revert", cell(&change.no_revert)),
     ])
 }
 
-/// Each member with the value that went and the one that came.
-fn difference(change: &Value, [went, came]: [&str; 2]) -> String {
-    let lines = members(change).map(|one| {
-        let [name, went, came] =
-            [cell(one, "/member"), one[went].to_string(), one[came].to_string()].map(|text| printable(&text));
+/// Each field with the value that went and the one that came.
+fn difference(change: &ShownChange, values: fn(&ShownMember) -> [&Value; 2]) -> String {
+    let lines = change.members.iter().map(|field| {
+        let name = printable(&field.member);
+        let [went, came] = values(field).map(|value| printable(&value.to_string()));
         format!("\n{name}\n  - {went}\n  + {came}\n")
     });
     lines.collect()

@@ -1,34 +1,26 @@
-//! `hellojohn cluster …`: how the nodes are doing, who is a member, certificates for them, and what is done to their disks.
+//! `hellojohn cluster …`: how the nodes are doing, and which of them are members.
 
 mod database;
-pub(super) mod disk;
 mod format;
-mod inspect;
-pub(super) mod key_check;
-pub(super) mod lost_writes;
 mod members;
-mod recover;
-mod reset_promise;
-mod restore;
-pub(super) mod snapshot;
 mod wait;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::{Args, Subcommand};
+use hellojohn_api::operations::health::{GetReadiness, Readiness};
+use hellojohn_client::{AllowedHosts, ApiClient, RetryLimits};
 use hellojohn_config::cluster::parse_leader_redirects;
 use hellojohn_config::value::url::BaseUrl;
 use serde_json::{Value, json};
 
 use self::members::{MembersCommand, StepDownCommand};
-use super::api::{AllowedHosts, ApiClient, RetryLimits};
-use super::certs;
 use super::connection::NodeAddress;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::{cell, table};
+use crate::runtime::block_on;
 
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
@@ -59,22 +51,6 @@ pub enum ClusterCommand {
     /// Raise the cluster's data format to finish an upgrade
     #[command(subcommand)]
     Format(format::FormatCommand),
-    /// Create a development CA and a certificate for each node
-    ///
-    /// The DNS names of a certificate are the node's name and the names from --san. Each certificate is valid for
-    /// both client and server authentication. If the directory already contains a CA, the command reuses it, so you
-    /// can add nodes later.
-    ///
-    /// In production, use certificates from your own CA.
-    #[command(after_long_help = "Examples:
-  hellojohn cluster certs --out .local/certs --node node1 --node node2 --node node3
-  hellojohn cluster certs --out certs --node n4 --san raft.example.com")]
-    Certs(Certs),
-    /// Save, inspect and restore the control plane
-    #[command(subcommand)]
-    Snapshot(snapshot::SnapshotCommand),
-    Recover(recover::Recover),
-    ResetPromise(reset_promise::ResetPromise),
 }
 
 #[derive(Debug, Args)]
@@ -89,36 +65,18 @@ pub struct ClusterStatus {
     address: NodeAddress,
 }
 
-#[derive(Debug, Args)]
-pub struct Certs {
-    /// Directory for the files; created if missing
-    #[arg(long, value_name = "DIR")]
-    out: PathBuf,
-    /// Name of a node (its NODE_ID); repeatable
-    #[arg(long = "node", value_name = "NAME", required = true)]
-    nodes: Vec<String>,
-    /// Additional DNS name for every certificate, such as RAFT_TLS_SERVER_NAME; repeatable
-    #[arg(long = "san", value_name = "NAME")]
-    sans: Vec<String>,
-    /// Replace existing certificates of these nodes. The CA is always kept
-    #[arg(long)]
-    overwrite: bool,
-}
-
 impl ClusterCommand {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        match self {
-            ClusterCommand::Status(status) => status.run(context).await,
-            ClusterCommand::Wait(wait) => wait.run(context).await,
-            ClusterCommand::Database(database) => database.run(context).await,
-            ClusterCommand::Members(members) => members.run(context).await,
-            ClusterCommand::StepDown(step_down) => step_down.run(context).await,
-            ClusterCommand::Format(format) => format.run(context).await,
-            ClusterCommand::Certs(certs) => certs.run(context),
-            ClusterCommand::Snapshot(snapshot) => snapshot.run(context).await,
-            ClusterCommand::Recover(recover) => recover.run(context).await,
-            ClusterCommand::ResetPromise(reset) => reset.run(context),
-        }
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            match self {
+                ClusterCommand::Status(status) => status.run(context).await,
+                ClusterCommand::Wait(wait) => wait.run(context).await,
+                ClusterCommand::Database(database) => database.run(context).await,
+                ClusterCommand::Members(members) => members.run(context).await,
+                ClusterCommand::StepDown(step_down) => step_down.run(context).await,
+                ClusterCommand::Format(format) => format.run(context).await,
+            }
+        })
     }
 }
 
@@ -162,15 +120,16 @@ async fn open_nodes(
         parse_node_urls(text)?
     } else {
         let api = address.open(context)?;
-        let (_, body) = api.look("/readyz").await.map_err(|error| {
+        let answer = api.look(GetReadiness::call()).await.map_err(|error| {
             // Includes the error page of a reverse proxy whose node is down.
             let mut failure = CommandError::from(error);
             failure.exit = ExitKind::Unavailable;
             failure
         })?;
-        if cell(&body, "/cluster/mode") == "off" {
+        let body = answer.body().unwrap_or_default();
+        if body.cluster.mode == "off" {
             // Unlike a new client, this one trusts the local node's own certificate.
-            return Ok(BTreeMap::from([(cell(&body, "/cluster/node_id"), api)]));
+            return Ok(BTreeMap::from([(body.cluster.node_id, api)]));
         }
         read_node_urls(&body, api.base())?
     };
@@ -190,12 +149,12 @@ fn parse_node_urls(text: &str) -> Result<BTreeMap<String, BaseUrl>, CommandError
 }
 
 /// The nodes that the `/readyz` response of `source` lists.
-fn read_node_urls(body: &Value, source: &BaseUrl) -> Result<BTreeMap<String, BaseUrl>, CommandError> {
-    let known = body.pointer("/cluster/leader_redirects").and_then(Value::as_object);
-    let nodes: BTreeMap<String, BaseUrl> = known
-        .into_iter()
-        .flatten()
-        .filter_map(|(name, url)| Some((name.clone(), BaseUrl::parse(url.as_str()?).ok()?)))
+fn read_node_urls(body: &Readiness, source: &BaseUrl) -> Result<BTreeMap<String, BaseUrl>, CommandError> {
+    let nodes: BTreeMap<String, BaseUrl> = body
+        .cluster
+        .leader_redirects
+        .iter()
+        .filter_map(|(name, url)| Some((name.clone(), BaseUrl::parse(url).ok()?)))
         .collect();
     if nodes.is_empty() {
         return Err(CommandError::usage(format!("{source} does not know the URLs of the other nodes"))
@@ -207,7 +166,9 @@ fn read_node_urls(body: &Value, source: &BaseUrl) -> Result<BTreeMap<String, Bas
 }
 
 async fn ask(api: &ApiClient, name: Option<String>) -> NodeReadiness {
-    let answer = api.look("/readyz").await.map_err(|error| extract_reason(error.into()));
+    let answer = api.look(GetReadiness::call()).await;
+    let answer =
+        answer.map(|answer| (answer.status, answer.json)).map_err(|error| extract_reason(error.into()));
     NodeReadiness { url: api.base().clone(), name, answer }
 }
 
@@ -227,71 +188,50 @@ impl NodeReadiness {
         }
     }
 
+    /// `None` without a response, and for a problem in its place.
+    fn body(&self) -> Option<Readiness> {
+        let (_, body) = self.answer.as_ref().ok()?;
+        hellojohn_api::json::from_value(body).ok()
+    }
+
     fn row(&self) -> Vec<String> {
-        let (body, status, note) = match &self.answer {
-            Ok((_, body)) => (body, cell(body, "/status"), failing(body)),
-            Err(reason) => (&Value::Null, "unreachable".to_owned(), reason.clone()),
+        let (name, url) = (cell(&self.name), self.url.as_str().to_owned());
+        let Some(body) = self.body() else {
+            let (status, note) = match &self.answer {
+                Ok((status, _)) => (status.to_string(), String::new()),
+                Err(reason) => ("unreachable".to_owned(), reason.clone()),
+            };
+            return [vec![name, url, status], vec![String::new(); 6], vec![note]].concat();
         };
-        let name = match cell(body, "/cluster/node_id") {
-            name if name.is_empty() => self.name.clone().unwrap_or_default(),
-            name => name,
-        };
-        let raft = |member: &str| cell(body, &format!("/raft/{member}"));
+        let Readiness { status, cluster, raft, .. } = &body;
         vec![
-            name,
-            self.url.as_str().to_owned(),
-            status,
-            cell(body, "/cluster/role"),
-            cell(body, "/cluster/leader_id"),
-            cell(body, "/cluster/term"),
-            raft("applied_index"),
-            raft("commit_index"),
-            raft("quorum_ok"),
-            note,
+            if cluster.node_id.is_empty() { name } else { cell(&cluster.node_id) },
+            url,
+            cell(status),
+            cell(&cluster.role),
+            cell(&cluster.leader_id),
+            cell(&cluster.term),
+            cell(&raft.applied_index),
+            cell(&raft.commit_index),
+            cell(&raft.quorum_ok),
+            failing(&body),
         ]
     }
 }
 
 /// Why a node is not ready, and whether its files are behind.
-fn failing(body: &Value) -> String {
-    let details = body.get("failing").and_then(Value::as_array).into_iter().flatten();
-    let mut notes: Vec<String> = details.map(|failing| cell(failing, "/detail")).collect();
+fn failing(body: &Readiness) -> String {
+    let mut notes: Vec<String> = body.failing.iter().map(|check| check.detail.clone()).collect();
     // With these faults, a node stays in service unless a majority works without it.
-    for fault in [cell(body, "/cluster/state_differs"), cell(body, "/cluster/cut_off")] {
+    for fault in [cell(&body.cluster.state_differs), cell(&body.cluster.cut_off)] {
         if !fault.is_empty() && !notes.contains(&fault) {
             notes.push(fault);
         }
     }
-    if body.get("fs_degraded") == Some(&Value::Bool(true)) {
+    if body.fs_degraded {
         notes.push("files cannot be written (fs_degraded)".to_owned());
     }
     notes.join("; ")
-}
-
-impl Certs {
-    fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let options = certs::CertificateOptions { overwrite: self.overwrite, extra_sans: self.sans.clone() };
-        let directory = context.directory.join(&self.out);
-        let written = certs::generate(&directory, &self.nodes, &options, context.clock.as_ref())
-            .map_err(|error| failed(&error))?;
-        let files: Vec<String> = written.iter().map(|path| path.display().to_string()).collect();
-        context.terminal.show(&json!({ "written": files }), || {
-            files.iter().map(|file| format!("wrote {file}\n")).collect()
-        })?;
-        Ok(ExitKind::Ok)
-    }
-}
-
-fn failed(error: &certs::CertificateError) -> CommandError {
-    let text = error.to_string();
-    match error {
-        certs::CertificateError::Name { .. } => CommandError::usage(text),
-        certs::CertificateError::Exists { .. } => CommandError::new(ExitKind::Conflict, text)
-            .remedy("--overwrite replaces the certificates of the nodes that you name"),
-        certs::CertificateError::Ca { .. }
-        | certs::CertificateError::Io { .. }
-        | certs::CertificateError::Certificate { .. } => CommandError::failed(text),
-    }
 }
 
 #[cfg(test)]
@@ -313,6 +253,7 @@ mod tests {
             "node1|http://localhost:8081|unavailable|follower||0|0|0|false|\
              node3 is missing; files cannot be written (fs_degraded)"
         );
+        let failing = |body: &Value| failing(&hellojohn_api::json::from_value(body).unwrap());
         let differs = json!({"status": "ready", "cluster": {"state_differs": "no majority agrees"}});
         assert_eq!(failing(&differs), "no majority agrees");
         let outvoted = json!({"failing": [{"detail": "one"}], "cluster": {"state_differs": "one"}});
@@ -322,6 +263,8 @@ mod tests {
             NodeReadiness { url, name: Some("node2".into()), answer: Err("connection refused".into()) };
         assert_eq!(gone.row().join("|"), "node2|http://localhost:8081|unreachable|||||||connection refused");
         assert_eq!(gone.to_json()["reachable"], false);
+        let refused = NodeReadiness { answer: Ok((503, json!({"status": 503}))), ..gone };
+        assert_eq!(refused.row().join("|"), "node2|http://localhost:8081|503|||||||");
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use clap::Args;
+use hellojohn_client::{AllowedHosts, ApiClient, PasswordLogin, RetryLimits};
 use hellojohn_config::value::Invalid;
 use hellojohn_config::value::net::ListenAddr;
 use hellojohn_config::value::pem::read_certificates;
@@ -10,7 +11,6 @@ use hellojohn_config::value::url::{BaseUrl, HostPattern, parse_host_patterns};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
 
-use super::api::{AllowedHosts, ApiClient, PasswordLogin, RetryLimits};
 use super::context::{CommandContext, Variables};
 use super::error::{CommandError, ExitKind};
 use super::login_file::LoginFile;
@@ -22,9 +22,9 @@ const URL: &str = "HELLOJOHN_ADMIN_URL";
 const BEARER: &str = "HELLOJOHN_BEARER";
 const EMAIL: &str = "HELLOJOHN_EMAIL";
 const PASSWORD: &str = "HELLOJOHN_PASSWORD";
-pub(in crate::cli) const CODE: &str = "HELLOJOHN_MFA_CODE";
-pub(in crate::cli) const TENANT: &str = "HELLOJOHN_TENANT_ID";
-pub(in crate::cli) const CLIENT: &str = "HELLOJOHN_CLIENT_ID";
+pub(crate) const CODE: &str = "HELLOJOHN_MFA_CODE";
+pub(crate) const TENANT: &str = "HELLOJOHN_TENANT_ID";
+pub(crate) const CLIENT: &str = "HELLOJOHN_CLIENT_ID";
 const HOSTS: &str = "LEADER_REDIRECT_ALLOWED_HOSTS";
 const CERTIFICATE: &str = "SERVER_TLS_CERT_FILE";
 

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use hellojohn_config::{self as config, Inputs, Loaded, Options};
+use hellojohn_config::{self as config, Inputs, Options};
+use hellojohn_domain::build_info::BuildInfo;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::rng::Rng;
 
 use super::error::CommandError;
 use super::terminal::Terminal;
-use crate::boot;
 
 /// The options, sources and streams of one run of the program.
 #[derive(Debug)]
@@ -23,6 +23,8 @@ pub struct CommandContext<'a> {
     pub directory: PathBuf,
     /// Where to write.
     pub terminal: Terminal<'a>,
+    /// This program. Only the binary knows its commit.
+    pub build: BuildInfo,
     /// The time.
     pub clock: Arc<dyn Clock>,
     /// Randomness.
@@ -57,11 +59,6 @@ impl CommandContext<'_> {
     /// The texts that the configuration is made from.
     pub fn inputs(&self) -> Result<Inputs, CommandError> {
         Ok(config::gather(self.options.clone(), self.env.clone(), &self.directory)?)
-    }
-
-    /// The configuration of the node on this host.
-    pub fn config(&self) -> Result<Loaded, CommandError> {
-        Ok(boot::load_config(&self.inputs()?)?)
     }
 
     /// The variables of the environment and of the dotenv file.

@@ -4,7 +4,8 @@ use std::path::Path;
 
 use hellojohn_config::syntax_hint;
 use hellojohn_config::text_file::{self, MIB};
-use hellojohn_store::Dsn;
+use hellojohn_config::value::dsn_parts::{DsnParts, InvalidDsn};
+use hellojohn_crypto::secret::SecretString;
 use serde_json::{Map, Value};
 
 use super::error::CommandError;
@@ -27,7 +28,7 @@ pub fn text_within(path: &Path, limit: usize) -> Result<String, CommandError> {
 }
 
 /// The DSN in a file, which may have quotes, empty lines and comments.
-pub fn dsn(path: &Path) -> Result<Dsn, CommandError> {
+pub fn dsn<T>(path: &Path, parse: fn(&str) -> Result<T, InvalidDsn>) -> Result<T, CommandError> {
     let (text, unusable) =
         (text(path)?, CommandError::usage(format!("{} has no usable DSN", path.display())));
     let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
@@ -35,10 +36,15 @@ pub fn dsn(path: &Path) -> Result<Dsn, CommandError> {
         (Some(line), None) => {
             let unquoted =
                 ['"', '\''].into_iter().find_map(|quote| line.strip_prefix(quote)?.strip_suffix(quote));
-            Dsn::parse(unquoted.unwrap_or(line)).map_err(|error| unusable.because(error.to_string()))
+            parse(unquoted.unwrap_or(line).trim()).map_err(|error| unusable.because(error.to_string()))
         }
         _ => Err(unusable.remedy("write one line such as postgres://user:password@host:5432/database")),
     }
+}
+
+/// The same as checked text, for a node to connect with.
+pub fn dsn_text(path: &Path) -> Result<SecretString, CommandError> {
+    dsn(path, |text| DsnParts::parse(text).map(|_| SecretString::from(text)))
 }
 
 /// The JSON document in a file; `-` is standard input.
@@ -75,7 +81,11 @@ mod tests {
             [("@\r\n# note\r\n", true), ("# note\n\n '@' ", true), ("@\n@", false), ("", false)]
         {
             std::fs::write(&file, text.replace('@', DSN)).unwrap();
-            assert_eq!(dsn(file.path()).ok().as_ref().map(Dsn::expose), is_read.then_some(DSN), "{text}");
+            assert_eq!(
+                dsn_text(file.path()).ok().as_ref().map(SecretString::expose),
+                is_read.then_some(DSN),
+                "{text}"
+            );
         }
     }
 

@@ -138,15 +138,6 @@ impl fmt::Display for CommandError {
 
 impl std::error::Error for CommandError {}
 
-impl From<hellojohn_store::StoreError> for CommandError {
-    fn from(error: hellojohn_store::StoreError) -> Self {
-        Self::new(
-            if error.reason().is_some() { ExitKind::Unavailable } else { ExitKind::Failed },
-            error.with_detail(),
-        )
-    }
-}
-
 impl From<hellojohn_config::ConfigErrors> for CommandError {
     fn from(errors: hellojohn_config::ConfigErrors) -> Self {
         let title = errors.title();

@@ -1,13 +1,18 @@
 //! `hellojohn events`: prints a tenant's events.
 
 use clap::Args;
+use hellojohn_api::operations::events::{EventQuery, EventsResponse, ListEvents};
+use hellojohn_api::page::MAX_LIMIT;
+use hellojohn_control::field;
+use hellojohn_domain::event::TenantEvent;
 use serde_json::Value;
 
-use super::api::escaped;
 use super::connection::ApiConnection;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::{Output, cell, printable};
+use crate::response_field::read_field;
+use crate::runtime::block_on;
 
 /// Shorter than the time that the command waits for an answer.
 const WAIT_SECONDS: u8 = 20;
@@ -16,7 +21,7 @@ const WAIT_SECONDS: u8 = 20;
 #[command(after_long_help = "Examples:
   hellojohn events --tenant acme
   hellojohn events --tenant acme --after now --follow --output json")]
-pub struct ListEvents {
+pub struct ListEventsArgs {
     /// The tenant
     #[arg(long, value_name = "SLUG")]
     tenant: String,
@@ -30,37 +35,38 @@ pub struct ListEvents {
     connection: ApiConnection,
 }
 
-impl ListEvents {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let mut cursor = self.after.clone().unwrap_or_default();
-        let result = self.print(context, &mut cursor).await;
-        if cursor != self.after.as_deref().unwrap_or_default() {
-            context.terminal.note(&format!("to go on: --after {cursor}"));
-        }
-        result.map(|()| ExitKind::Ok)
+impl ListEventsArgs {
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            let mut cursor = self.after.clone().unwrap_or_default();
+            let result = self.print(context, &mut cursor).await;
+            if cursor != self.after.as_deref().unwrap_or_default() {
+                context.terminal.note(&format!("to go on: --after {cursor}"));
+            }
+            result.map(|()| ExitKind::Ok)
+        })
     }
 
     async fn print(&self, context: &mut CommandContext<'_>, cursor: &mut String) -> Result<(), CommandError> {
-        let (tenant, wait) = (escaped(&self.tenant), if self.follow { WAIT_SECONDS } else { 0 });
+        let wait = if self.follow { WAIT_SECONDS } else { 0 };
         let mut api = self.connection.authorised(context).await?;
         loop {
-            let path = format!(
-                "/v1/admin/events?tenant_id={tenant}&limit=200&wait={wait}&after={}",
-                escaped(cursor)
-            );
-            let page = match api.get(&path).await {
+            let query = EventQuery { after: cursor.clone(), wait: wait.to_string() };
+            let call = ListEvents::call().tenant(&self.tenant).limit(MAX_LIMIT).query(&query);
+            let answer = match api.send(call.clone()).await {
                 // Following outlasts the token of a login.
                 Err(_) if self.follow => {
                     api = self.connection.authorised(context).await?;
-                    api.get(&path).await?.body
+                    api.send(call).await?
                 }
-                answer => answer?.body,
+                answer => answer?,
             };
-            let events = page["items"].as_array().map(Vec::as_slice).unwrap_or_default();
-            for event in events {
-                context.terminal.raw(&line(event, context.terminal.output()))?;
+            let page = answer.body()?;
+            let events: Vec<Value> = read_field(&field!(EventsResponse.items), &answer.json)?;
+            for (event, json) in page.items.iter().zip(&events) {
+                context.terminal.raw(&line(event, json, context.terminal.output()))?;
             }
-            *cursor = cell(&page, "/next_cursor");
+            *cursor = page.next_cursor;
             if events.is_empty() && !self.follow {
                 return Ok(());
             }
@@ -68,12 +74,12 @@ impl ListEvents {
     }
 }
 
-fn line(event: &Value, output: Output) -> String {
+fn line(event: &TenantEvent, json: &Value, output: Output) -> String {
     match output {
-        Output::Json => format!("{event}\n"),
+        Output::Json => format!("{json}\n"),
         Output::Human => {
-            let data = printable(&event["data"].to_string());
-            format!("{}  {:21}  {data}\n", cell(event, "/timestamp"), cell(event, "/type"))
+            let data = printable(&event.data.to_string());
+            format!("{}  {:21}  {data}\n", cell(&event.timestamp), event.type_name)
         }
     }
 }

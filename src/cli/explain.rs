@@ -1,13 +1,14 @@
 //! `hellojohn explain`: what a token, a request id or an authorization request is, and why it was refused.
 
 use clap::Args;
+use hellojohn_api::operations::explain::{Explain, ExplainRequest, ExplainedValue, Explanation, NodeRefusal};
 use hellojohn_config::text_file;
-use serde_json::{Value, json};
 
 use super::connection::ApiConnection;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::{cell, pairs, table};
+use crate::runtime::block_on;
 
 /// Explain a token, a request id or an authorization request
 ///
@@ -20,7 +21,7 @@ use super::terminal::{cell, pairs, table};
   hellojohn explain 0f9c6a3e5b0d4c7f8a1b2c3d4e5f6071
   hellojohn explain 'https://id.example.com/oauth2/authorize?client_id=grafana&response_type=code'
   echo \"$TOKEN\" | hellojohn explain -")]
-pub struct Explain {
+pub struct ExplainArgs {
     /// Token, request id or URL, or - for standard input
     #[arg(value_name = "TEXT")]
     text: String,
@@ -28,40 +29,53 @@ pub struct Explain {
     connection: ApiConnection,
 }
 
-impl Explain {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let text = match self.text.as_str() {
-            "-" => text_file::read_from(std::io::stdin(), text_file::MIB).map_err(|error| {
-                CommandError::usage("cannot read standard input").because(error.to_string())
-            })?,
-            text => text.to_owned(),
-        };
-        let api = self.connection.authorised(context).await?;
-        let told = api.post("/v1/admin/explain", &json!({"text": text})).await?.body;
-        context.terminal.show(&told, || in_words(&told))?;
-        Ok(ExitKind::Ok)
+impl ExplainArgs {
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            let text = match self.text.as_str() {
+                "-" => text_file::read_from(std::io::stdin(), text_file::MIB).map_err(|error| {
+                    CommandError::usage("cannot read standard input").because(error.to_string())
+                })?,
+                text => text.to_owned(),
+            };
+            let api = self.connection.authorised(context).await?;
+            let answer = api.send(Explain::call().body(&ExplainRequest { text: text.into() })).await?;
+            let explanation = answer.body()?;
+            context.terminal.show(&answer.json, || in_words(&explanation))?;
+            Ok(ExitKind::Ok)
+        })
     }
 }
 
-fn in_words(told: &Value) -> String {
+fn in_words(explanation: &Explanation) -> String {
     let mut text = pairs(&[
-        ("it is", cell(told, "/summary")),
-        ("verdict", cell(told, "/verdict")),
-        ("why", cell(told, "/reason")),
-        ("what to do", cell(told, "/remedy")),
-        ("not asked", cell(told, "/silent_nodes")),
+        ("it is", cell(&explanation.summary)),
+        ("verdict", cell(&explanation.verdict)),
+        ("why", cell(&explanation.reason)),
+        ("what to do", cell(&explanation.remedy)),
+        ("not asked", cell(&explanation.silent_nodes)),
     ]);
-    let tables: [(_, &[_], &[_]); 2] = [
-        ("values", &["NAME", "VALUE", "MEANING"], &["/name", "/value", "/meaning"]),
+    let value_row =
+        |value: &ExplainedValue| vec![cell(&value.name), cell(&value.value), cell(&value.meaning)];
+    let refusal_row = |NodeRefusal { node, refused }: &NodeRefusal| {
+        vec![
+            cell(&refused.at),
+            cell(node),
+            cell(&refused.route),
+            cell(&refused.tenant_id),
+            cell(&refused.client_id),
+            cell(&refused.code),
+            cell(&refused.cause),
+        ]
+    };
+    let tables: [(&[_], Vec<_>); 2] = [
+        (&["NAME", "VALUE", "MEANING"], explanation.values.iter().map(value_row).collect()),
         (
-            "refusals",
             &["TIME", "NODE", "ROUTE", "TENANT", "CLIENT", "CODE", "CAUSE"],
-            &["/at", "/node", "/route", "/tenant_id", "/client_id", "/code", "/cause"],
+            explanation.refusals.iter().map(refusal_row).collect(),
         ),
     ];
-    for (member, headings, columns) in tables {
-        let row = |item: &Value| columns.iter().map(|column| cell(item, column)).collect();
-        let rows: Vec<Vec<String>> = told[member].as_array().into_iter().flatten().map(row).collect();
+    for (headings, rows) in tables {
         if !rows.is_empty() {
             text = format!("{text}\n{}", table(headings, &rows, ""));
         }

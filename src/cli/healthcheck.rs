@@ -4,14 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use hellojohn_api::Operation as _;
+use hellojohn_api::operations::health::{GetLiveness, GetReadiness};
+use hellojohn_client::{AllowedHosts, ApiClient, CallError, RetryLimits};
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_config::{self as config, ServerConfig};
-use serde_json::Value;
 
-use super::api::{AllowedHosts, ApiClient, RetryLimits};
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
-use super::terminal::cell;
+use crate::runtime::block_on;
 
 /// Time limit of the request.
 const ANSWER: Duration = Duration::from_secs(3);
@@ -31,23 +32,34 @@ pub struct Healthcheck {
 }
 
 impl Healthcheck {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         // Docker reserves every other code (Dockerfile reference, HEALTHCHECK).
-        self.ask(context).await.map_err(|error| CommandError { exit: ExitKind::Failed, ..error })
+        block_on(self.ask(context)).map_err(|error| CommandError { exit: ExitKind::Failed, ..error })
     }
 
     async fn ask(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let api = own_node(&config::load_server(&context.inputs()?)?, context)?;
-        let path = if self.ready { "/readyz" } else { "/livez" };
-        let (status, body) = api.look(path).await.map_err(|error| {
+        let no_response = |error: CallError| {
             CommandError::from(error).remedy("start the node, or give this command the node's options")
-        })?;
-        if status != 200 {
-            let failure = CommandError::failed(format!("{}{path} answers {status}", api.base()));
-            let failing = body.get("failing").and_then(Value::as_array).into_iter().flatten();
-            return Err(failing.fold(failure, |failure, check| failure.because(cell(check, "/detail"))));
-        }
-        context.terminal.show(&body, || cell(&body, "/status"))?;
+        };
+        let refused =
+            |path: &str, status: u16| CommandError::failed(format!("{}{path} answers {status}", api.base()));
+        let (status, json) = if self.ready {
+            let answer = api.look(GetReadiness::call()).await.map_err(no_response)?;
+            if answer.status != 200 {
+                let failure = refused(GetReadiness::SPEC.path, answer.status);
+                let failing = answer.body().unwrap_or_default().failing.into_iter();
+                return Err(failing.fold(failure, |failure, check| failure.because(check.detail)));
+            }
+            (answer.body()?.status, answer.json)
+        } else {
+            let answer = api.look(GetLiveness::call()).await.map_err(no_response)?;
+            if answer.status != 200 {
+                return Err(refused(GetLiveness::SPEC.path, answer.status));
+            }
+            (answer.body()?.status, answer.json)
+        };
+        context.terminal.show(&json, || status)?;
         Ok(ExitKind::Ok)
     }
 }

@@ -4,18 +4,25 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
+use hellojohn_api::operations::keys::{
+    ActivationTime, ImportGlobalKey, ImportTenantKey, KeyImport, ListGlobalKeys, ListTenantKeys,
+    RotateGlobalKeys, RotateTenantKeys, RotatedKey, RotationOptions, ShownKey, SigningKeyPage,
+};
+use hellojohn_api::operations::tenants::ListTenants;
+use hellojohn_client::{ApiAnswer, ApiClient};
 use hellojohn_config::value::duration;
-use hellojohn_control::Slug;
-use hellojohn_control::documents::Alg;
-use serde_json::{Map, Value, json};
+use hellojohn_control::documents::{Alg, Tenant};
+use hellojohn_control::{Slug, field};
+use serde_json::{Value, json};
 
-use super::api::ApiClient;
 use super::connection::ApiConnection;
 use super::context::CommandContext;
 use super::document;
 use super::error::{CommandError, ExitKind};
-use super::reseal::ResealSecrets;
+use super::reseal::ResealSecretsArgs;
 use super::terminal::{cell, pairs, table};
+use crate::response_field::read_field;
+use crate::runtime::block_on;
 
 #[derive(Debug, Subcommand)]
 pub enum KeysCommand {
@@ -68,7 +75,7 @@ pub enum KeysCommand {
     /// The command covers the control plane and all user databases. If it is interrupted, run it again.
     #[command(after_long_help = "Examples:
   hellojohn keys reseal")]
-    Reseal(ResealSecrets),
+    Reseal(ResealSecretsArgs),
 }
 
 #[derive(Debug, Args)]
@@ -168,13 +175,17 @@ pub struct ImportKey {
 impl ImportKey {
     async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let key = document::text(&self.file)?;
-        let body = json!({"key": key, "kid": self.kid, "graceSeconds": self.grace_seconds});
+        let body = KeyImport { key: key.into(), kid: self.kid.clone(), grace_seconds: self.grace_seconds };
         let tenant = if self.global { None } else { self.tenant.as_ref() };
         let api = self.connection.authorised(context).await?;
-        let answer = api.post(&format!("{}/import", path(tenant)), &body).await.map_err(|error| {
+        let answer = match tenant {
+            Some(slug) => api.send(ImportTenantKey::call(slug).body(&body)).await,
+            None => api.send(ImportGlobalKey::call().body(&body)).await,
+        };
+        let answer = answer.map_err(|error| {
             CommandError::from(error).while_doing(format!("cannot import a key for {}", named(tenant)))
         })?;
-        show_rotation(&answer.body, context)
+        show_rotation(&answer, context)
     }
 }
 
@@ -194,63 +205,55 @@ pub struct Retire {
 }
 
 impl KeysCommand {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        match self {
-            KeysCommand::List(ListKeys { tenant, connection }) => {
-                let api = connection.authorised(context).await?;
-                list(&api, tenant.as_ref(), context).await
-            }
-            KeysCommand::Reseal(reseal) => reseal.run(context).await,
-            KeysCommand::RetireDue(RetireDue { keys, .. }) => {
-                let api = keys.connection.authorised(context).await?;
-                context
-                    .terminal
-                    .note("nothing to do: the leader retires each old key at its time, and no key was made");
-                list(&api, keys.tenant.as_ref(), context).await
-            }
-            KeysCommand::Rotate(rotate) => {
-                let api = rotate.connection.authorised(context).await?;
-                let wanted = RotationRequest {
-                    grace_seconds: rotate.grace_seconds,
-                    prepublish_seconds: rotate.prepublish_seconds,
-                    now: rotate.activate == Some(ActivationChoice::Now),
-                    alg: rotate.alg.map(Alg::from),
-                };
-                if rotate.all {
-                    Box::pin(rotate_tenants(&api, &wanted, context)).await?;
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            match self {
+                KeysCommand::List(ListKeys { tenant, connection }) => {
+                    let api = connection.authorised(context).await?;
+                    list(&api, tenant.as_ref(), context).await
                 }
-                // The global keys come last, because they may have signed the caller's token.
-                self::rotate(&api, rotate.tenant.as_ref(), &wanted, context).await
+                KeysCommand::Reseal(reseal) => reseal.run(context).await,
+                KeysCommand::RetireDue(RetireDue { keys, .. }) => {
+                    let api = keys.connection.authorised(context).await?;
+                    context.terminal.note(
+                        "nothing to do: the leader retires each old key at its time, and no key was made",
+                    );
+                    list(&api, keys.tenant.as_ref(), context).await
+                }
+                KeysCommand::Rotate(rotate) => {
+                    let api = rotate.connection.authorised(context).await?;
+                    let wanted = RotationOptions {
+                        grace_seconds: rotate.grace_seconds,
+                        prepublish_seconds: rotate.prepublish_seconds.unwrap_or_default(),
+                        activate: match rotate.activate {
+                            Some(ActivationChoice::Now) => ActivationTime::Now,
+                            None => ActivationTime::WhenVisible,
+                        },
+                        alg: rotate.alg.map(Alg::from),
+                    };
+                    if rotate.all {
+                        Box::pin(rotate_tenants(&api, &wanted, context)).await?;
+                    }
+                    // The global keys come last, because they may have signed the caller's token.
+                    self::rotate(&api, rotate.tenant.as_ref(), &wanted, context).await
+                }
+                KeysCommand::Import(import) => import.run(context).await,
+                KeysCommand::Retire(retire) => {
+                    let api = retire.connection.authorised(context).await?;
+                    let (grace_seconds, alg) = (Some(retire.retire_after), retire.alg.map(Alg::from));
+                    let wanted = RotationOptions { grace_seconds, alg, ..RotationOptions::default() };
+                    self::rotate(&api, retire.tenant.as_ref(), &wanted, context).await
+                }
             }
-            KeysCommand::Import(import) => import.run(context).await,
-            KeysCommand::Retire(retire) => {
-                let api = retire.connection.authorised(context).await?;
-                let (grace_seconds, alg) = (Some(retire.retire_after), retire.alg.map(Alg::from));
-                let wanted = RotationRequest { grace_seconds, alg, ..RotationRequest::default() };
-                self::rotate(&api, retire.tenant.as_ref(), &wanted, context).await
-            }
-        }
+        })
     }
-}
-
-/// How keys are to be rotated.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct RotationRequest {
-    /// How long the old key stays published.
-    pub(super) grace_seconds: Option<u32>,
-    /// How long the new one is published before it signs.
-    pub(super) prepublish_seconds: Option<u32>,
-    /// Sign at once.
-    pub(super) now: bool,
-    /// Of which algorithm.
-    pub(super) alg: Option<Alg>,
 }
 
 /// Rotates the keys of a tenant, or the global ones, and shows what came of it.
 pub(super) async fn rotate(
     api: &ApiClient,
     tenant: Option<&Slug>,
-    wanted: &RotationRequest,
+    wanted: &RotationOptions,
     context: &mut CommandContext<'_>,
 ) -> Result<ExitKind, CommandError> {
     let answer = request_rotation(api, tenant, wanted).await?;
@@ -260,15 +263,13 @@ pub(super) async fn rotate(
 /// Includes tenants that went back to the global issuer. They keep their keys, and may sign with them again.
 async fn rotate_tenants(
     api: &ApiClient,
-    wanted: &RotationRequest,
+    wanted: &RotationOptions,
     context: &mut CommandContext<'_>,
 ) -> Result<(), CommandError> {
-    let tenants = api.list("/v1/admin/tenants").await?;
-    for tenant in tenants {
-        let slug =
-            Slug::parse(&cell(&tenant, "/slug")).map_err(|error| CommandError::failed(error.to_string()))?;
-        let keys = api.list(&path(Some(&slug))).await?;
-        if !keys.is_empty() {
+    let tenants = api.list(ListTenants::call()).await?.json;
+    for tenant in tenants.as_array().into_iter().flatten() {
+        let slug: Slug = read_field(&field!(Tenant.slug), tenant)?;
+        if !api.read(ListTenantKeys::call(&slug)).await?.items.is_empty() {
             request_rotation(api, Some(&slug), wanted).await?;
             context.terminal.note(&format!("rotated the keys of the tenant {slug}"));
         }
@@ -279,40 +280,32 @@ async fn rotate_tenants(
 async fn request_rotation(
     api: &ApiClient,
     tenant: Option<&Slug>,
-    wanted: &RotationRequest,
-) -> Result<Value, CommandError> {
-    let mut body = Map::new();
-    if let Some(grace) = wanted.grace_seconds {
-        body.insert("graceSeconds".to_owned(), json!(grace));
-    }
-    if let Some(prepublish) = wanted.prepublish_seconds {
-        body.insert("prepublishSeconds".to_owned(), json!(prepublish));
-    }
-    if wanted.now {
-        body.insert("activate".to_owned(), json!("now"));
-    }
-    if let Some(alg) = wanted.alg {
-        body.insert("alg".to_owned(), json!(alg));
-    }
-    let path = format!("{}/rotate", path(tenant));
-    let answer = api.post(&path, &Value::Object(body)).await.map_err(|error| {
+    wanted: &RotationOptions,
+) -> Result<ApiAnswer<RotatedKey>, CommandError> {
+    let answer = match tenant {
+        Some(slug) => api.send(RotateTenantKeys::call(slug).optional_body(wanted)).await,
+        None => api.send(RotateGlobalKeys::call().optional_body(wanted)).await,
+    };
+    answer.map_err(|error| {
         CommandError::from(error).while_doing(format!("cannot rotate the keys of {}", named(tenant)))
-    })?;
-    Ok(answer.body)
+    })
 }
 
-fn show_rotation(body: &Value, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-    context.terminal.show(body, || {
-        let retiring = body.get("retiring").and_then(Value::as_array).map(Vec::as_slice);
-        let retiring: Vec<String> = retiring
-            .unwrap_or_default()
+fn show_rotation(
+    answer: &ApiAnswer<RotatedKey>,
+    context: &mut CommandContext<'_>,
+) -> Result<ExitKind, CommandError> {
+    let rotated = answer.body()?;
+    context.terminal.show(&answer.json, || {
+        let retiring: Vec<String> = rotated
+            .retiring
             .iter()
-            .map(|key| format!("{} until {}", cell(key, "/kid"), cell(key, "/retire_at")))
+            .map(|key| format!("{} until {}", cell(&key.kid), cell(&key.retire_at)))
             .collect();
         pairs(&[
-            ("new key", cell(body, "/kid")),
-            ("algorithm", cell(body, "/alg")),
-            ("state", cell(body, "/state")),
+            ("new key", cell(&rotated.kid)),
+            ("algorithm", cell(&rotated.alg)),
+            ("state", cell(&rotated.state)),
             ("still published", retiring.join(", ")),
         ])
     })?;
@@ -324,24 +317,25 @@ async fn list(
     tenant: Option<&Slug>,
     context: &mut CommandContext<'_>,
 ) -> Result<ExitKind, CommandError> {
-    let mut keys = api.list(&path(tenant)).await.map_err(|error| {
+    let answer = match tenant {
+        Some(slug) => api.send(ListTenantKeys::call(slug)).await,
+        None => api.send(ListGlobalKeys::call()).await,
+    };
+    let answer = answer.map_err(|error| {
         CommandError::from(error).while_doing(format!("cannot list the keys of {}", named(tenant)))
     })?;
-    keys.sort_by_key(|key| cell(key, "/created_at"));
-    context.terminal.show(&json!({ "items": keys }), || {
-        let columns = ["/kid", "/alg", "/state", "/created_at", "/not_before", "/retire_at"];
-        let rows: Vec<Vec<String>> =
-            keys.iter().map(|key| columns.iter().map(|column| cell(key, column)).collect()).collect();
+    let items: Vec<Value> = read_field(&field!(SigningKeyPage.items), &answer.json)?;
+    let mut keys: Vec<_> = answer.body()?.items.into_iter().zip(items).collect();
+    keys.sort_by_key(|(key, _)| key.created_at);
+    let (keys, items): (Vec<ShownKey>, Vec<Value>) = keys.into_iter().unzip();
+    context.terminal.show(&json!({ "items": items }), || {
+        let row = |ShownKey { kid, alg, state, created_at, not_before, retire_at, .. }: &ShownKey| {
+            vec![cell(kid), cell(alg), cell(state), cell(created_at), cell(not_before), cell(retire_at)]
+        };
+        let rows: Vec<Vec<String>> = keys.iter().map(row).collect();
         table(&["KID", "ALG", "STATE", "CREATED", "SIGNS FROM", "RETIRES"], &rows, "no keys")
     })?;
     Ok(ExitKind::Ok)
-}
-
-fn path(tenant: Option<&Slug>) -> String {
-    match tenant {
-        None => "/v1/admin/keys".to_owned(),
-        Some(slug) => format!("/v1/admin/tenants/{slug}/keys"),
-    }
 }
 
 fn named(tenant: Option<&Slug>) -> String {

@@ -3,17 +3,18 @@
 use std::time::Duration;
 
 use clap::Args;
+use hellojohn_client::{ApiClient, CallError, TokenClient, secret_in};
 use hellojohn_control::documents::client::DEVICE_GRANT;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_domain::consent::ADMIN_SCOPE;
 use serde_json::{Value, json};
 
-use super::api::{ApiClient, CallError, TokenClient, secret_in};
 use super::connection::NodeAddress;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::login_file::LoginFile;
 use super::terminal::{cell, pairs};
+use crate::runtime::block_on;
 
 /// RFC 8628 §3.5.
 const POLL_STEP: Duration = Duration::from_secs(5);
@@ -50,38 +51,41 @@ pub struct LogoutCommand {
 }
 
 impl LoginCommand {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let api = self.address.open(context)?;
-        let file = LoginFile::of(context, &api).ok_or_else(|| {
-            CommandError::usage("there is no directory for the login").remedy("set HOME or XDG_STATE_HOME")
-        })?;
-        let client = TokenClient { tenant: self.tenant.clone(), client_id: self.client.clone() };
-        // Without `scope`, the client's scopes count.
-        let started = match api.post_oauth(&client, "device_authorization", &[]).await {
-            Err(CallError::Refused(refusal)) if refusal.code.ends_with("_client") => {
-                return Err(self.unfit_client());
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            let api = self.address.open(context)?;
+            let file = LoginFile::of(context, &api).ok_or_else(|| {
+                CommandError::usage("there is no directory for the login")
+                    .remedy("set HOME or XDG_STATE_HOME")
+            })?;
+            let client = TokenClient { tenant: self.tenant.clone(), client_id: self.client.clone() };
+            // Without `scope`, the client's scopes count.
+            let started = match api.post_oauth(&client, "device_authorization", &[]).await {
+                Err(CallError::Refused(refusal)) if refusal.code.ends_with("_client") => {
+                    return Err(self.unfit_client());
+                }
+                other => other?,
+            };
+            let [link, code] = ["verification_uri_complete", "user_code"].map(|name| cell(&started[name]));
+            context.terminal.note(&format!("open {link} and confirm the code {code}"));
+            let device_code = secret_in(&started, "device_code")?;
+            let tokens =
+                tokio::time::timeout(LONGEST_WAIT, poll_tokens(&api, &client, device_code.expose())).await;
+            let tokens = tokens.map_err(|_| not_logged_in("the code has expired"))??;
+            file.save(client, &secret_in(&tokens, "refresh_token").map_err(|_| self.unfit_client())?).await?;
+            let scope = cell(&tokens["scope"]);
+            if !scope.split(' ').any(|name| name == ADMIN_SCOPE) {
+                context
+                    .terminal
+                    .note("the client lacks the scope sys:admin, which administrators' commands need");
             }
-            other => other?,
-        };
-        let [link, code] = ["/verification_uri_complete", "/user_code"].map(|at| cell(&started, at));
-        context.terminal.note(&format!("open {link} and confirm the code {code}"));
-        let device_code = secret_in(&started, "device_code")?;
-        let tokens =
-            tokio::time::timeout(LONGEST_WAIT, poll_tokens(&api, &client, device_code.expose())).await;
-        let tokens = tokens.map_err(|_| not_logged_in("the code has expired"))??;
-        file.save(client, &secret_in(&tokens, "refresh_token").map_err(|_| self.unfit_client())?).await?;
-        let scope = cell(&tokens, "/scope");
-        if !scope.split(' ').any(|name| name == ADMIN_SCOPE) {
+            let (url, path) = (api.base().to_string(), file.path().display().to_string());
+            let result = json!({"url": url, "scope": scope, "file": path});
             context
                 .terminal
-                .note("the client lacks the scope sys:admin, which administrators' commands need");
-        }
-        let (url, path) = (api.base().to_string(), file.path().display().to_string());
-        let result = json!({"url": url, "scope": scope, "file": path});
-        context
-            .terminal
-            .show(&result, || pairs(&[("logged in at", url), ("scopes", scope), ("stored in", path)]))?;
-        Ok(ExitKind::Ok)
+                .show(&result, || pairs(&[("logged in at", url), ("scopes", scope), ("stored in", path)]))?;
+            Ok(ExitKind::Ok)
+        })
     }
 
     fn unfit_client(&self) -> CommandError {
@@ -127,16 +131,18 @@ fn not_logged_in(why: &str) -> CommandError {
 }
 
 impl LogoutCommand {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let api = self.address.open(context)?;
-        let file = LoginFile::find(context, &api);
-        if let Some(file) = &file {
-            file.revoke(&api).await?;
-        }
-        let (url, label) =
-            (api.base().to_string(), if file.is_some() { "logged out at" } else { "no login for" });
-        let result = json!({"url": url, "logged_out": file.is_some()});
-        context.terminal.show(&result, || pairs(&[(label, url)]))?;
-        Ok(ExitKind::Ok)
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            let api = self.address.open(context)?;
+            let file = LoginFile::find(context, &api);
+            if let Some(file) = &file {
+                file.revoke(&api).await?;
+            }
+            let (url, label) =
+                (api.base().to_string(), if file.is_some() { "logged out at" } else { "no login for" });
+            let result = json!({"url": url, "logged_out": file.is_some()});
+            context.terminal.show(&result, || pairs(&[(label, url)]))?;
+            Ok(ExitKind::Ok)
+        })
     }
 }

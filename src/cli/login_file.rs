@@ -6,11 +6,12 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use hellojohn_client::{ApiClient, CallError, TokenClient, secret_in};
 use hellojohn_crypto::secret::SecretString;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 
-use super::api::{ApiClient, CallError, TokenClient, escaped, secret_in};
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 
@@ -37,7 +38,8 @@ impl LoginFile {
         let state =
             named("XDG_STATE_HOME").or_else(|| named("HOME").map(|home| home.join(".local/state")))?;
         let directory = state.join("hellojohn/logins");
-        Some(Self { path: directory.join(format!("{}.json", escaped(api.base().as_str()))), directory })
+        let name = utf8_percent_encode(api.base().as_str(), NON_ALPHANUMERIC);
+        Some(Self { path: directory.join(format!("{name}.json")), directory })
     }
 
     /// The same, if the user has logged in there.

@@ -107,35 +107,3 @@ fn write_directory(directory: &Path, files: &[(&str, String)]) -> io::Result<()>
     });
     written.inspect_err(|_| drop(fs::remove_dir_all(directory)))
 }
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-    use std::ffi::OsString;
-
-    use super::*;
-
-    fn exit_code(directory: &Path, name: &str, language: &str) -> u8 {
-        let args = ["hellojohn", "new", name, "--lang", language].map(OsString::from);
-        crate::cli::run(args, BTreeMap::new(), directory.to_owned(), &mut io::sink(), &mut io::sink())
-    }
-
-    #[test]
-    fn a_new_service_has_its_name_and_replaces_nothing() {
-        let directory = tempfile::tempdir().unwrap();
-        assert_eq!(exit_code(directory.path(), "orders", "rust"), 0);
-        assert_eq!(exit_code(directory.path(), "orders", "go"), 4);
-        let read = |path: &str| fs::read_to_string(directory.path().join(path)).unwrap();
-        assert!(read("orders/Cargo.toml").contains("name = \"orders\""));
-        assert!(read("orders/README.md").contains("cargo run"));
-    }
-
-    #[test]
-    fn a_name_that_no_package_can_have_writes_nothing() {
-        let directory = tempfile::tempdir().unwrap();
-        for name in ["", ".", "a/b", "a b", "a\"", "Orders", "1st", "a-"] {
-            assert_eq!(exit_code(directory.path(), name, "node"), 2, "{name}");
-        }
-        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 0);
-    }
-}

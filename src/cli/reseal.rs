@@ -1,7 +1,7 @@
 //! `hellojohn keys reseal`: asks the leader for one step after the other, until all secrets have the new master keys.
 
 use clap::Args;
-use hellojohn_service::control_plane::{OlderBackup, ResealStep};
+use hellojohn_api::operations::keys::{OlderBackup, ResealRequest, ResealSecrets};
 use serde_json::json;
 
 use super::connection::ApiConnection;
@@ -13,7 +13,7 @@ use super::terminal::table;
 const IDLE_STEPS: u32 = 60;
 
 #[derive(Debug, Args)]
-pub struct ResealSecrets {
+pub struct ResealSecretsArgs {
     /// Leave values that no master key decrypts, instead of stopping at the first one
     #[arg(long)]
     skip_unreadable: bool,
@@ -21,20 +21,17 @@ pub struct ResealSecrets {
     connection: ApiConnection,
 }
 
-impl ResealSecrets {
+impl ResealSecretsArgs {
     pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let api = self.connection.authorised(context).await?;
         let (mut resealed, mut unreadable, mut idle) = (0_usize, 0_usize, 0_u32);
-        let mut request = json!({"skip_unreadable": self.skip_unreadable});
+        let mut request = ResealRequest { cursor: None, skip_unreadable: self.skip_unreadable };
         while idle < IDLE_STEPS {
-            let answer = api.post("/v1/admin/keys/reseal", &request).await;
-            let answer = answer.map_err(|error| unfinished(error.into()))?;
-            let step: ResealStep = serde_json::from_value(answer.body).map_err(|error| {
-                unfinished(CommandError::failed(format!("the answer is not hellojohn's: {error}")))
-            })?;
+            let step = api.read(ResealSecrets::call().optional_body(&request)).await;
+            let step = step.map_err(|error| unfinished(error.into()))?;
             resealed += step.resealed;
             unreadable += step.unreadable;
-            let Some(cursor) = &step.next_cursor else {
+            if step.next_cursor.is_none() {
                 if resealed == 0 {
                     context.terminal.note(
                         "no value had a secondary key; if this was the first run, make the new keys the primary ones and repeat it",
@@ -43,10 +40,9 @@ impl ResealSecrets {
                 let result = json!({"resealed": resealed, "unreadable": unreadable, "backups": step.backups});
                 context.terminal.show(&result, || summary(resealed, unreadable, &step.backups))?;
                 return Ok(ExitKind::Ok);
-            };
-            let next = json!({"skip_unreadable": self.skip_unreadable, "cursor": cursor});
-            idle = if next == request { idle + 1 } else { 0 };
-            request = next;
+            }
+            idle = if step.next_cursor == request.cursor { idle + 1 } else { 0 };
+            request.cursor = step.next_cursor;
             if step.resealed > 0 {
                 context.terminal.note(&format!("{resealed} values encrypted so far"));
             }

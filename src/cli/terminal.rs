@@ -5,6 +5,7 @@
 
 use std::io::Write;
 
+use serde::Serialize;
 use serde_json::Value;
 
 use super::error::{CommandError, ExitKind};
@@ -118,14 +119,6 @@ pub fn table(headings: &[&str], rows: &[Vec<String>], none: &str) -> String {
     text
 }
 
-/// A [`table`] of documents. A column is a heading and the pointer of its [`cell`].
-pub fn table_of(items: &[Value], columns: &[(&str, &str)], none: &str) -> String {
-    let headings: Vec<&str> = columns.iter().map(|(heading, _)| *heading).collect();
-    let rows: Vec<Vec<String>> =
-        items.iter().map(|item| columns.iter().map(|(_, pointer)| cell(item, pointer)).collect()).collect();
-    table(&headings, &rows, none)
-}
-
 /// `name  value` lines with the values aligned; empty values are left out.
 pub fn pairs(pairs: &[(&str, String)]) -> String {
     let shown: Vec<_> = pairs.iter().filter(|(_, value)| !value.is_empty()).collect();
@@ -136,16 +129,17 @@ pub fn pairs(pairs: &[(&str, String)]) -> String {
     })
 }
 
-/// A member of a JSON document as a table cell: text without quotes, lists joined, nothing if it is missing.
-pub fn cell(document: &Value, pointer: &str) -> String {
-    match document.pointer(pointer) {
-        None | Some(Value::Null) => String::new(),
-        Some(Value::String(text)) => text.clone(),
-        Some(Value::Array(items)) => {
-            let texts: Vec<String> = items.iter().map(|item| cell(item, "")).collect();
-            texts.join(" ")
-        }
-        Some(other @ (Value::Bool(_) | Value::Number(_) | Value::Object(_))) => other.to_string(),
+/// A value as a table cell: its JSON, with text unquoted, lists joined, and nothing for `null`.
+pub fn cell(value: &(impl Serialize + ?Sized)) -> String {
+    json_cell(serde_json::to_value(value).unwrap_or_default())
+}
+
+fn json_cell(value: Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text,
+        Value::Array(items) => items.into_iter().map(json_cell).collect::<Vec<_>>().join(" "),
+        other @ (Value::Bool(_) | Value::Number(_) | Value::Object(_)) => other.to_string(),
     }
 }
 
@@ -177,10 +171,9 @@ mod tests {
 
     #[test]
     fn cells_show_json_briefly() {
-        let document = json!({"a": {"b": ["x", 1, true]}, "n": null});
-        assert_eq!(cell(&document, "/a/b"), "x 1 true");
-        assert_eq!(cell(&document, "/n"), "");
-        assert_eq!(cell(&document, "/missing"), "");
+        assert_eq!(cell(&json!(["x", 1, true])), "x 1 true");
+        assert_eq!(cell(&None::<u32>), "");
+        assert_eq!(cell(&false), "false");
     }
 
     #[test]

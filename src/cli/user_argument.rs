@@ -1,12 +1,12 @@
 //! A user on the command line: an id or an email address.
 
+use hellojohn_api::operations::users::{SearchUsers, UserFilter};
+use hellojohn_client::ApiClient;
 use hellojohn_control::Slug;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::user::UserId;
 
-use super::api::{ApiClient, escaped};
 use super::error::CommandError;
-use super::terminal::cell;
 
 #[derive(Debug, Clone)]
 pub(super) enum UserArgument {
@@ -37,9 +37,9 @@ pub(super) async fn find_by_email(
     tenant: &Slug,
     email: &Email,
 ) -> Result<Option<UserId>, CommandError> {
-    // The search matches beginnings, and a whole address comes first.
-    let path = format!("/v1/admin/users?tenant_id={tenant}&limit=1&q={}", escaped(email.key()));
-    let page = api.get(&path).await?.body;
-    let is_same = Email::parse(&cell(&page, "/items/0/email")).is_ok_and(|found| found.key() == email.key());
-    Ok(cell(&page, "/items/0/id").parse().ok().filter(|_| is_same))
+    // Nodes of version 0.2 ignore the filter `email`. The search matches beginnings, and a whole address comes first.
+    let filter = UserFilter { q: Some(email.key().to_owned()), ..UserFilter::default() };
+    let page = api.read(SearchUsers::call().tenant(tenant).limit(1).query(&filter)).await?;
+    let is_same = |found: &str| Email::parse(found).is_ok_and(|found| found.key() == email.key());
+    Ok(page.items.first().filter(|user| is_same(&user.email)).map(|user| user.id))
 }

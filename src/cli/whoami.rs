@@ -1,11 +1,13 @@
 //! `hellojohn whoami`: the account that the credentials belong to.
 
 use clap::Args;
+use hellojohn_api::operations::me::GetMe;
 
 use super::connection::ApiConnection;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
 use super::terminal::{cell, pairs};
+use crate::runtime::block_on;
 
 /// Show the user that the credentials belong to
 ///
@@ -20,23 +22,26 @@ pub struct Whoami {
 }
 
 impl Whoami {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let api = self.connection.authorised(context).await?;
-        let body = api.get("/v1/me").await?.body;
-        context.terminal.show(&body, || {
-            pairs(&[
-                ("user", cell(&body, "/user/id")),
-                ("email", cell(&body, "/user/email")),
-                ("verified", cell(&body, "/user/email_verified")),
-                ("given name", cell(&body, "/user/given_name")),
-                ("family name", cell(&body, "/user/family_name")),
-                ("tenant", cell(&body, "/token/tid")),
-                ("client", cell(&body, "/token/client_id")),
-                ("session", cell(&body, "/token/sid")),
-                ("scopes", cell(&body, "/token/scope")),
-                ("token until", cell(&body, "/token/expires_at")),
-            ])
-        })?;
-        Ok(ExitKind::Ok)
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            let api = self.connection.authorised(context).await?;
+            let answer = api.send(GetMe::call()).await?;
+            let body = answer.body()?;
+            context.terminal.show(&answer.json, || {
+                pairs(&[
+                    ("user", cell(&body.user.id)),
+                    ("email", cell(&body.user.email)),
+                    ("verified", cell(&body.user.email_verified)),
+                    ("given name", cell(&body.user.given_name)),
+                    ("family name", cell(&body.user.family_name)),
+                    ("tenant", cell(&body.token.tid)),
+                    ("client", cell(&body.token.client_id)),
+                    ("session", cell(&body.token.sid)),
+                    ("scopes", cell(&body.token.scope)),
+                    ("token until", cell(&body.token.expires_at)),
+                ])
+            })?;
+            Ok(ExitKind::Ok)
+        })
     }
 }

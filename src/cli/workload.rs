@@ -1,9 +1,9 @@
 //! The credentials of a command in a pipeline or pod: a token of its platform.
 
+use hellojohn_client::{ApiClient, TokenClient, secret_in};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
 
-use super::api::{ApiClient, TokenClient, secret_in};
 use super::connection::{CLIENT, TENANT};
 use super::context::Variables;
 use super::error::CommandError;

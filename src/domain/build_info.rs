@@ -2,10 +2,8 @@
 
 use std::fmt;
 
-use serde::Serialize;
-
 /// The name of a build. `Display` gives it as `--version` and the console show it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BuildInfo {
     pub version: &'static str,
     /// `unknown` if the sources were no git checkout.

@@ -7,6 +7,7 @@ use std::str::FromStr;
 
 use data_encoding::HEXLOWER_PERMISSIVE;
 use hellojohn_control::audit::AuditRecord;
+use hellojohn_control::named_schema;
 
 /// The id of a change. The newest is the greatest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,6 +17,13 @@ pub struct ChangeId {
     /// The first bytes of that record's hash.
     pub hash: [u8; 3],
 }
+
+named_schema!(ChangeId, "ChangeId", {
+    "type": "string",
+    "description": "`seq` of the security event, and the first six digits of its `hash`.",
+    "pattern": "^[0-9]{1,19}-[0-9a-f]{6}$",
+    "example": "42-9f3ac1",
+});
 
 /// A text is no [`ChangeId`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

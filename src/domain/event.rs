@@ -1,14 +1,17 @@
-//! Events: facts about a tenant that other programs follow. `src/http/api/openapi/events.yaml` describes each type.
+//! Events: facts about a tenant that other programs follow. `event_data.rs` describes each type.
 
 use std::fmt;
 use std::str::FromStr;
 
 use hellojohn_control::{Slug, Timestamp};
-use serde::Serialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
+use crate::event_data::EventDataSchema;
 use crate::stable_names::stable_names;
+use crate::user::UserId;
 
 stable_names! {
     /// What an event reports.
@@ -50,19 +53,24 @@ impl EventType {
     }
 }
 
-/// An event as its receivers get it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+// An event as its receivers get it. Its type is a text, because a newer node may have written one that this node passes on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Event")]
 pub struct TenantEvent {
+    #[schemars(with = "UserId")]
     pub id: Uuid,
-    /// A text, because a newer node may have written a type that this one passes on.
+    /// `EventData` lists the types.
     #[serde(rename = "type")]
+    #[schemars(extend("example" = "user.disabled"))]
     pub type_name: String,
     pub timestamp: Timestamp,
     pub tenant_id: Slug,
     pub user_id: Option<Uuid>,
     pub client_id: Option<String>,
     pub session_id: Option<Uuid>,
+    /// The request's `X-Correlation-ID`, or else its request id. A job has none.
     pub correlation_id: Option<String>,
+    #[schemars(with = "EventDataSchema")]
     pub data: Value,
 }
 

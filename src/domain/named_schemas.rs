@@ -4,9 +4,12 @@ use hellojohn_control::named_schema;
 
 use crate::email::Email;
 use crate::role::{Permission, Role};
-use crate::user::UserId;
+use crate::user::{UserId, UserStatus};
 
 named_schema!(UserId, "Id", {"type": "string", "format": "uuid", "example": "6f1c2a54-0000-4000-8000-000000000001"});
+named_schema!(UserStatus, "UserStatus", {
+    "type": "string", "enum": [UserStatus::Active, UserStatus::Disabled, UserStatus::Locked],
+});
 named_schema!(Email, "Email", {
     "type": "string",
     "description": "Email addresses are case-insensitive.",

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::{AddAssign, RangeInclusive};
 
 use hellojohn_control::Timestamp;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const DAY_SECONDS: i64 = 86_400;
@@ -22,21 +23,30 @@ pub fn start_of_day(day: i64) -> Timestamp {
 }
 
 /// A user is active if the last login is within the period.
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, JsonSchema)]
 pub struct UserCounts {
+    #[schemars(range(min = 0))]
     pub total: i64,
     /// Users with TOTP, a passkey or a phone number.
+    #[schemars(range(min = 0))]
     pub with_mfa: i64,
+    #[schemars(range(min = 0))]
     pub active_today: i64,
+    #[schemars(range(min = 0))]
     pub active_7_days: i64,
+    #[schemars(range(min = 0))]
     pub active_30_days: i64,
 }
 
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, JsonSchema)]
 pub struct LoginCounts {
+    #[schemars(range(min = 0))]
     pub logins: i64,
-    /// Times that a browser session opened an application, after a login or by single sign-on.
+    /// Times that a browser session opened an application.
+    #[schemars(range(min = 0))]
     pub authorizations: i64,
+    /// Refused logins, second factors and authorizations.
+    #[schemars(range(min = 0))]
     pub refusals: i64,
 }
 
@@ -78,38 +88,44 @@ impl DayTally {
     }
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct DayStats {
     pub start: Timestamp,
     #[serde(flatten)]
     pub counts: LoginCounts,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ClientStats {
+    #[schemars(extend("example" = "web"))]
     pub client_id: String,
     #[serde(flatten)]
     pub counts: LoginCounts,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ReasonStats {
+    #[schemars(extend("example" = "wrong_password"))]
     pub reason: String,
+    #[schemars(range(min = 0))]
     pub refusals: i64,
 }
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct TenantStats {
-    /// `None` before the first count of a large tenant. All figures are 0 then.
+    // `None` before the first count of a large tenant. All figures are 0 then.
     pub counted_at: Option<Timestamp>,
-    /// Whether newer figures are due.
+    /// Whether the figures are missing or older than two minutes.
     pub stale: bool,
     pub users: UserCounts,
     /// The oldest first.
+    #[schemars(length(max = 30))]
     pub days: Vec<DayStats>,
     /// The most used first.
+    #[schemars(length(max = LISTED))]
     pub clients: Vec<ClientStats>,
     /// The most frequent first.
+    #[schemars(length(max = LISTED))]
     pub reasons: Vec<ReasonStats>,
 }
 

@@ -3,7 +3,6 @@
 //! A job compares what is with what should be and closes the gap. If a run fails, the next one makes up for it.
 //! Must never serve a request, and logs a problem only when it begins, changes or ends.
 
-mod identity_file;
 mod timer;
 
 use std::fmt;
@@ -14,6 +13,7 @@ use futures::future::BoxFuture;
 use hellojohn_cluster::ControlPlane;
 use hellojohn_control::{TenantEntry, View};
 use hellojohn_domain::rng::OsRng;
+use hellojohn_host::identity_file::IdentityFile;
 use hellojohn_http::api::health::HealthState;
 use hellojohn_service::Result;
 use hellojohn_service::control_plane::{AuditCopy, ControlPlaneService};
@@ -26,7 +26,6 @@ use hellojohn_service::quorum_watch::QuorumWatch;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::UserService;
 use hellojohn_service::webhooks::WebhookService;
-pub use identity_file::IdentityFile;
 use metrics_exporter_prometheus::PrometheusHandle;
 pub use timer::Timer;
 use tokio_util::sync::CancellationToken;

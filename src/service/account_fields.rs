@@ -5,14 +5,13 @@ use hellojohn_crypto::password::Password;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::password_policy::{PasswordContext, PasswordPolicy};
 use hellojohn_domain::pasted;
+use hellojohn_domain::personal_name::check_name;
 use serde_json::{Map, Value};
 use url::Url;
 
 use crate::account_settings::AccountSettings;
 use crate::{Error, FieldError, Result};
 
-/// Most characters of a given or family name.
-const MAX_NAME: usize = 200;
 /// Longest URL of a picture, in bytes.
 const MAX_PICTURE: usize = 2048;
 /// Longest custom attributes, in bytes of JSON.
@@ -34,10 +33,8 @@ impl FieldErrors {
     /// Checks and trims a name; `None` if it is empty.
     pub fn name(&mut self, field: &'static str, text: Option<&str>) -> Option<String> {
         let text = pasted::trim(text?);
-        if text.chars().any(char::is_control) {
-            self.add(field, "invalid", "must not contain control characters".to_owned());
-        } else if text.chars().count() > MAX_NAME {
-            self.add(field, "too_long", format!("must have at most {MAX_NAME} characters"));
+        if let Err(error) = check_name(text) {
+            self.add(field, error.code(), error.to_string());
         }
         (!text.is_empty()).then(|| text.to_owned())
     }
@@ -165,14 +162,10 @@ pub fn password_policy_of(base: &PasswordPolicy, own: Option<&PasswordRules>) ->
     }
 }
 
-/// A name from another system, if it is valid here.
-pub fn valid_name(text: Option<&str>) -> Option<String> {
-    let mut findings = FieldErrors::default();
-    findings.name("name", text).filter(|_| findings.0.is_empty())
-}
-
 #[cfg(test)]
 mod tests {
+    use hellojohn_domain::personal_name::MAX_NAME;
+
     use super::*;
 
     #[test]

@@ -24,7 +24,7 @@ use hellojohn_control::documents::Client;
 pub use hellojohn_domain::audit::{AccountAction, AdminAction, AuditOutcome};
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::{Database, UnitOfWork};
-pub use item::AuditItem;
+pub use item::audit_item;
 pub use search::{AuditSearch, TenantName};
 use uuid::Uuid;
 

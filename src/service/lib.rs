@@ -22,7 +22,6 @@ pub mod events;
 pub mod explain;
 pub mod health;
 mod implied_tenant;
-pub mod keycloak;
 pub mod limits;
 pub mod login;
 mod login_target;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use hellojohn_config::value::dsn_parts::{DsnParts, InvalidDsn, SSL_CERT, SSL_ROOT_CERT, SslMode};
 use hellojohn_config::value::pem::{Pem, PemSource};
 use hellojohn_config::value::pem_reader::PemKind;
 use sha2::{Digest as _, Sha256};
@@ -13,9 +14,6 @@ use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use tokio::task::spawn_blocking;
 use uuid::Uuid;
 use zeroize::Zeroizing;
-
-pub use super::dsn_parts::InvalidDsn;
-use super::dsn_parts::{DsnParts, SSL_CERT, SSL_ROOT_CERT, SslMode};
 
 const ANY_HOST: usize = usize::MAX;
 

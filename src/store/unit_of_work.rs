@@ -238,6 +238,11 @@ impl UnitOfWork {
         u64::try_from(sessions.len()).unwrap_or(u64::MAX)
     }
 
+    /// The tenant whose rows the statements reach.
+    pub fn tenant(&self) -> Option<&Slug> {
+        self.0.as_ref().map(|session| &session.tenant)
+    }
+
     /// The tenant, if its clients must be told of a logout after the commit.
     pub fn tenant_with_logout_notices(&self) -> Option<Slug> {
         self.0.as_ref().filter(|session| session.tells).map(|session| session.tenant.clone())

@@ -14,7 +14,7 @@ use std::path::Path;
 use source::SourceFile;
 
 /// The modules that share a crate. They name each other in one direction only.
-const SIBLINGS: &[&str] = &["boot", "cli", "jobs", "mail", "outbound", "providers", "saml"];
+const SIBLINGS: &[&str] = &["boot", "commands", "jobs", "mail", "outbound", "providers", "saml"];
 
 /// The only places that may name a crate or path, as prefixes from the workspace root.
 const HOMES: &[(&str, &[&str])] = &[
@@ -61,6 +61,8 @@ const NEVER: &[(&str, &[&str])] = &[
         ],
     ),
     ("src/service/", &["hyper", "tower", "tower_http", "reqwest"]),
+    ("src/import/", &["std::fs", "std::net", "std::process"]),
+    ("src/api/", &["tokio", "std::fs", "std::process", "reqwest"]),
     ("src/domain/", &["tokio", "std::fs", "std::net", "std::process", "reqwest", "hyper"]),
 ];
 
@@ -235,6 +237,16 @@ fn a_limit_in_a_service_has_a_share_for_each_tenant() {
 }
 
 #[test]
+fn commands_and_the_console_take_their_paths_from_the_contract() {
+    let callers = ["src/cli/", "src/client/", "src/commands/", "src/host/", "src/http/console/"];
+    for source in workspace().iter().filter(|source| callers.iter().any(|root| source.path.starts_with(root)))
+    {
+        let path = source.literals.iter().find(|text| text.starts_with("/v1/"));
+        assert_eq!(path, None, "{}: call an operation of src/api/operations", source.path);
+    }
+}
+
+#[test]
 fn one_module_creates_accounts() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut creators = Vec::new();
@@ -247,15 +259,35 @@ fn one_module_creates_accounts() {
     assert_eq!(creators, ["src/service/new_accounts.rs"]);
 }
 
-#[test]
-fn the_control_machine_depends_on_nothing_impure() {
-    let manifest = include_str!("../../raft/control/Cargo.toml");
+fn dependencies_in(manifest: &str) -> Vec<&str> {
     let section = manifest.split("[dependencies]").nth(1).unwrap();
-    let dependencies: Vec<&str> = section
+    section
         .lines()
         .take_while(|line| !line.starts_with('['))
         .filter_map(|line| line.split(['.', ' ', '=']).next().filter(|name| !name.is_empty()))
-        .collect();
+        .collect()
+}
+
+/// The rule holds for each of these crates, so none of them brings the services, the store or Raft along.
+#[test]
+fn the_command_line_is_only_a_client_of_the_api() {
+    let allowed = ["cli", "client", "api", "import", "connectors", "config", "crypto", "domain", "texts"];
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    for name in allowed {
+        let manifest = fs::read_to_string(root.join(format!("src/{name}/Cargo.toml"))).unwrap();
+        for dependency in dependencies_in(&manifest) {
+            let is_allowed = match dependency.strip_prefix("hellojohn-") {
+                Some(own) => own == "control" || allowed.contains(&own),
+                None => !["axum", "sqlx"].contains(&dependency),
+            };
+            assert!(is_allowed, "src/{name} must not depend on {dependency}");
+        }
+    }
+}
+
+#[test]
+fn the_control_machine_depends_on_nothing_impure() {
+    let dependencies = dependencies_in(include_str!("../../raft/control/Cargo.toml"));
     assert!(dependencies.contains(&"serde"), "{dependencies:?}");
     let impure: Vec<_> = dependencies.iter().filter(|name| IMPURE_CRATES.contains(*name)).collect();
     assert!(impure.is_empty(), "{impure:?}");

@@ -141,7 +141,7 @@ fn help_of(words: &[&str]) -> Option<String> {
     let arguments: Vec<OsString> =
         ["hellojohn"].iter().chain(words).chain(&["--help"]).map(OsString::from).collect();
     let (mut out, mut err) = (Vec::new(), Vec::new());
-    let code = hellojohn::cli::run(arguments, BTreeMap::new(), std::env::temp_dir(), &mut out, &mut err);
+    let code = hellojohn::commands::run(arguments, BTreeMap::new(), std::env::temp_dir(), &mut out, &mut err);
     (code == 0).then(|| String::from_utf8(out).unwrap())
 }
 

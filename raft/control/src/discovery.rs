@@ -1,35 +1,60 @@
 //! Discovery documents (OIDC Discovery §3, RFC 8414 §2). They list only what this release supports.
 
 use bytes::Bytes;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::documents::client::DEVICE_GRANT;
-use crate::documents::{Alg, DiscoveryEndpoints, IssuerMode, ScopeCatalogue, Tenant, TenantSettings};
+use crate::documents::{
+    Alg, AuthMethod, DiscoveryEndpoints, IssuerMode, ScopeCatalogue, Tenant, TenantSettings,
+};
 use crate::keyring::KeyRing;
 use crate::view::Issuer;
+use crate::{ScopeName, named_schema};
 
 /// Client authentication methods (OpenID Connect Core §9).
 const AUTH_METHODS: [&str; 4] = ["client_secret_basic", "client_secret_post", "private_key_jwt", "none"];
 /// Algorithms of client assertions. Ed25519 has two names (RFC 8037 §3.1, RFC 9864 §2.2).
 const ASSERTION_ALGS: [&str; 4] = ["EdDSA", "Ed25519", "ES256", "RS256"];
 
-#[derive(Serialize)]
-struct Discovery<'a> {
+struct AssertionAlgSchema;
+named_schema!(AssertionAlgSchema, "AssertionAlg", {
+    "description": "Algorithms for assertions of clients (`private_key_jwt`).", "enum": ASSERTION_ALGS,
+});
+
+/// Provider metadata (OpenID Connect Discovery §3, RFC 8414 §2).
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct Discovery<'a> {
+    #[schemars(url)]
     issuer: &'a str,
+    #[schemars(url)]
     authorization_endpoint: String,
+    #[schemars(url)]
     token_endpoint: String,
+    #[schemars(url)]
     device_authorization_endpoint: String,
+    #[schemars(url)]
     userinfo_endpoint: String,
+    #[schemars(url)]
     jwks_uri: String,
+    #[schemars(url)]
     revocation_endpoint: String,
+    #[schemars(url)]
     introspection_endpoint: String,
     // OpenID Connect RP-Initiated Logout §2.1.
+    #[schemars(url)]
     end_session_endpoint: String,
+    #[schemars(with = "Vec<ScopeName>")]
     scopes_supported: Vec<&'a str>,
+    #[schemars(extend("items" = {"enum": PROMPTS}))]
     prompt_values_supported: Vec<&'a str>,
+    /// Algorithms for which there is a key.
     id_token_signing_alg_values_supported: Vec<Alg>,
+    /// Present if an API of the tenant is open to agents.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(url)]
     registration_endpoint: Option<String>,
+    /// Present if an API of the tenant is open to agents.
     #[serde(skip_serializing_if = "Option::is_none")]
     client_id_metadata_document_supported: Option<bool>,
     #[serde(flatten)]
@@ -41,24 +66,39 @@ const PROMPTS: [&str; 5] = ["none", "login", "consent", "select_account", REGIST
 /// Listed only where people may register (Initiating User Registration 1.0 §4).
 const REGISTRATION: &str = "create";
 
-/// The members that are the same for every tenant.
-#[derive(Serialize)]
+// The members that are the same for every tenant.
+#[derive(Debug, Serialize, JsonSchema)]
 struct FixedMembers {
+    #[schemars(with = "Vec<String>", extend("items" = {"const": "code"}))]
     response_types_supported: [&'static str; 1],
+    #[schemars(with = "Vec<String>", extend("items" = {"enum": FIXED_MEMBERS.response_modes_supported}))]
     response_modes_supported: [&'static str; 2],
+    #[schemars(with = "Vec<String>", extend("items" = {"enum": FIXED_MEMBERS.grant_types_supported}))]
     grant_types_supported: [&'static str; 4],
+    #[schemars(with = "Vec<String>", extend("items" = {"const": "public"}))]
     subject_types_supported: [&'static str; 1],
+    #[schemars(with = "Vec<String>", extend("items" = {"enum": FIXED_MEMBERS.acr_values_supported}))]
     acr_values_supported: [&'static str; 2],
+    #[schemars(with = "Vec<AuthMethod>")]
     token_endpoint_auth_methods_supported: [&'static str; 4],
+    #[schemars(with = "Vec<AssertionAlgSchema>")]
     token_endpoint_auth_signing_alg_values_supported: [&'static str; 4],
+    #[schemars(with = "Vec<AuthMethod>")]
     revocation_endpoint_auth_methods_supported: [&'static str; 4],
+    #[schemars(with = "Vec<AssertionAlgSchema>")]
     revocation_endpoint_auth_signing_alg_values_supported: [&'static str; 4],
     // A public client cannot authenticate, so it must not introspect tokens.
+    #[schemars(with = "Vec<AuthMethod>")]
     introspection_endpoint_auth_methods_supported: [&'static str; 3],
+    #[schemars(with = "Vec<AssertionAlgSchema>")]
     introspection_endpoint_auth_signing_alg_values_supported: [&'static str; 4],
+    #[schemars(with = "Vec<String>", extend("items" = {"const": "S256"}))]
     code_challenge_methods_supported: [&'static str; 1],
+    #[schemars(with = "Vec<String>", extend("items" = {"const": "normal"}))]
     claim_types_supported: [&'static str; 1],
+    #[schemars(with = "Vec<String>")]
     claims_supported: [&'static str; 18],
+    #[schemars(with = "Vec<String>")]
     ui_locales_supported: [&'static str; 2],
     claims_parameter_supported: bool,
     request_parameter_supported: bool,

@@ -34,6 +34,7 @@ mod yaml_nesting;
 
 pub use command::{Command, KeyRef, ScopesMode};
 pub use differences::for_each_difference;
+pub use discovery::Discovery;
 pub use envelope::{Batch, Envelope, Idempotency, Precondition};
 pub use format::{FIRST_PUBLISHED_FORMAT, FORMAT, UnknownVersion};
 pub use ids::{ClientId, InvalidId, Kid, ScopeName, Slug};

@@ -57,7 +57,7 @@ pub(crate) enum TimeoutNowAnswer {
 }
 
 /// A completed change of the leader.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Handover {
     /// Name of the new leader.
     pub leader: String,

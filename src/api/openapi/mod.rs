@@ -8,12 +8,10 @@ use serde_json::{Map, Value, json};
 
 use self::simplify::{join_lines, simplify, without_null};
 use crate::parameter::{LEADER_REDIRECT, Parameter};
+use crate::problem::Problem;
 use crate::response::ResponseSpec;
 use crate::schema::SchemaFn;
 use crate::{Auth, OperationSpec, operations};
-
-/// Schemas that only the introduction or a document refers to.
-const ALSO_LISTED: &[SchemaFn] = &[];
 
 /// Adds `paths` and `components.schemas` to the introduction.
 pub fn add_operations(document: &mut Value) {
@@ -21,9 +19,8 @@ pub fn add_operations(document: &mut Value) {
     for spec in operations::all() {
         document["paths"][spec.path][spec.verb.method().as_str().to_lowercase()] = describer.operation(spec);
     }
-    for schema in ALSO_LISTED {
-        schema(&mut describer.responses);
-    }
+    // The shared responses of the introduction refer to it.
+    describer.responses.subschema_for::<Problem>();
     // A type on both sides keeps the request's schema, which requires less.
     for mut generator in [describer.responses, describer.requests] {
         for (name, mut schema) in generator.take_definitions(false) {
@@ -125,8 +122,9 @@ impl OperationDescriber {
 
     fn statuses(&mut self, spec: &OperationSpec) -> Value {
         let shared = |name: &str| json!({"$ref": format!("#/components/responses/{name}")});
+        let problem = shared(if spec.has_error_pages { "ProblemOrPage" } else { "Problem" });
         // Some generated clients treat an error without a status of its own as an exception.
-        let mut statuses = json!({"400": shared("Problem"), "default": shared("Problem")});
+        let mut statuses = json!({"400": problem, "default": problem});
         if spec.is_gated() {
             (statuses["307"], statuses["409"]) = (shared("ToLeader"), shared("Conflict"));
         }

@@ -49,7 +49,7 @@ pub(super) fn simplify(schema: &mut Value, is_response: bool) {
                 choices.iter_mut().for_each(|choice| simplify(choice, is_response));
             }
             ("items", inner) | ("additionalProperties", inner @ Value::Object(_)) => {
-                simplify(inner, is_response)
+                simplify(inner, is_response);
             }
             _ => {}
         }

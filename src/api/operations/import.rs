@@ -1,1 +1,198 @@
-crate::operation::operations! {}
+//! Import and export of accounts.
+
+use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::email::Email;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::{UserId, UserStatus};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use crate::operation::operations;
+use crate::operations::me::{LocaleInputSchema, PictureInputSchema};
+use crate::operations::users::CustomSchema;
+use crate::page::{PageItem, PageOf};
+use crate::parameter::{CURSOR, LIMIT, TENANT_ID};
+use crate::request::RequiredJson;
+use crate::response::body;
+use crate::{Auth, FieldError};
+
+/// Most accounts of one request.
+pub const MAX_IMPORT: usize = 500;
+
+operations! {
+    /// Import accounts from another system
+    ///
+    /// A request can have 500 accounts. Each one is created, is unchanged because an earlier request has imported it,
+    /// or is refused with the reasons. Existing accounts are never changed. Password hashes can be bcrypt, scrypt,
+    /// PBKDF2, Argon2, or those of common frameworks; they are replaced at the next login. `null` and `""` count as
+    /// absent, and values may have the forms of spreadsheets and databases: `"TRUE"`, `"ACTIVE"`, `"2019-05-01
+    /// 09:00:00"`, milliseconds since 1970.
+    ImportUsers() = Post "/v1/admin/users/import" {
+        tag: "users", plane: User, guard: Auth::MANAGE,
+        request: RequiredJson<ImportBody>,
+        example: r#"{"tenant_id": "acme", "users": [{"email": "cleo@example.com", "email_verified": true}]}"#,
+        response: ImportAnswer,
+        statuses: [200: body("The result for each account.")],
+        codes: [TenantNotFound, TenantDbMissing, TenantDbError],
+    }
+
+    /// List accounts in the form that an import reads
+    ///
+    /// Password hashes, second factors, mapped roles and `sys:` roles are left out. Each page has an audit event.
+    ExportUsers() = Get "/v1/admin/users/export" {
+        tag: "users", plane: User, guard: Auth::MANAGE,
+        parameters: [TENANT_ID, LIMIT, CURSOR],
+        response: PageOf<ExportedUser>,
+        statuses: [200: body("A page of accounts, in the order of their ids.")],
+        codes: [TenantNotFound, TenantDbMissing, TenantDbError],
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "UserImport")]
+pub struct ImportBody {
+    pub tenant_id: Slug,
+    #[schemars(with = "Vec<ImportedUserSchema>", length(max = MAX_IMPORT))]
+    pub users: Vec<Value>,
+    /// `true`: only check the accounts, and import nothing.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+// Only a schema. The handler reads each account field by field, to name all its faults and still accept the others.
+/// An account needs `email` or `username`. An account with an unknown field is refused.
+#[derive(Debug, Default, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+#[schemars(rename = "ImportedUser")]
+#[schemars(extend("x-judged-alone" = true, "example" = {"email": "dora@example.com"}))]
+pub struct ImportedUserSchema {
+    #[schemars(with = "UserId")]
+    pub id: String,
+    #[schemars(with = "Email")]
+    pub email: String,
+    /// The name that applications receive. It must be free.
+    #[schemars(length(max = 200))]
+    pub username: String,
+    /// Roles that begin with `sys:` are refused.
+    pub roles: Vec<Role>,
+    /// Groups that the tenant has.
+    pub groups: Vec<Role>,
+    /// `true`: the user joins only the listed groups.
+    pub skip_default_groups: bool,
+    /// `true`: the user must confirm the email address before opening an application.
+    pub must_confirm_email: bool,
+    /// `true`: a stranger may have registered this email address. A password reset removes the TOTP secret.
+    pub self_registered: bool,
+    /// 10 to 64 bytes in Base32, for SHA-1, 6 digits and 30 seconds. Needs `sys:admin`.
+    pub totp_secret: String,
+    /// Links to identity providers and to a directory. Needs `sys:admin`.
+    #[schemars(length(max = 8))]
+    pub links: Vec<ImportedLink>,
+    pub email_verified: bool,
+    /// A hash of bcrypt, scrypt, PBKDF2, Argon2, Spring, Django, Werkzeug, ASP.NET Identity, WordPress or LDAP.
+    pub password_hash: String,
+    #[schemars(length(max = 200))]
+    pub given_name: Option<String>,
+    #[schemars(length(max = 200))]
+    pub family_name: Option<String>,
+    #[schemars(with = "PictureInputSchema")]
+    pub picture: Option<String>,
+    #[schemars(with = "LocaleInputSchema")]
+    pub locale: Option<String>,
+    #[schemars(with = "CustomSchema")]
+    pub custom: Map<String, Value>,
+    #[schemars(with = "UserStatus")]
+    pub status: String,
+    #[schemars(extend("format" = "date-time"))]
+    pub created_at: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(inline)]
+pub struct ImportedLink {
+    /// The name of the identity provider or directory.
+    pub source: String,
+    /// The user's permanent ID there.
+    #[schemars(length(max = 255))]
+    pub subject: String,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "UserImportAnswer")]
+pub struct ImportAnswer {
+    pub created: usize,
+    pub unchanged: usize,
+    pub refused: usize,
+    pub dry_run: bool,
+    #[schemars(length(max = MAX_IMPORT))]
+    pub results: Vec<LineResult>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "UserImportResult")]
+pub struct LineResult {
+    /// Index in `users`, from 0.
+    pub index: usize,
+    pub status: LineStatus,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub id: Option<UserId>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<FieldError>")]
+    pub errors: Vec<LineProblem>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(inline)]
+pub enum LineStatus {
+    Created,
+    Unchanged,
+    Refused,
+}
+
+/// Why a line was refused, by the node or by the reader of a file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LineProblem {
+    pub field: String,
+    pub code: String,
+    pub message: String,
+}
+
+impl LineProblem {
+    /// A problem of the whole line.
+    pub fn of_line(code: &str, message: &str) -> Self {
+        Self { field: String::new(), code: code.to_owned(), message: message.to_owned() }
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ExportedUser {
+    #[schemars(with = "UserId")]
+    pub id: String,
+    pub email: Option<String>,
+    pub email_verified: bool,
+    pub must_confirm_email: bool,
+    pub self_registered: bool,
+    pub username: String,
+    pub given_name: Option<String>,
+    pub family_name: Option<String>,
+    pub picture: Option<String>,
+    pub locale: Option<String>,
+    #[schemars(with = "CustomSchema")]
+    pub custom: Map<String, Value>,
+    pub status: UserStatus,
+    #[schemars(with = "String", extend("format" = "date-time"))]
+    pub created_at: Timestamp,
+    #[schemars(with = "Vec<Role>")]
+    pub roles: Vec<String>,
+    #[schemars(with = "Vec<Role>")]
+    pub groups: Vec<String>,
+    pub skip_default_groups: bool,
+}
+
+impl PageItem for ExportedUser {
+    const PAGE: &'static str = "ExportedUserPage";
+}

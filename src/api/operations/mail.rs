@@ -1,1 +1,147 @@
-crate::operation::operations! {}
+//! Mailed links, which verify an email address or reset a password.
+
+use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::email::Email;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::accounts::{LOGGED_IN, LoginResponse, TokensBody};
+use crate::Auth;
+use crate::Credential::{
+    AccessToken, ClientProof, IdToken, MailedToken, MfaToken, RefreshCookie, RefreshToken,
+};
+use crate::operation::operations;
+use crate::parameter::Parameter;
+use crate::request::{OptionalJson, RequiredJson};
+use crate::response::{DONE, ResponseSpec, body, empty};
+use crate::schema::{PasswordSchema, schema_of};
+
+pub(super) const ACCEPTED: ResponseSpec =
+    body("The request is accepted. A mail follows if there is such an account.");
+const PAGE_LOCATION: Parameter =
+    Parameter::header("Location", schema_of::<String>).required().about("Path of the page, with the token.");
+
+operations! {
+    /// Request a mail that verifies an email address
+    ///
+    /// The answer does not tell whether the account exists. Without a body, the mail goes to the account of the bearer
+    /// token.
+    RequestEmailVerification() = Post "/v1/auth/verify-email/start" {
+        tag: "mailed links", plane: User, guard: Auth::public(&[AccessToken], &[]),
+        takes_optional_token: true,
+        request: OptionalJson<VerificationBody>,
+        example: r#"{"tenant_id": "acme", "email": "ann@example.com"}"#,
+        response: AcceptedBody,
+        statuses: [202: ACCEPTED],
+        codes: [
+            UnauthorizedClient, TenantNotFound, ClientNotFound, TenantSuspended, ClientDisabled, ProviderNotAllowed,
+            TenantDbMissing, TenantDbError,
+        ],
+    }
+
+    /// Verify an email address with the token in a mail
+    ///
+    /// With `Accept: application/json` this verifies the email address. The same link can be used again until it
+    /// expires. A browser is redirected to the page `/verify-email`, where a button verifies the email address.
+    VerifyEmail() = Get "/v1/auth/verify-email" {
+        tag: "mailed links", plane: User, guard: Auth::public(&[MailedToken], &[]),
+        query: MailTokenQuery,
+        response: VerifiedEmailBody,
+        statuses: [
+            200: body("The email address is verified."),
+            303: empty("The page is at `Location`.").headers(&[PAGE_LOCATION]),
+        ],
+        codes: [InvalidMailToken, TenantSuspended, TenantDbMissing, TenantDbError],
+    }
+
+    /// Request a mail that resets a password
+    ///
+    /// The answer does not tell whether the account exists.
+    RequestPasswordReset() = Post "/v1/auth/forgot" {
+        tag: "mailed links", plane: User, guard: Auth::ANONYMOUS,
+        request: RequiredJson<LinkRequestBody>,
+        response: AcceptedBody,
+        statuses: [202: ACCEPTED],
+        codes: [
+            UnauthorizedClient, TenantNotFound, ClientNotFound, TenantSuspended, ClientDisabled, ProviderNotAllowed,
+            TenantDbMissing, TenantDbError,
+        ],
+    }
+
+    /// Set a new password with the token in a mail
+    ///
+    /// This ends every session of the account. The token works once. It stays valid if the password policy refuses the
+    /// password (422). With `AUTH_RESET_AUTO_LOGIN` and a `client_id`, the answer is that of a login. Otherwise it is
+    /// 204.
+    ResetPassword() = Post "/v1/auth/reset" {
+        tag: "mailed links", plane: User,
+        guard: Auth::public(
+            &[MailedToken, ClientProof],
+            &[MfaToken, AccessToken, RefreshToken, RefreshCookie, IdToken],
+        ),
+        request: RequiredJson<ResetPasswordBody>,
+        response: LoginResponse<TokensBody>,
+        statuses: [200: LOGGED_IN, 204: DONE],
+        codes: [
+            UnauthorizedClient, InvalidMailToken, TenantSuspended, ClientNotFound, ClientDisabled, ProviderNotAllowed,
+            TenantDbMissing, TenantDbError,
+        ],
+    }
+}
+
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "VerificationRequest")]
+#[schemars(extend("x-minimal" = ["tenant_id", "email"]))]
+pub struct VerificationBody {
+    pub tenant_id: Option<Slug>,
+    pub client_id: Option<ClientId>,
+    #[schemars(with = "Option<Email>")]
+    pub email: Option<String>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct MailTokenQuery {
+    #[schemars(with = "String", extend("example" = "hjl_acme.AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"))]
+    pub token: SecretString,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "VerifiedEmail")]
+pub struct VerifiedEmailBody {
+    #[schemars(extend("const" = true))]
+    pub email_verified: bool,
+}
+
+/// Without `tenant_id`, the tenant is that of the client, else that of the bearer token.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "PasswordResetRequest")]
+#[schemars(extend("x-minimal" = ["tenant_id", "email"]))]
+pub struct LinkRequestBody {
+    #[serde(default)]
+    #[schemars(with = "Slug")]
+    pub tenant_id: Option<Slug>,
+    pub client_id: Option<ClientId>,
+    #[schemars(with = "Email")]
+    pub email: String,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "PasswordReset")]
+pub struct ResetPasswordBody {
+    #[schemars(with = "String", extend("example" = "hjl_acme.AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"))]
+    pub token: SecretString,
+    #[schemars(with = "PasswordSchema")]
+    pub new_password: SecretString,
+    pub client_id: Option<ClientId>,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Accepted")]
+pub struct AcceptedBody {
+    #[schemars(extend("const" = "accepted"))]
+    pub status: &'static str,
+}

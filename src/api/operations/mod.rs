@@ -2,6 +2,13 @@
 //!
 //! Doc comments in these files are published in the OpenAPI description. A command reads the responses of older nodes too,
 //! so a new field of a response needs `#[serde(default)]`.
+//!
+//! Keywords for the tests that make requests from the description:
+//! - `x-exclusive`: fields that must not be sent together
+//! - `x-minimal`: fields of which none is required, but which are needed together
+//! - `x-judged-alone`: items that are refused one by one inside a 200
+//! - `x-judged-together`: an object whose errors name the object and not its fields
+//! - `x-ignored`: read-only fields, which are accepted as a GET returns them
 
 pub mod accounts;
 pub mod audit;

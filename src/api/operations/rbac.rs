@@ -1,1 +1,164 @@
-crate::operation::operations! {}
+//! Roles of users, permissions of roles, and access to applications.
+
+use hellojohn_control::ClientId;
+use hellojohn_domain::role::{Permission, Role};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::Auth;
+use crate::operation::operations;
+use crate::page::{PageItem, PageOf};
+use crate::parameter::{CURSOR, LIMIT, Parameter, TENANT_ID, TENANT_ID_OR_OWN, USER_ID};
+use crate::request::RequiredJson;
+use crate::response::{ResponseSpec, body};
+use crate::schema::schema_of;
+
+const ROLE: Parameter = Parameter::path("role", schema_of::<Role>).example("editor");
+const ROLES: ResponseSpec = body("The roles of the account.");
+const PERMISSIONS: ResponseSpec = body("The permissions of the role.");
+
+operations! {
+    /// List the roles and groups with their number of holders
+    ListRoles() = Get "/v1/admin/rbac/roles" {
+        tag: "rbac", plane: User, guard: Auth::FIND_USERS,
+        parameters: [TENANT_ID_OR_OWN, LIMIT, CURSOR],
+        query: RoleListQuery,
+        response: PageOf<CountedRole>,
+        statuses: [200: body("A page of roles.")],
+        codes: [TenantNotFound, TenantDbMissing, TenantDbError],
+    }
+
+    /// List the roles of an account
+    GetUserRoles(user_id: USER_ID) = Get "/v1/admin/rbac/users/{user_id}/roles" {
+        tag: "rbac", plane: User, guard: Auth::FIND_USERS,
+        parameters: [TENANT_ID_OR_OWN],
+        response: RolesAnswer,
+        statuses: [200: ROLES],
+        codes: [TenantNotFound, UserNotFound, TenantDbMissing, TenantDbError],
+    }
+
+    /// Add and remove roles of an account
+    ///
+    /// An account can have 64 roles. A token has them in `roles` if its scope has `roles`. In a tenant in
+    /// `ADMIN_TENANTS`, the role `sys:admin` makes the user an administrator, starting with the next token. Removing
+    /// the role affects existing tokens at once. In all other tenants, adding or removing `sys:tenant-admin`,
+    /// `sys:tenant-support` or `sys:tenant-auditor` takes effect at once. Other names that begin with `sys:` are
+    /// refused (`reserved`).
+    ChangeUserRoles(user_id: USER_ID) = Post "/v1/admin/rbac/users/{user_id}/roles" {
+        tag: "rbac", plane: User, guard: Auth::MANAGE,
+        parameters: [TENANT_ID_OR_OWN],
+        request: RequiredJson<RoleChange>,
+        example: r#"{"add": ["editor"], "remove": ["viewer"]}"#,
+        response: RolesAnswer,
+        statuses: [200: ROLES],
+        codes: [TenantNotFound, UserNotFound, UpgradePending, TenantDbMissing, TenantDbError],
+    }
+
+    /// List the permissions of a role
+    ///
+    /// An unknown role has no permissions.
+    GetRolePermissions(role: ROLE) = Get "/v1/admin/rbac/roles/{role}/perms" {
+        tag: "rbac", plane: User, guard: Auth::READ,
+        parameters: [TENANT_ID_OR_OWN],
+        response: PermissionsAnswer,
+        statuses: [200: PERMISSIONS],
+        codes: [TenantNotFound, TenantDbMissing, TenantDbError],
+    }
+
+    /// Add and remove permissions of a role
+    ///
+    /// A role can have 256 permissions. A token has the permissions of all roles of the account in `permissions`, if
+    /// its scope has `permissions` and there are at most 256.
+    ChangeRolePermissions(role: ROLE) = Post "/v1/admin/rbac/roles/{role}/perms" {
+        tag: "rbac", plane: User, guard: Auth::MANAGE,
+        parameters: [TENANT_ID_OR_OWN],
+        request: RequiredJson<PermissionChange>,
+        example: r#"{"add": ["posts:write"]}"#,
+        response: PermissionsAnswer,
+        statuses: [200: PERMISSIONS],
+        codes: [TenantNotFound, UpgradePending, TenantDbMissing, TenantDbError],
+    }
+
+    /// Ask whether a user may open an application
+    ///
+    /// The answer assumes that the user shows a second factor where one is required.
+    GetUserAccess(user_id: USER_ID) = Get "/v1/admin/users/{user_id}/access" {
+        tag: "rbac", plane: User, guard: Auth::FIND_USERS,
+        parameters: [TENANT_ID],
+        query: AccessQuery,
+        response: UserAccess,
+        statuses: [200: body("The decision.")],
+        codes: [TenantNotFound, UserNotFound, ClientNotFound, TenantDbMissing, TenantDbError],
+    }
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct RoleListQuery {
+    /// Stops counting the holders of a role at this number, which is faster for large groups.
+    #[schemars(range(max = u32::MAX), extend("example" = 1000))]
+    pub count_up_to: Option<u32>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct CountedRole {
+    #[schemars(with = "Role")]
+    pub name: String,
+    pub is_group: bool,
+    /// The users who hold it directly and not through a group.
+    pub holders: i64,
+}
+
+impl PageItem for CountedRole {
+    const PAGE: &'static str = "CountedRolePage";
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct RoleChange {
+    #[schemars(length(max = 64))]
+    pub add: Vec<Role>,
+    #[schemars(length(max = 64))]
+    pub remove: Vec<Role>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "UserRoles")]
+pub struct RolesAnswer {
+    #[schemars(extend("uniqueItems" = true))]
+    pub roles: Vec<Role>,
+}
+
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct PermissionChange {
+    #[schemars(length(max = 256))]
+    pub add: Vec<Permission>,
+    #[schemars(length(max = 256))]
+    pub remove: Vec<Permission>,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "RolePermissions")]
+pub struct PermissionsAnswer {
+    #[schemars(extend("uniqueItems" = true))]
+    pub permissions: Vec<Permission>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct AccessQuery {
+    #[schemars(extend("example" = "web"))]
+    pub client_id: ClientId,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct UserAccess {
+    pub allowed: bool,
+    /// The login methods that lead into the application.
+    pub login_methods: Vec<String>,
+    /// The reason of a refusal as a stable name.
+    #[schemars(extend("example" = "not_allowed"))]
+    pub reason: Option<String>,
+    /// The reason as a sentence.
+    pub detail: Option<String>,
+}

@@ -85,10 +85,10 @@ fn every_file_that_the_start_refuses_is_told_at_once() {
 fn the_peer_certificates_are_tried() {
     let directory = tempfile::tempdir().unwrap();
     let names = ["node1".to_owned(), "node2".to_owned()];
-    crate::cli::certs::generate(
+    hellojohn_host::certs::generate(
         directory.path(),
         &names,
-        &crate::cli::certs::CertificateOptions::default(),
+        &hellojohn_host::certs::CertificateOptions::default(),
         &SystemClock,
     )
     .unwrap();

@@ -6,6 +6,7 @@ mod exporter;
 use std::time::Duration;
 
 use hellojohn_config::Config;
+use hellojohn_host::node::node_name;
 use opentelemetry::KeyValue;
 use opentelemetry::trace::TracerProvider as _;
 use opentelemetry_sdk::Resource;
@@ -34,7 +35,7 @@ impl Traces {
             OtlpExporter::new(url, settings.traces_headers.clone().unwrap_or_default(), runtime.clone())?;
         let resource = Resource::builder().with_service_name("hellojohn").with_attributes([
             KeyValue::new("service.version", env!("CARGO_PKG_VERSION")),
-            KeyValue::new("service.instance.id", super::raft::name(config)),
+            KeyValue::new("service.instance.id", node_name(config)),
         ]);
         let share = Sampler::TraceIdRatioBased(f64::from(settings.traces_percent) / 100.0);
         let provider = SdkTracerProvider::builder()

@@ -3,26 +3,22 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use hellojohn_control::{ClientId, ScopeName, Slug};
+use hellojohn_api::operations::tenants::{GetTenant, PutTenant};
+use hellojohn_client::ApiClient;
+use hellojohn_control::documents::{Tenant, TenantApi};
+use hellojohn_control::{ClientId, ScopeName, Slug, field};
 use hellojohn_domain::role::Role;
 use serde_json::{Value, json};
 
 use super::{report_removal, scopes};
-use crate::cli::api::{ApiAnswer, ApiClient, Condition};
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::document;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::table_of;
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::document;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, table};
 
-const COLUMNS: &[(&str, &str)] = &[
-    ("API", "/name"),
-    ("RESOURCE", "/resource"),
-    ("SCOPES", "/scopes"),
-    ("ALLOWS", "/allow"),
-    ("EVERYBODY", "/everybody"),
-    ("AGENTS", "/agents"),
-];
+/// The output adds this field to an API. In the tenant, the name is the key of the entry.
+const NAME: &str = "name";
 
 #[derive(Debug, Subcommand)]
 pub enum ApisCommand {
@@ -98,48 +94,53 @@ impl ApisCommand {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         match self {
             Self::List(owner) => {
-                let tenant = owner.connection.authorised(context).await?.get(&owner.path()).await?.body;
-                let names = tenant["settings"]["apis"].as_object().into_iter().flatten();
+                let tenant = owner
+                    .connection
+                    .authorised(context)
+                    .await?
+                    .send(GetTenant::call(&owner.tenant))
+                    .await?
+                    .json;
+                let names = field!(Tenant.settings.apis).of(&tenant).as_object().into_iter().flatten();
                 let items: Vec<_> = names.map(|(name, _)| api_of(&tenant, name)).collect();
-                context.terminal.show(&json!({ "items": items }), || table_of(&items, COLUMNS, "no APIs"))?;
+                context.terminal.show(&json!({ "items": items }), || api_table(&items))?;
             }
             Self::Put(put) => {
                 let (patch, NamedApiArgs { name, owner }) = (put.patch()?, &put.named);
                 let client = owner.connection.authorised(context).await?;
                 // The write would create a tenant whose slug is mistyped.
-                client.get(&format!("{}?consistency=linearizable", owner.path())).await?;
-                let api = api_of(&put.named.write(&client, &patch).await?.body, name);
-                let wanted: Vec<&str> =
-                    api["scopes"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+                client.send(GetTenant::call(&owner.tenant).linearizable()).await?;
+                let api = api_of(&put.named.write(&client, patch).await?, name);
+                let wanted: Vec<&str> = field!(TenantApi.scopes)
+                    .of(&api)
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(Value::as_str)
+                    .collect();
                 scopes::add_missing(&client, &owner.tenant, &wanted).await?;
-                context.terminal.show(&api, || table_of(std::slice::from_ref(&api), COLUMNS, ""))?;
+                context.terminal.show(&api, || api_table(std::slice::from_ref(&api)))?;
             }
             Self::Delete(named) => {
                 let NamedApiArgs { name, owner } = named;
                 let client = owner.connection.authorised(context).await?;
-                let tenant = client.get(&format!("{}?consistency=linearizable", owner.path())).await?.body;
-                if tenant["settings"]["apis"][name].is_null() {
+                let tenant = client.send(GetTenant::call(&owner.tenant).linearizable()).await?.json;
+                if field!(Tenant.settings.apis[name]).of(&tenant).is_null() {
                     return Err(CommandError::failed(format!("the tenant has no API {name}"))
                         .remedy("`hellojohn admin apis list` shows the names"));
                 }
-                report_removal(&format!("API {name}"), &named.write(&client, &Value::Null).await?, context)?;
+                report_removal(&format!("API {name}"), &named.write(&client, Value::Null).await?, context)?;
             }
         }
         Ok(ExitKind::Ok)
     }
 }
 
-impl ApiOwnerArgs {
-    fn path(&self) -> String {
-        format!("/v1/admin/tenants/{}", self.tenant)
-    }
-}
-
 impl NamedApiArgs {
-    async fn write(&self, client: &ApiClient, patch: &Value) -> Result<ApiAnswer, CommandError> {
-        let name = &self.name;
-        let body = json!({"settings": {"apis": {name: patch}}});
-        Ok(client.put(&self.owner.path(), &body, Condition::Always).await?)
+    /// Returns the changed tenant.
+    async fn write(&self, client: &ApiClient, patch: Value) -> Result<Value, CommandError> {
+        let patch = field!(Tenant.settings.apis[&self.name]).patch(patch);
+        Ok(client.send(PutTenant::call(&self.owner.tenant).patch(patch)).await?.json)
     }
 }
 
@@ -147,25 +148,52 @@ impl PutApiArgs {
     fn patch(&self) -> Result<Value, CommandError> {
         let mut patch = Value::Object(document::object(self.file.as_deref())?);
         let given = [
-            ("resource", json!(self.resource)),
-            ("displayName", json!(self.display_name)),
-            ("clients", json!((!self.clients.is_empty()).then_some(&self.clients))),
-            ("agents", json!(self.agents)),
-            ("scopes", json!((!self.scopes.is_empty()).then_some(&self.scopes))),
+            (field!(TenantApi.resource), json!(self.resource)),
+            (field!(TenantApi.display_name), json!(self.display_name)),
+            (field!(TenantApi.clients), json!((!self.clients.is_empty()).then_some(&self.clients))),
+            (field!(TenantApi.agents), json!(self.agents)),
+            (field!(TenantApi.scopes), json!((!self.scopes.is_empty()).then_some(&self.scopes))),
         ];
         for (field, value) in given.into_iter().filter(|(_, value)| !value.is_null()) {
-            patch[field] = value;
+            field.set(&mut patch, value);
         }
         if self.allow_everybody || !self.allow.is_empty() {
-            patch["allow"] = json!(self.allow);
-            patch["everybody"] = json!(self.allow_everybody);
+            field!(TenantApi.allow).set(&mut patch, json!(self.allow));
+            field!(TenantApi.everybody).set(&mut patch, json!(self.allow_everybody));
         }
         Ok(patch)
     }
 }
 
 fn api_of(tenant: &Value, name: &str) -> Value {
-    let mut api = tenant["settings"]["apis"][name].clone();
-    api["name"] = json!(name);
+    let mut api = field!(Tenant.settings.apis[name]).of(tenant).clone();
+    api[NAME] = json!(name);
     api
+}
+
+fn api_table(items: &[Value]) -> String {
+    let row = |api: &Value| {
+        vec![
+            cell(&api[NAME]),
+            cell(field!(TenantApi.resource).of(api)),
+            cell(field!(TenantApi.scopes).of(api)),
+            cell(field!(TenantApi.allow).of(api)),
+            cell(field!(TenantApi.everybody).of(api)),
+            cell(field!(TenantApi.agents).of(api)),
+            cell(field!(TenantApi.clients).of(api)),
+        ]
+    };
+    let rows: Vec<_> = items.iter().map(row).collect();
+    table(&["API", "RESOURCE", "SCOPES", "ALLOWS", "EVERYBODY", "AGENTS", "CLIENTS"], &rows, "no APIs")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_table_shows_the_clients_of_an_api() {
+        let text = api_table(&[field!(TenantApi.clients).patch(json!(["orders", "billing"]))]);
+        assert!(text.contains("  CLIENTS\n") && text.ends_with("  orders billing\n"), "{text}");
+    }
 }

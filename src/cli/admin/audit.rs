@@ -1,13 +1,13 @@
 //! `hellojohn admin audit`: security events and control-plane writes.
 
 use clap::{Args, ValueEnum};
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use serde_json::Value;
+use hellojohn_api::ApiCall;
+use hellojohn_api::operations::audit::{AuditItem, AuditListQuery, ListAuditEvents};
 
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::{cell, table};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, table};
 
 /// How an event ended.
 #[derive(Debug, Clone, Copy, ValueEnum)]
@@ -69,66 +69,69 @@ pub struct ShowAudit {
 
 impl ShowAudit {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let body = self.connection.authorised(context).await?.get(&self.path()).await?.body;
-        context.terminal.show(&body, || {
-            let columns = [
-                "/at",
-                "/tenant_id",
-                "/action",
-                "/outcome",
-                "/reason",
-                "/actor",
-                "/target",
-                "/client_id",
-                "/ip",
-                "/request_id",
-            ];
-            let items = body.get("items").and_then(Value::as_array).into_iter().flatten();
-            let row = |item: &Value| columns.iter().map(|column| cell(item, column)).collect();
-            let rows: Vec<Vec<String>> = items.map(row).collect();
-            let headings = [
-                "TIME",
-                "TENANT",
-                "ACTION",
-                "OUTCOME",
-                "REASON",
-                "ACTOR",
-                "TARGET",
-                "CLIENT",
-                "IP ADDRESS",
-                "REQUEST ID",
-            ];
-            table(&headings, &rows, "no events")
-        })?;
+        let answer = self.connection.authorised(context).await?.send(self.call()).await?;
+        let events = answer.body()?.items;
+        context.terminal.show(&answer.json, || event_table(&events))?;
         Ok(ExitKind::Ok)
     }
 
-    fn path(&self) -> String {
+    fn call(&self) -> ApiCall<ListAuditEvents> {
         let outcome = self.outcome.map(|outcome| match outcome {
             OutcomeChoice::Ok => "ok",
             OutcomeChoice::Refused => "refused",
         });
-        let given = [
-            ("tenant_id", self.tenant.as_deref()),
-            ("user", self.user.as_deref()),
-            ("client_id", self.client.as_deref()),
-            ("reason", self.reason.as_deref()),
-            ("actor", self.actor.as_deref()),
-            ("action", self.action.as_deref()),
-            ("target", self.target.as_deref()),
-            ("outcome", outcome),
-            ("from", self.from.as_deref()),
-            ("to", self.to.as_deref()),
-            ("cursor", self.cursor.as_deref()),
-        ];
-        let mut path = format!("/v1/admin/audit?limit={}", self.limit);
-        for (name, value) in given {
-            if let Some(value) = value {
-                path.push_str(&format!("&{name}={}", utf8_percent_encode(value, NON_ALPHANUMERIC)));
-            }
-        }
-        path
+        let query = AuditListQuery {
+            tenant_id: self.tenant.clone(),
+            client_id: self.client.clone(),
+            outcome: outcome.map(str::to_owned),
+            user: self.user.clone(),
+            reason: self.reason.clone(),
+            actor: self.actor.clone(),
+            action: self.action.clone(),
+            target: self.target.clone(),
+            from: self.from.clone(),
+            to: self.to.clone(),
+            ..AuditListQuery::default()
+        };
+        ListAuditEvents::call()
+            .limit(self.limit as usize)
+            .query(&query)
+            .cursor(self.cursor.as_deref().unwrap_or_default())
     }
+}
+
+fn event_table(items: &[AuditItem]) -> String {
+    let row = |event: &AuditItem| {
+        vec![
+            cell(&event.at),
+            cell(&event.tenant_id),
+            cell(&event.action),
+            cell(&event.outcome),
+            cell(&event.reason),
+            cell(&event.actor),
+            cell(&event.target),
+            cell(&event.client_id),
+            cell(&event.ip),
+            cell(&event.request_id),
+        ]
+    };
+    let rows: Vec<_> = items.iter().map(row).collect();
+    table(
+        &[
+            "TIME",
+            "TENANT",
+            "ACTION",
+            "OUTCOME",
+            "REASON",
+            "ACTOR",
+            "TARGET",
+            "CLIENT",
+            "IP ADDRESS",
+            "REQUEST ID",
+        ],
+        &rows,
+        "no events",
+    )
 }
 
 #[cfg(test)]
@@ -143,18 +146,28 @@ mod tests {
         audit: ShowAudit,
     }
 
-    fn path(args: &[&str]) -> String {
-        AuditLine::try_parse_from([&["audit"], args].concat()).unwrap().audit.path()
+    fn parameters(args: &[&str]) -> Vec<String> {
+        let call = AuditLine::try_parse_from([&["audit"], args].concat()).unwrap().audit.call();
+        let mut parameters: Vec<_> =
+            call.untyped.target.split(['?', '&']).skip(1).map(str::to_owned).collect();
+        parameters.sort();
+        parameters
     }
 
     #[test]
     fn options_become_parameters_that_arrive_as_they_were_typed() {
-        assert_eq!(path(&[]), "/v1/admin/audit?limit=50");
-        let asked =
-            path(&["--tenant", "_system", "--outcome", "refused", "--from", "2026-01-01T00:00:00+01:00"]);
+        assert_eq!(parameters(&[]), ["limit=50"]);
+        let asked = parameters(&[
+            "--tenant",
+            "_system",
+            "--outcome",
+            "refused",
+            "--from",
+            "2026-01-01T00:00:00+01:00",
+        ]);
         assert_eq!(
             asked,
-            "/v1/admin/audit?limit=50&tenant_id=%5Fsystem&outcome=refused&from=2026%2D01%2D01T00%3A00%3A00%2B01%3A00"
+            ["from=2026-01-01T00%3A00%3A00%2B01%3A00", "limit=50", "outcome=refused", "tenant_id=_system"]
         );
         assert!(AuditLine::try_parse_from(["audit", "--limit", "201"]).is_err());
     }

@@ -4,25 +4,31 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use hellojohn_control::Slug;
+use hellojohn_api::operations::groups::{
+    ChangeGroupMembers, DeleteGroup, GetGroup, GroupMember, GroupMemberChange, ListGroupMembers, ListGroups,
+    NamedGroup, PutGroup,
+};
+use hellojohn_api::operations::tenants::GetTenant;
+use hellojohn_client::ApiAnswer;
+use hellojohn_control::documents::Group;
+use hellojohn_control::{Slug, field};
 use hellojohn_domain::role::Role;
 use serde_json::{Value, json};
 
 use super::{report_removal, report_warnings};
-use crate::cli::api::{ApiAnswer, Condition, escaped};
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::document;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::{cell, pairs, table_of};
-use crate::cli::user_argument::UserArgument;
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::document;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, pairs, table};
+use crate::user_argument::UserArgument;
 
 #[derive(Debug, Subcommand)]
 pub enum GroupsCommand {
     /// List the groups of a tenant
     #[command(after_long_help = "Examples:
   hellojohn admin groups list --tenant acme")]
-    List(ListGroups),
+    List(ListGroupsArgs),
     /// Show a group
     #[command(after_long_help = "Examples:
   hellojohn admin groups get --tenant acme engineering")]
@@ -57,7 +63,7 @@ pub enum GroupsCommand {
 }
 
 #[derive(Debug, Args)]
-pub struct ListGroups {
+pub struct ListGroupsArgs {
     /// Tenant of the groups
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
@@ -107,56 +113,41 @@ pub struct GroupMemberArgs {
 impl GroupsCommand {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         match self {
-            Self::List(ListGroups { tenant, connection }) => {
-                let path = format!("/v1/admin/tenants/{tenant}/groups");
-                let items = connection.authorised(context).await?.list(&path).await?;
-                let columns = [
-                    ("GROUP", "/name"),
-                    ("ROLES", "/roles"),
-                    ("DEFAULT", "/default"),
-                    ("DESCRIPTION", "/description"),
-                ];
-                context
-                    .terminal
-                    .show(&json!({ "items": items }), || table_of(&items, &columns, "no groups"))?;
+            Self::List(ListGroupsArgs { tenant, connection }) => {
+                let list = connection.authorised(context).await?.list(ListGroups::call(tenant)).await?;
+                let groups = list.body()?;
+                context.terminal.show(&json!({ "items": list.json }), || group_table(&groups))?;
             }
-            Self::Get(group) => {
-                let answer = group.connection.authorised(context).await?.get(&group.path()).await?;
+            Self::Get(GroupArgs { name, tenant, connection }) => {
+                let answer = connection.authorised(context).await?.send(GetGroup::call(tenant, name)).await?;
                 show(&answer, context)?;
             }
             Self::Put(put) => {
-                let body = put.body()?;
-                let api = put.group.connection.authorised(context).await?;
-                let answer = api.put(&put.group.path(), &body, Condition::Always).await?;
+                let (body, GroupArgs { name, tenant, connection }) = (put.body()?, &put.group);
+                let api = connection.authorised(context).await?;
+                let answer = api.send(PutGroup::call(tenant, name).patch(body)).await?;
                 show(&answer, context)?;
-                if answer.body["default"] == true {
-                    let path = format!("/v1/admin/tenants/{}?consistency=linearizable", put.group.tenant);
-                    report_warnings(&api.get(&path).await?.body, None, context);
+                if answer.body()?.group.default {
+                    let tenant = api.send(GetTenant::call(tenant).linearizable()).await?;
+                    report_warnings(&tenant.json, None, context);
                 }
             }
-            Self::Delete(group) => {
-                let answer = group.connection.authorised(context).await?.delete(&group.path()).await?;
-                report_removal(&format!("group {}", group.name), &answer, context)?;
+            Self::Delete(GroupArgs { name, tenant, connection }) => {
+                let answer =
+                    connection.authorised(context).await?.send(DeleteGroup::call(tenant, name)).await?;
+                report_removal(&format!("group {name}"), &answer.json, context)?;
             }
-            Self::Members(group) => {
-                let path = format!("{}/members", group.path());
-                let items = group.connection.authorised(context).await?.list(&path).await?;
-                let columns =
-                    [("ID", "/id"), ("EMAIL", "/email"), ("NAME", "/name"), ("SOURCES", "/sources")];
-                context
-                    .terminal
-                    .show(&json!({ "items": items }), || table_of(&items, &columns, "no members"))?;
+            Self::Members(GroupArgs { name, tenant, connection }) => {
+                let list =
+                    connection.authorised(context).await?.list(ListGroupMembers::call(tenant, name)).await?;
+                let members = list.body()?;
+                context.terminal.show(&json!({ "items": list.json }), || member_table(&members))?;
             }
-            Self::Add(members) => members.change("add", "added", context).await?,
-            Self::Remove(members) => members.change("remove", "removed", context).await?,
+            Self::Add(members) | Self::Remove(members) => {
+                members.change(matches!(self, Self::Add(_)), context).await?;
+            }
         }
         Ok(ExitKind::Ok)
-    }
-}
-
-impl GroupArgs {
-    fn path(&self) -> String {
-        format!("/v1/admin/tenants/{}/groups/{}", self.tenant, escaped(self.name.as_str()))
     }
 }
 
@@ -164,32 +155,29 @@ impl PutGroupArgs {
     fn body(&self) -> Result<Value, CommandError> {
         let mut body = Value::Object(document::object(self.file.as_deref())?);
         if let Some(description) = &self.description {
-            body["description"] = json!(description);
+            field!(Group.description).set(&mut body, json!(description));
         }
         if !self.roles.is_empty() {
-            body["roles"] = json!(self.roles);
+            field!(Group.roles).set(&mut body, json!(self.roles));
         }
         if let Some(default) = self.default {
-            body["default"] = json!(default);
+            field!(Group.default).set(&mut body, json!(default));
         }
         Ok(body)
     }
 }
 
 impl GroupMemberArgs {
-    async fn change(
-        &self,
-        field: &str,
-        done: &str,
-        context: &mut CommandContext<'_>,
-    ) -> Result<(), CommandError> {
+    async fn change(&self, adds: bool, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
         let (api, mut ids) = (self.group.connection.authorised(context).await?, BTreeSet::new());
         for user in &self.users {
             ids.insert(user.find_id(&api, &self.group.tenant).await?);
         }
         let by_email = self.users.iter().any(|user| matches!(user, UserArgument::Email(_)));
-        api.post(&format!("{}/members", self.group.path()), &json!({ field: ids, "by_email": by_email }))
-            .await?;
+        let mut change = GroupMemberChange { by_email, ..GroupMemberChange::default() };
+        let (users, done) = if adds { (&mut change.add, "added") } else { (&mut change.remove, "removed") };
+        users.extend(&ids);
+        api.send(ChangeGroupMembers::call(&self.group.tenant, &self.group.name).body(&change)).await?;
         context.terminal.show(&json!({ done: ids }), || format!("users {done}: {}", ids.len()))
     }
 }
@@ -202,11 +190,37 @@ fn parse_group_name(text: &str) -> Result<Role, String> {
     Role::parse(text).map_err(|error| error.to_string())
 }
 
-fn show(answer: &ApiAnswer, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
-    context.terminal.show(&answer.body, || {
+fn show(answer: &ApiAnswer<NamedGroup>, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
+    let NamedGroup { name, group } = answer.body()?;
+    context.terminal.show(&answer.json, || {
         let done = if answer.is_created() { "created\n" } else { "" };
-        let fields = ["name", "description", "roles", "default"]
-            .map(|name| (name, cell(&answer.body, &format!("/{name}"))));
-        format!("{done}{}", pairs(&fields))
+        let shown = pairs(&[
+            ("name", name),
+            ("description", cell(&group.description)),
+            ("roles", cell(&group.roles)),
+            ("default", cell(&group.default)),
+        ]);
+        format!("{done}{shown}")
     })
+}
+
+fn group_table(items: &[NamedGroup]) -> String {
+    let row = |item: &NamedGroup| {
+        vec![
+            cell(&item.name),
+            cell(&item.group.roles),
+            cell(&item.group.default),
+            cell(&item.group.description),
+        ]
+    };
+    let rows: Vec<_> = items.iter().map(row).collect();
+    table(&["GROUP", "ROLES", "DEFAULT", "DESCRIPTION"], &rows, "no groups")
+}
+
+fn member_table(items: &[GroupMember]) -> String {
+    let row = |member: &GroupMember| {
+        vec![cell(&member.id), cell(&member.email), cell(&member.name), cell(&member.sources)]
+    };
+    let rows: Vec<_> = items.iter().map(row).collect();
+    table(&["ID", "EMAIL", "NAME", "SOURCES"], &rows, "no members")
 }

@@ -1,14 +1,15 @@
 //! `hellojohn admin links …`: the links of a user to providers, directories and SCIM sources.
 
 use clap::{Args, Subcommand};
-use hellojohn_control::Slug;
-use serde_json::json;
+use hellojohn_api::Operation as _;
+use hellojohn_api::operations::users::{AccountLink, ListUserLinks, RemoveUserLink, SearchUsers, UserLinks};
+use hellojohn_control::{Slug, field};
 use uuid::Uuid;
 
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::{cell, table};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, table};
 
 #[derive(Debug, Subcommand)]
 pub enum LinksCommand {
@@ -44,15 +45,10 @@ pub struct LinkedUser {
     connection: ApiConnection,
 }
 
-fn user_id(text: &str) -> Result<Uuid, &'static str> {
+fn user_id(text: &str) -> Result<Uuid, String> {
+    let search = SearchUsers::SPEC.path;
     Uuid::try_parse(text)
-        .map_err(|_| "must be the user's id, a UUID; GET /v1/admin/users?tenant_id=SLUG&q=EMAIL finds it")
-}
-
-impl LinkedUser {
-    fn path(&self, below: &str) -> String {
-        format!("/v1/admin/users/{}/links{below}?tenant_id={}", self.id, self.tenant)
-    }
+        .map_err(|_| format!("must be the user's id, a UUID; GET {search}?tenant_id=SLUG&q=EMAIL finds it"))
 }
 
 impl LinksCommand {
@@ -60,20 +56,20 @@ impl LinksCommand {
         let (Self::List(user) | Self::Remove { user, .. }) = self;
         let api = user.connection.authorised(context).await?;
         if let Self::Remove { link, .. } = self {
-            api.delete(&user.path(&format!("/{link}"))).await?;
+            api.send(RemoveUserLink::call(&user.id, link).tenant(&user.tenant)).await?;
             context.terminal.note(&format!("link {link} is removed; these links are left:"));
         }
-        let body = api.get(&user.path("")).await?.body;
-        let links = body["items"].as_array().map(Vec::as_slice).unwrap_or_default();
-        let rows: Vec<_> = links
-            .iter()
-            .map(|link| {
-                ["/id", "/kind", "/source", "/subject", "/state"].map(|field| cell(link, field)).to_vec()
-            })
-            .collect();
-        context.terminal.show(&json!(links), || {
-            table(&["LINK", "KIND", "SOURCE", "SUBJECT", "STATE"], &rows, "The user has no links.")
-        })?;
+        let answer = api.send(ListUserLinks::call(&user.id).tenant(&user.tenant)).await?;
+        let links = answer.body()?.items;
+        context.terminal.show(field!(UserLinks.items).of(&answer.json), || link_table(&links))?;
         Ok(ExitKind::Ok)
     }
+}
+
+fn link_table(items: &[AccountLink]) -> String {
+    let row = |link: &AccountLink| {
+        vec![cell(&link.id), cell(&link.kind), cell(&link.source), cell(&link.subject), cell(&link.state)]
+    };
+    let rows: Vec<_> = items.iter().map(row).collect();
+    table(&["LINK", "KIND", "SOURCE", "SUBJECT", "STATE"], &rows, "The user has no links.")
 }

@@ -1,12 +1,10 @@
-//! `hellojohn admin …`: the administration API, and tokens for it.
+//! `hellojohn admin …`: the administration API.
 
 mod apis;
 mod audit;
 mod clients;
-mod console_link;
 mod groups;
 mod links;
-mod mint_token;
 mod ping;
 mod roles;
 mod scopes;
@@ -19,13 +17,14 @@ pub use apis::ApisCommand;
 pub use audit::ShowAudit;
 use clap::Subcommand;
 pub use clients::ClientsCommand;
-pub use console_link::ConsoleLink;
 pub use groups::GroupsCommand;
+use hellojohn_api::json::from_value;
+use hellojohn_api::operations::tenants::CleanupPending;
+use hellojohn_control::documents::FieldPath;
 use hellojohn_domain::config_warnings::find_warnings;
 pub use links::LinksCommand;
-pub use mint_token::{MintToken, mint};
-pub use ping::Ping;
-pub use roles::ListRoles;
+pub use ping::PingArgs;
+pub use roles::ListRolesArgs;
 pub use scopes::ScopesCommand;
 use serde_json::{Value, json};
 pub use source::ShowSource;
@@ -33,16 +32,14 @@ pub use stats::ShowStats;
 pub use tenants::TenantsCommand;
 pub use webhooks::WebhooksCommand;
 
-use super::api::ApiAnswer;
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
+use crate::runtime::block_on;
+use crate::terminal::{cell, table};
 
 /// The commands under `admin`. The help of a variant without a comment is that of its type.
 #[derive(Debug, Subcommand)]
 pub enum AdminCommand {
-    Ping(Ping),
-    MintToken(MintToken),
-    ConsoleLink(ConsoleLink),
     Audit(ShowAudit),
     Stats(ShowStats),
     /// List, show, create, change and delete tenants
@@ -63,7 +60,7 @@ pub enum AdminCommand {
     /// Manage the groups of a tenant and their members
     #[command(subcommand)]
     Groups(GroupsCommand),
-    Roles(ListRoles),
+    Roles(ListRolesArgs),
     Source(ShowSource),
     /// List and remove a user's links to identity providers, directories and SCIM sources
     #[command(subcommand)]
@@ -71,24 +68,31 @@ pub enum AdminCommand {
 }
 
 impl AdminCommand {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        match self {
-            AdminCommand::Ping(ping) => ping.run(context).await,
-            AdminCommand::MintToken(mint_token) => mint_token.run(context).await,
-            AdminCommand::ConsoleLink(link) => link.run(context).await,
-            AdminCommand::Audit(audit) => audit.run(context).await,
-            AdminCommand::Stats(stats) => stats.run(context).await,
-            AdminCommand::Tenants(tenants) => tenants.run(context).await,
-            AdminCommand::Clients(clients) => clients.run(context).await,
-            AdminCommand::Apis(apis) => Box::pin(apis.run(context)).await,
-            AdminCommand::Scopes(scopes) => scopes.run(context).await,
-            AdminCommand::Webhooks(webhooks) => Box::pin(webhooks.run(context)).await,
-            AdminCommand::Groups(groups) => groups.run(context).await,
-            AdminCommand::Roles(roles) => roles.run(context).await,
-            AdminCommand::Source(source) => source.run(context).await,
-            AdminCommand::Links(links) => links.run(context).await,
-        }
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            match self {
+                AdminCommand::Audit(audit) => audit.run(context).await,
+                AdminCommand::Stats(stats) => stats.run(context).await,
+                AdminCommand::Tenants(tenants) => tenants.run(context).await,
+                AdminCommand::Clients(clients) => clients.run(context).await,
+                AdminCommand::Apis(apis) => Box::pin(apis.run(context)).await,
+                AdminCommand::Scopes(scopes) => scopes.run(context).await,
+                AdminCommand::Webhooks(webhooks) => Box::pin(webhooks.run(context)).await,
+                AdminCommand::Groups(groups) => groups.run(context).await,
+                AdminCommand::Roles(roles) => roles.run(context).await,
+                AdminCommand::Source(source) => source.run(context).await,
+                AdminCommand::Links(links) => links.run(context).await,
+            }
+        })
     }
+}
+
+/// A table of the documents in a JSON array.
+fn document_table(items: &Value, columns: &[(&str, FieldPath)], none: &str) -> String {
+    let headings: Vec<&str> = columns.iter().map(|(heading, _)| *heading).collect();
+    let row = |item: &Value| columns.iter().map(|(_, field)| cell(field.of(item))).collect();
+    let rows: Vec<Vec<String>> = items.as_array().into_iter().flatten().map(row).collect();
+    table(&headings, &rows, none)
 }
 
 /// Warns of a client's settings, or without a client of the tenant's.
@@ -101,10 +105,10 @@ fn report_warnings(tenant: &Value, client: Option<&Value>, context: &mut Command
 /// Reports a removal, and whether the user database was cleaned up already.
 fn report_removal(
     what: &str,
-    answer: &ApiAnswer,
+    response: &Value,
     context: &mut CommandContext<'_>,
 ) -> Result<(), CommandError> {
-    let pending = answer.body.get("cleanup") == Some(&Value::from("pending"));
+    let pending = from_value::<CleanupPending>(response).is_ok_and(|body| body.cleanup == "pending");
     let cleanup = if pending { "pending" } else { "done" };
     context.terminal.show(&json!({ "removed": what, "cleanup": cleanup }), || {
         let later = if pending { "; the user database is cleaned up when it is available" } else { "" };

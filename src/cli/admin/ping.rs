@@ -1,34 +1,39 @@
 //! `hellojohn admin ping`: a check of the credentials.
 
 use clap::Args;
+use hellojohn_api::operations::tenants::Ping;
 
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::{cell, pairs};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::runtime::block_on;
+use crate::terminal::{cell, pairs};
 
 /// Check that the credentials belong to an administrator
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   HELLOJOHN_BEARER=$(hellojohn admin mint-token) hellojohn admin ping
   HELLOJOHN_EMAIL=admin@example.com HELLOJOHN_PASSWORD=… hellojohn admin ping")]
-pub struct Ping {
+pub struct PingArgs {
     #[command(flatten)]
     connection: ApiConnection,
 }
 
-impl Ping {
-    pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let api = self.connection.authorised(context).await?;
-        let body = api.get("/v1/admin/ping").await?.body;
-        context.terminal.show(&body, || {
-            pairs(&[
-                ("status", cell(&body, "/status")),
-                ("node", cell(&body, "/node_id")),
-                ("subject", cell(&body, "/subject")),
-                ("tenant", cell(&body, "/tenant")),
-            ])
-        })?;
-        Ok(ExitKind::Ok)
+impl PingArgs {
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            let api = self.connection.authorised(context).await?;
+            let answer = api.send(Ping::call()).await?;
+            let body = answer.body()?;
+            context.terminal.show(&answer.json, || {
+                pairs(&[
+                    ("status", cell(&body.status)),
+                    ("node", cell(&body.node_id)),
+                    ("subject", cell(&body.subject)),
+                    ("tenant", cell(&body.tenant)),
+                ])
+            })?;
+            Ok(ExitKind::Ok)
+        })
     }
 }

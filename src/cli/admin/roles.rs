@@ -1,19 +1,20 @@
 //! `hellojohn admin roles`: the roles that a tenant uses.
 
 use clap::Args;
+use hellojohn_api::operations::rbac::{CountedRole, ListRoles};
 use hellojohn_control::Slug;
 use serde_json::json;
 
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::table_of;
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, table};
 
 /// List the roles and groups of a tenant with their number of direct holders
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn admin roles --tenant acme")]
-pub struct ListRoles {
+pub struct ListRolesArgs {
     /// Tenant of the roles
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
@@ -21,12 +22,18 @@ pub struct ListRoles {
     connection: ApiConnection,
 }
 
-impl ListRoles {
+impl ListRolesArgs {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let path = format!("/v1/admin/rbac/roles?tenant_id={}", self.tenant);
-        let items = self.connection.authorised(context).await?.list(&path).await?;
-        let columns = [("ROLE", "/name"), ("GROUP", "/is_group"), ("HOLDERS", "/holders")];
-        context.terminal.show(&json!({ "items": items }), || table_of(&items, &columns, "no roles"))?;
+        let api = self.connection.authorised(context).await?;
+        let list = api.list(ListRoles::call().tenant(&self.tenant)).await?;
+        let roles = list.body()?;
+        context.terminal.show(&json!({ "items": list.json }), || role_table(&roles))?;
         Ok(ExitKind::Ok)
     }
+}
+
+fn role_table(items: &[CountedRole]) -> String {
+    let row = |role: &CountedRole| vec![cell(&role.name), cell(&role.is_group), cell(&role.holders)];
+    let rows: Vec<_> = items.iter().map(row).collect();
+    table(&["ROLE", "GROUP", "HOLDERS"], &rows, "no roles")
 }

@@ -3,24 +3,27 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use hellojohn_api::operations::scopes::{
+    GetScopes, PutScopes, PutScopesBody, PutScopesQuery, ScopeInput, ScopesBody,
+};
+use hellojohn_client::{ApiAnswer, ApiClient};
 use hellojohn_control::documents::{ClaimSource, Scope};
-use hellojohn_control::{ScopeName, Slug};
+use hellojohn_control::{ScopeName, ScopesMode, Slug, field};
 use hellojohn_domain::applications::missing_scopes;
 use serde_json::{Value, json};
 
-use crate::cli::api::{ApiAnswer, ApiClient, Condition};
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::document;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::{cell, table};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::document;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, table};
 
 #[derive(Debug, Subcommand)]
 pub enum ScopesCommand {
     /// Show the scopes of a tenant
     #[command(after_long_help = "Examples:
   hellojohn admin scopes get --tenant acme")]
-    Get(GetScopes),
+    Get(GetScopesArgs),
     /// Replace the scopes of a tenant, or add to them
     ///
     /// With SCOPE, the command adds or changes that scope and keeps the others. With --file, it replaces all
@@ -33,11 +36,11 @@ pub enum ScopesCommand {
   hellojohn admin scopes put --tenant acme groups --claim-source groups=roles
   hellojohn admin scopes put --tenant acme --file scopes.json
   echo '[{\"name\": \"orders:read\"}]' | hellojohn admin scopes put --tenant acme --merge --file -")]
-    Put(PutScopes),
+    Put(PutScopesArgs),
 }
 
 #[derive(Debug, Args)]
-pub struct GetScopes {
+pub struct GetScopesArgs {
     /// Tenant of the scopes
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
@@ -46,7 +49,7 @@ pub struct GetScopes {
 }
 
 #[derive(Debug, Args)]
-pub struct PutScopes {
+pub struct PutScopesArgs {
     /// Tenant of the scopes
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
@@ -75,26 +78,26 @@ pub struct PutScopes {
 impl ScopesCommand {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         match self {
-            ScopesCommand::Get(GetScopes { tenant, connection }) => {
-                let answer = connection.authorised(context).await?.get(&path(tenant)).await?;
+            ScopesCommand::Get(GetScopesArgs { tenant, connection }) => {
+                let answer = connection.authorised(context).await?.send(GetScopes::call(tenant)).await?;
                 show(&answer, context)?;
             }
             ScopesCommand::Put(put) => {
                 let body = put.body()?;
                 let merges = put.merge || put.name.is_some();
                 let api = put.connection.authorised(context).await?;
-                show(&write(&api, &put.tenant, &body, merges).await?, context)?;
+                show(&write(&api, &put.tenant, body, merges).await?, context)?;
             }
         }
         Ok(ExitKind::Ok)
     }
 }
 
-impl PutScopes {
+impl PutScopesArgs {
     fn body(&self) -> Result<Value, CommandError> {
         if let Some(file) = &self.file {
             return Ok(match document::json(file)? {
-                Value::Array(scopes) => json!({ "scopes": scopes }),
+                Value::Array(scopes) => field!(PutScopesBody.scopes).patch(scopes.into()),
                 other => other,
             });
         }
@@ -105,7 +108,7 @@ impl PutScopes {
             claims: self.claims.clone(),
             claim_sources: self.claim_sources.iter().cloned().collect(),
         });
-        Ok(json!({ "scopes": Vec::from_iter(scope) }))
+        Ok(json!(PutScopesBody { scopes: Vec::from_iter(scope.map(ScopeInput::from)) }))
     }
 }
 
@@ -117,35 +120,37 @@ fn claim_source(text: &str) -> Result<(String, ClaimSource), String> {
 
 /// Adds those of the scopes to the tenant's catalogue that it lacks.
 pub(super) async fn add_missing(api: &ApiClient, tenant: &Slug, wanted: &[&str]) -> Result<(), CommandError> {
-    let missing = missing_scopes(&api.get(&path(tenant)).await?.body, wanted);
+    let missing = missing_scopes(&api.send(GetScopes::call(tenant)).await?.json, wanted);
     if !missing.is_empty() {
-        write(api, tenant, &json!({ "scopes": missing }), true).await?;
+        write(api, tenant, field!(PutScopesBody.scopes).patch(missing.into()), true).await?;
     }
     Ok(())
 }
 
+/// The body stays JSON, so that the node reports the mistakes in a file.
 async fn write(
     api: &ApiClient,
     tenant: &Slug,
-    body: &Value,
+    body: Value,
     merges: bool,
-) -> Result<ApiAnswer, CommandError> {
-    let path = if merges { format!("{}?mode=merge", path(tenant)) } else { path(tenant) };
-    api.put(&path, body, Condition::Always).await.map_err(|error| {
+) -> Result<ApiAnswer<ScopesBody>, CommandError> {
+    let mut call = PutScopes::call(tenant);
+    if merges {
+        call = call.query(&PutScopesQuery { mode: ScopesMode::Merge });
+    }
+    call.untyped.body = body;
+    api.send(call).await.map_err(|error| {
         CommandError::from(error).while_doing(format!("cannot put the scopes of the tenant {tenant}"))
     })
 }
 
-fn path(tenant: &Slug) -> String {
-    format!("/v1/admin/tenants/{tenant}/scopes")
+fn show(answer: &ApiAnswer<ScopesBody>, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
+    let scopes = answer.body()?.scopes;
+    context.terminal.show(&answer.json, || scope_table(&scopes))
 }
 
-fn show(answer: &ApiAnswer, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
-    context.terminal.show(&answer.body, || {
-        let scopes = answer.body.get("scopes").and_then(Value::as_array).into_iter().flatten();
-        let columns = ["/name", "/claims", "/description"];
-        let rows: Vec<Vec<String>> =
-            scopes.map(|scope| columns.iter().map(|column| cell(scope, column)).collect()).collect();
-        table(&["SCOPE", "CLAIMS", "DESCRIPTION"], &rows, "no scopes")
-    })
+fn scope_table(items: &[Scope]) -> String {
+    let row = |scope: &Scope| vec![cell(&scope.name), cell(&scope.claims), cell(&scope.description)];
+    let rows: Vec<_> = items.iter().map(row).collect();
+    table(&["SCOPE", "CLAIMS", "DESCRIPTION"], &rows, "no scopes")
 }

@@ -1,20 +1,14 @@
 //! `hellojohn admin source`: what a provider, directory or SCIM source has done lately.
 
 use clap::Args;
+use hellojohn_api::operations::sources::GetSourceActivity;
 use hellojohn_control::Slug;
+use hellojohn_domain::source_activity::SourceActivity;
 
-use crate::cli::api::escaped;
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::table_of;
-
-const COLUMNS: &[(&str, &str)] = &[
-    ("KIND", "/kind"),
-    ("USERS", "/users"),
-    ("LAST LOGIN", "/last_login_at"),
-    ("LAST SYNC", "/last_sync_at"),
-];
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, table};
 
 /// Show the activity of an identity provider, directory or SCIM source
 #[derive(Debug, Args)]
@@ -33,10 +27,18 @@ pub struct ShowSource {
 
 impl ShowSource {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let path = format!("/v1/admin/tenants/{}/sources/{}", self.tenant, escaped(&self.name));
-        let answer = self.connection.authorised(context).await?.get(&path).await?.body;
-        let items = answer["items"].as_array().cloned().unwrap_or_default();
-        context.terminal.show(&answer, || table_of(&items, COLUMNS, "no source has this name"))?;
+        let api = self.connection.authorised(context).await?;
+        let answer = api.send(GetSourceActivity::call(&self.tenant, &self.name)).await?;
+        let sources = answer.body()?.items;
+        context.terminal.show(&answer.json, || source_table(&sources))?;
         Ok(ExitKind::Ok)
     }
+}
+
+fn source_table(items: &[SourceActivity]) -> String {
+    let row = |source: &SourceActivity| {
+        vec![cell(&source.kind), cell(&source.users), cell(&source.last_login_at), cell(&source.last_sync_at)]
+    };
+    let rows: Vec<_> = items.iter().map(row).collect();
+    table(&["KIND", "USERS", "LAST LOGIN", "LAST SYNC"], &rows, "no source has this name")
 }

@@ -3,16 +3,21 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use hellojohn_control::Slug;
+use hellojohn_api::operations::keys::RotationOptions;
+use hellojohn_api::operations::tenants::{
+    DeleteTenant, GetTenant, ListTenants, PutTenant, PutTenantQuery, ShownTenant,
+};
+use hellojohn_client::ApiAnswer;
+use hellojohn_control::documents::{IssuerMode, Tenant, TenantStatus};
+use hellojohn_control::{Slug, field};
 use serde_json::{Value, json};
 
-use crate::cli::api::{ApiAnswer, Condition};
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::document;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::keys::{self, RotationRequest};
-use crate::cli::terminal::{cell, pairs, table};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::document;
+use crate::error::{CommandError, ExitKind};
+use crate::keys;
+use crate::terminal::{cell, pairs};
 
 mod logo;
 mod migrate;
@@ -20,7 +25,7 @@ mod move_tenant;
 
 use logo::SetLogo;
 use migrate::MigrateTenants;
-use move_tenant::MoveTenant;
+use move_tenant::MoveTenantArgs;
 
 #[derive(Debug, Subcommand)]
 pub enum TenantsCommand {
@@ -28,11 +33,11 @@ pub enum TenantsCommand {
     #[command(after_long_help = "Examples:
   hellojohn admin tenants list
   hellojohn admin tenants list --output json | jq -r .items[].slug")]
-    List(ListTenants),
+    List(ListTenantsArgs),
     /// Show a tenant
     #[command(after_long_help = "Examples:
   hellojohn admin tenants get acme --output json")]
-    Get(GetTenant),
+    Get(GetTenantArgs),
     /// Create or change a tenant
     ///
     /// The command merges the given fields into the tenant. The file contains a JSON object with name, status and
@@ -41,7 +46,7 @@ pub enum TenantsCommand {
   hellojohn admin tenants put acme --name 'Acme Ltd.'
   hellojohn admin tenants put acme --status suspended
   hellojohn admin tenants put acme --file - < acme.json")]
-    Put(PutTenant),
+    Put(PutTenantArgs),
     /// Choose the issuer of a tenant's tokens
     ///
     /// In the mode path, the tenant has its own keys and the issuer {JWT_ISSUER}/t/{slug}. In the mode global, it
@@ -67,23 +72,23 @@ pub enum TenantsCommand {
   hellojohn admin tenants migrate
   hellojohn admin tenants migrate acme globex")]
     Migrate(MigrateTenants),
-    Move(MoveTenant),
+    Move(MoveTenantArgs),
     /// Delete a tenant with its clients, scopes and keys
     ///
     /// Its users stay in the database until you run `hellojohn users erase`.
     #[command(after_long_help = "Examples:
   hellojohn admin tenants delete acme")]
-    Delete(DeleteTenant),
+    Delete(DeleteTenantArgs),
 }
 
 #[derive(Debug, Args)]
-pub struct ListTenants {
+pub struct ListTenantsArgs {
     #[command(flatten)]
     connection: ApiConnection,
 }
 
 #[derive(Debug, Args)]
-pub struct GetTenant {
+pub struct GetTenantArgs {
     /// Slug of the tenant
     #[arg(value_parser = Slug::parse)]
     slug: Slug,
@@ -101,7 +106,7 @@ enum TenantStatusChoice {
 }
 
 #[derive(Debug, Args)]
-pub struct PutTenant {
+pub struct PutTenantArgs {
     /// Slug of the tenant
     #[arg(value_parser = Slug::parse)]
     slug: Slug,
@@ -158,7 +163,7 @@ pub struct RotateKeys {
 }
 
 #[derive(Debug, Args)]
-pub struct DeleteTenant {
+pub struct DeleteTenantArgs {
     /// Slug of the tenant
     #[arg(value_parser = Slug::parse)]
     slug: Slug,
@@ -169,99 +174,102 @@ pub struct DeleteTenant {
 impl TenantsCommand {
     pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         match self {
-            TenantsCommand::List(ListTenants { connection }) => {
-                let items = connection.authorised(context).await?.list("/v1/admin/tenants").await?;
+            TenantsCommand::List(ListTenantsArgs { connection }) => {
+                let items = connection.authorised(context).await?.list(ListTenants::call()).await?.json;
                 context.terminal.show(&json!({ "items": items }), || {
-                    let columns = ["/slug", "/name", "/status", "/settings/issuerMode", "/revision"];
-                    let row = |item: &Value| columns.iter().map(|column| cell(item, column)).collect();
-                    let rows: Vec<Vec<String>> = items.iter().map(row).collect();
-                    table(&["SLUG", "NAME", "STATUS", "ISSUER", "REVISION"], &rows, "no tenants")
+                    let columns = [
+                        ("SLUG", field!(Tenant.slug)),
+                        ("NAME", field!(Tenant.name)),
+                        ("STATUS", field!(Tenant.status)),
+                        ("ISSUER", field!(Tenant.settings.issuer_mode)),
+                        ("REVISION", field!(Tenant.revision)),
+                    ];
+                    super::document_table(&items, &columns, "no tenants")
                 })?;
             }
-            TenantsCommand::Get(GetTenant { slug, connection }) => {
-                let answer = connection.authorised(context).await?.get(&path(slug)).await?;
+            TenantsCommand::Get(GetTenantArgs { slug, connection }) => {
+                let answer = connection.authorised(context).await?.send(GetTenant::call(slug)).await?;
                 show(&answer, context)?;
             }
             TenantsCommand::Put(put) => put.run(context).await?,
             TenantsCommand::SetLogo(logo) => logo.run(context).await?,
             TenantsCommand::SetIssuerMode(SetIssuerMode { slug, mode, connection }) => {
                 let mode = match mode {
-                    IssuerModeChoice::Path => "path",
-                    IssuerModeChoice::Global => "global",
+                    IssuerModeChoice::Path => IssuerMode::Path,
+                    IssuerModeChoice::Global => IssuerMode::Global,
                 };
-                let body = json!({ "slug": slug, "settings": { "issuerMode": mode } });
+                let mut body = field!(Tenant.slug).patch(json!(slug));
+                field!(Tenant.settings.issuer_mode).set(&mut body, json!(mode));
                 let api = connection.authorised(context).await?;
-                let answer = api.put(&path(slug), &body, Condition::Always).await?;
+                let answer = api.send(PutTenant::call(slug).patch(body)).await?;
                 show(&answer, context)?;
             }
             TenantsCommand::RotateKeys(RotateKeys { slug, grace_seconds, connection }) => {
                 let api = connection.authorised(context).await?;
-                let wanted = RotationRequest { grace_seconds: *grace_seconds, ..RotationRequest::default() };
+                let wanted = RotationOptions { grace_seconds: *grace_seconds, ..RotationOptions::default() };
                 return keys::rotate(&api, Some(slug), &wanted, context).await;
             }
             TenantsCommand::Migrate(migrate) => return migrate.run(context).await,
             TenantsCommand::Move(tenant) => tenant.run(context).await?,
-            TenantsCommand::Delete(DeleteTenant { slug, connection }) => {
-                let answer = connection.authorised(context).await?.delete(&path(slug)).await?;
-                super::report_removal(&format!("tenant {slug}"), &answer, context)?;
+            TenantsCommand::Delete(DeleteTenantArgs { slug, connection }) => {
+                let answer = connection.authorised(context).await?.send(DeleteTenant::call(slug)).await?;
+                super::report_removal(&format!("tenant {slug}"), &answer.json, context)?;
             }
         }
         Ok(ExitKind::Ok)
     }
 }
 
-impl PutTenant {
+impl PutTenantArgs {
     async fn run(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
-        let mut body = document::object(self.file.as_deref())?;
+        let mut body = Value::Object(document::object(self.file.as_deref())?);
         if let Some(name) = &self.name {
-            body.insert("name".to_owned(), json!(name));
+            field!(Tenant.name).set(&mut body, json!(name));
         }
         if let Some(status) = self.status {
             let status = match status {
-                TenantStatusChoice::Active => "active",
-                TenantStatusChoice::Suspended => "suspended",
+                TenantStatusChoice::Active => TenantStatus::Active,
+                TenantStatusChoice::Suspended => TenantStatus::Suspended,
             };
-            body.insert("status".to_owned(), json!(status));
+            field!(Tenant.status).set(&mut body, json!(status));
         }
         if let Some(url) = &self.public_url {
-            let settings = body.entry("settings").or_insert_with(|| json!({})).as_object_mut();
-            let settings = settings.ok_or_else(|| {
-                CommandError::usage("--public-url needs settings in --file to be an object")
-            })?;
-            settings.insert("publicUrl".to_owned(), json!((!url.is_empty()).then_some(url)));
+            if body.get(field!(Tenant.settings).name()).is_some_and(|settings| !settings.is_object()) {
+                return Err(CommandError::usage("--public-url needs settings in --file to be an object"));
+            }
+            field!(Tenant.settings.public_url).set(&mut body, json!((!url.is_empty()).then_some(url)));
         }
         let api = self.connection.authorised(context).await?;
-        let path = path(&self.slug) + if self.force { "?force=1" } else { "" };
-        let answer = api.put(&path, &Value::Object(body), Condition::Always).await.map_err(|error| {
-            CommandError::from(error).while_doing(format!("cannot put the tenant {}", self.slug))
-        })?;
-        super::report_warnings(&answer.body, None, context);
+        let query = PutTenantQuery { force: self.force.then(|| "1".to_owned()) };
+        let answer =
+            api.send(PutTenant::call(&self.slug).query(&query).patch(body)).await.map_err(|error| {
+                CommandError::from(error).while_doing(format!("cannot put the tenant {}", self.slug))
+            })?;
+        super::report_warnings(&answer.json, None, context);
         show(&answer, context)
     }
 }
 
-fn path(slug: &Slug) -> String {
-    format!("/v1/admin/tenants/{slug}")
-}
-
-fn show(answer: &ApiAnswer, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
-    let body = &answer.body;
+fn show(answer: &ApiAnswer<ShownTenant>, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
+    let body = &answer.json;
     context.terminal.show(body, || {
         let done = if answer.is_created() { "created\n" } else { "" };
+        let has_store = field!(Tenant.settings.user_store).of(body).is_object();
+        let has_dsn = field!(Tenant.settings.user_store.dsn).is_set_in(body);
         let shown = pairs(&[
-            ("slug", cell(body, "/slug")),
-            ("name", cell(body, "/name")),
-            ("status", cell(body, "/status")),
-            ("public URL", cell(body, "/settings/publicUrl")),
-            ("issuer mode", cell(body, "/settings/issuerMode")),
-            ("issuer", cell(body, "/settings/issuerOverride")),
-            ("own database", cell(body, "/settings/userStore/dsnSet")),
-            ("shown as", cell(body, "/settings/branding/displayName")),
-            ("logo", cell(body, "/settings/branding/logoUrl")),
-            ("colour", cell(body, "/settings/branding/primaryColor")),
-            ("self-registration", cell(body, "/settings/selfRegistration")),
-            ("revision", cell(body, "/revision")),
-            ("updated", cell(body, "/updated_at")),
+            ("slug", cell(field!(Tenant.slug).of(body))),
+            ("name", cell(field!(Tenant.name).of(body))),
+            ("status", cell(field!(Tenant.status).of(body))),
+            ("public URL", cell(field!(Tenant.settings.public_url).of(body))),
+            ("issuer mode", cell(field!(Tenant.settings.issuer_mode).of(body))),
+            ("issuer", cell(field!(Tenant.settings.issuer_override).of(body))),
+            ("own database", cell(&has_store.then_some(has_dsn))),
+            ("shown as", cell(field!(Tenant.settings.branding.display_name).of(body))),
+            ("logo", cell(field!(Tenant.settings.branding.logo_url).of(body))),
+            ("colour", cell(field!(Tenant.settings.branding.primary_color).of(body))),
+            ("self-registration", cell(field!(Tenant.settings.self_registration).of(body))),
+            ("revision", cell(field!(Tenant.revision).of(body))),
+            ("updated", cell(field!(Tenant.updated_at).of(body))),
         ]);
         format!("{done}{shown}")
     })

@@ -3,18 +3,24 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use hellojohn_control::Slug;
-use hellojohn_service::webhooks::complete_secret;
+use hellojohn_api::operations::tenants::{GetTenant, PutTenant};
+use hellojohn_api::operations::webhooks::{
+    EnableWebhook, ListWebhookMessages, ListWebhooks, ResendWebhookMessages, TestWebhook,
+    WebhookMessageQuery, WebhookQueued, WebhookResend, WebhookStatus, complete_secret,
+};
+use hellojohn_api::{ApiCall, Operation};
+use hellojohn_control::documents::{Tenant, Webhook};
+use hellojohn_control::{Slug, field};
+use hellojohn_domain::webhook::WebhookDelivery;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::report_removal;
-use crate::cli::api::{Condition, escaped};
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::document;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::{cell, pairs, table_of};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::document;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, pairs, table};
 
 #[derive(Debug, Subcommand)]
 pub enum WebhooksCommand {
@@ -96,90 +102,65 @@ pub struct PutWebhookArgs {
     webhook: WebhookArgs,
 }
 
-const WEBHOOK_COLUMNS: &[(&str, &str)] = &[
-    ("WEBHOOK", "/name"),
-    ("KIND", "/kind"),
-    ("STATE", "/state"),
-    ("BACKLOG", "/backlog"),
-    ("DROPPED", "/dropped"),
-    ("URL", "/url"),
-];
-const MESSAGE_COLUMNS: &[(&str, &str)] = &[
-    ("ID", "/id"),
-    ("TYPE", "/type"),
-    ("STATE", "/state"),
-    ("LAST ATTEMPT", "/attempts/0/at"),
-    ("ERROR", "/attempts/0/error"),
-];
-
 impl WebhooksCommand {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         match self {
-            Self::List(owner) => {
-                owner
-                    .show_list(&format!("{}/webhooks", owner.path()), WEBHOOK_COLUMNS, "no webhooks", context)
-                    .await?;
+            Self::List(WebhookTenantArgs { tenant, connection }) => {
+                let answer = connection.authorised(context).await?.send(ListWebhooks::call(tenant)).await?;
+                let webhooks = answer.body()?.items;
+                context.terminal.show(&answer.json, || webhook_table(&webhooks))?;
             }
             Self::Put(put) => put.run(context).await?,
             Self::Delete(webhook) => webhook.delete(context).await?,
-            Self::Messages { failing, webhook } => {
-                let path = webhook.path(if *failing { "messages?only=failing" } else { "messages" });
-                webhook.owner.show_list(&path, MESSAGE_COLUMNS, "no messages", context).await?;
+            Self::Messages { failing, webhook: WebhookArgs { name, owner } } => {
+                let mut call = ListWebhookMessages::call(&owner.tenant, name);
+                if *failing {
+                    call = call.query(&WebhookMessageQuery { only: "failing".to_owned() });
+                }
+                let answer = owner.connection.authorised(context).await?.send(call).await?;
+                let messages = answer.body()?.items;
+                context.terminal.show(&answer.json, || message_table(&messages))?;
             }
-            Self::Test(webhook) => webhook.act("test", &json!({}), context).await?,
-            Self::Resend { message, webhook } => {
-                webhook.act("resend", &json!({"id": message}), context).await?;
+            Self::Test(WebhookArgs { name, owner }) => {
+                owner.queue(TestWebhook::call(&owner.tenant, name), context).await?;
             }
-            Self::Enable(webhook) => webhook.act("enable", &json!({}), context).await?,
+            Self::Resend { message, webhook: WebhookArgs { name, owner } } => {
+                let call =
+                    ResendWebhookMessages::call(&owner.tenant, name).body(&WebhookResend { id: *message });
+                owner.queue(call, context).await?;
+            }
+            Self::Enable(WebhookArgs { name, owner }) => {
+                owner.queue(EnableWebhook::call(&owner.tenant, name), context).await?;
+            }
         }
         Ok(ExitKind::Ok)
     }
 }
 
 impl WebhookTenantArgs {
-    fn path(&self) -> String {
-        format!("/v1/admin/tenants/{}", self.tenant)
-    }
-
-    async fn show_list(
+    async fn queue(
         &self,
-        path: &str,
-        columns: &[(&str, &str)],
-        none: &str,
+        call: ApiCall<impl Operation<Response = WebhookQueued>>,
         context: &mut CommandContext<'_>,
     ) -> Result<(), CommandError> {
-        let list = self.connection.authorised(context).await?.get(path).await?.body;
-        let items = list["items"].as_array().map(Vec::as_slice).unwrap_or_default();
-        context.terminal.show(&list, || table_of(items, columns, none))
+        let answer = self.connection.authorised(context).await?.send(call).await?;
+        let queued = answer.body()?.queued;
+        context.terminal.show(&answer.json, || format!("messages queued: {queued}"))
     }
 }
 
 impl WebhookArgs {
-    fn path(&self, below: &str) -> String {
-        format!("{}/webhooks/{}/{below}", self.owner.path(), escaped(&self.name))
-    }
-
-    async fn act(
-        &self,
-        action: &str,
-        body: &Value,
-        context: &mut CommandContext<'_>,
-    ) -> Result<(), CommandError> {
-        let answer = self.owner.connection.authorised(context).await?.post(&self.path(action), body).await?;
-        context.terminal.show(&answer.body, || format!("messages queued: {}", answer.body["queued"]))
-    }
-
     async fn delete(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
-        let (api, path, name) =
-            (self.owner.connection.authorised(context).await?, self.owner.path(), &self.name);
-        let tenant = api.get(&format!("{path}?consistency=linearizable")).await?.body;
-        if tenant["settings"]["webhooks"][name].is_null() {
+        let Self { name, owner } = self;
+        let (api, entry) =
+            (owner.connection.authorised(context).await?, field!(Tenant.settings.webhooks[name]));
+        let tenant = api.send(GetTenant::call(&owner.tenant).linearizable()).await?.json;
+        if entry.of(&tenant).is_null() {
             return Err(CommandError::failed(format!("the tenant has no webhook {name}"))
                 .remedy("`hellojohn admin webhooks list` shows the names"));
         }
-        let answer =
-            api.put(&path, &json!({"settings": {"webhooks": {name: null}}}), Condition::Always).await?;
-        report_removal(&format!("webhook {name}"), &answer, context)
+        let answer = api.send(PutTenant::call(&owner.tenant).patch(entry.patch(Value::Null))).await?;
+        report_removal(&format!("webhook {name}"), &answer.json, context)
     }
 }
 
@@ -188,26 +169,59 @@ impl PutWebhookArgs {
         let WebhookArgs { name, owner } = &self.webhook;
         let mut patch = Value::Object(document::object(self.file.as_deref())?);
         if let Some(url) = &self.to {
-            patch["url"] = json!(url);
+            field!(Webhook.url).set(&mut patch, json!(url));
         }
         if !self.events.is_empty() {
-            patch["events"] = json!(self.events);
+            field!(Webhook.events).set(&mut patch, json!(self.events));
         }
-        let (api, path) = (owner.connection.authorised(context).await?, owner.path());
+        let (api, entry) =
+            (owner.connection.authorised(context).await?, field!(Tenant.settings.webhooks[name]));
         // This also keeps a mistyped slug from creating a tenant.
-        let tenant = api.get(&format!("{path}?consistency=linearizable")).await?.body;
-        let secret = complete_secret(&mut patch, &tenant["settings"]["webhooks"][name], context.rng.as_ref());
-        let answer =
-            api.put(&path, &json!({"settings": {"webhooks": {name: patch}}}), Condition::Always).await?;
-        let mut webhook = answer.body["settings"]["webhooks"][name].clone();
-        let mut fields = vec!["url", "kind", "events"];
+        let tenant = api.send(GetTenant::call(&owner.tenant).linearizable()).await?.json;
+        let secret = complete_secret(&mut patch, entry.of(&tenant), context.rng.as_ref());
+        let answer = api.send(PutTenant::call(&owner.tenant).patch(entry.patch(patch))).await?;
+        let mut webhook = entry.of(&answer.json).clone();
         if let Some(secret) = secret {
-            webhook["secret"] = json!(secret.expose());
-            fields.push("secret");
+            field!(Webhook.secret).set(&mut webhook, json!(secret.expose()));
             context.terminal.note("The secret is shown only now. Give it to the receiver.");
         }
-        let fields: Vec<_> =
-            fields.into_iter().map(|field| (field, cell(&webhook, &format!("/{field}")))).collect();
-        context.terminal.show(&webhook, || pairs(&fields))
+        let fields = [
+            ("url", field!(Webhook.url)),
+            ("kind", field!(Webhook.kind)),
+            ("events", field!(Webhook.events)),
+            ("secret", field!(Webhook.secret)),
+        ];
+        context
+            .terminal
+            .show(&webhook, || pairs(&fields.map(|(label, field)| (label, cell(field.of(&webhook))))))
     }
+}
+
+fn webhook_table(items: &[WebhookStatus]) -> String {
+    let row = |webhook: &WebhookStatus| {
+        vec![
+            cell(&webhook.name),
+            cell(&webhook.kind),
+            cell(&webhook.state),
+            cell(&webhook.health.backlog),
+            cell(&webhook.health.dropped),
+            cell(&webhook.url),
+        ]
+    };
+    let rows: Vec<_> = items.iter().map(row).collect();
+    table(&["WEBHOOK", "KIND", "STATE", "BACKLOG", "DROPPED", "URL"], &rows, "no webhooks")
+}
+
+fn message_table(items: &[WebhookDelivery]) -> String {
+    let row = |message: &WebhookDelivery| {
+        vec![
+            cell(&message.id),
+            cell(&message.type_name),
+            cell(&message.state),
+            cell(&message.attempts.first().map(|attempt| attempt.at)),
+            cell(&message.attempts.first().map(|attempt| &attempt.error)),
+        ]
+    };
+    let rows: Vec<_> = items.iter().map(row).collect();
+    table(&["ID", "TYPE", "STATE", "LAST ATTEMPT", "ERROR"], &rows, "no messages")
 }

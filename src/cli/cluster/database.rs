@@ -1,14 +1,14 @@
 //! `hellojohn cluster database`: the servers of the global database.
 
 use clap::Args;
-use hellojohn_store::DatabaseServers;
-use serde::Deserialize as _;
-use serde_json::Value;
+use hellojohn_api::operations::cluster::{ClusterResponse, GetCluster};
+use hellojohn_control::field;
+use hellojohn_domain::database_servers::DatabaseServers;
 
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::table;
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::table;
 
 /// Show the PostgreSQL primary, and the role and lag of its standbys
 ///
@@ -27,13 +27,14 @@ impl ShowDatabase {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let api = self.connection.authorised(context).await?;
         let failed = |error| CommandError::from(error).while_doing("cannot list the database servers");
-        let cluster = api.get("/v1/admin/cluster").await.map_err(failed)?.body;
-        let database = cluster.get("database").unwrap_or(&Value::Null);
-        let Ok(servers) = DatabaseServers::deserialize(database) else {
+        let cluster = api.send(GetCluster::call()).await.map_err(failed)?;
+        let Some(servers) = cluster.body()?.database else {
             let text = "the node knows no PostgreSQL primary; `hellojohn cluster status` tells whether its database fails";
             return Err(CommandError::new(ExitKind::Unavailable, text));
         };
-        context.terminal.show(database, || server_table(&servers))?;
+        context
+            .terminal
+            .show(field!(ClusterResponse.database).of(&cluster.json), || server_table(&servers))?;
         if servers.lacks_synchronous_standby() {
             context.terminal.note(DatabaseServers::ASYNCHRONOUS);
         }

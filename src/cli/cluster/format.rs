@@ -1,11 +1,12 @@
 //! `hellojohn cluster format raise`: the end of an upgrade, after which no node can go back.
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use hellojohn_api::operations::cluster::{GetCluster, RaiseFormat};
+use serde_json::json;
 
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
 
 #[derive(Debug, Subcommand)]
 pub enum FormatCommand {
@@ -47,15 +48,15 @@ impl Raise {
         let api = self.connection.authorised(context).await?;
         let failed = |error| CommandError::from(error).while_doing("cannot raise the format");
         if self.no_way_back {
-            let answer = api.post("/v1/admin/cluster/format/raise", &json!({})).await.map_err(failed)?;
-            let format = number(&answer.body, "format");
-            context.terminal.show(&answer.body, || {
+            let answer = api.send(RaiseFormat::call()).await.map_err(failed)?;
+            let format = answer.body()?.format;
+            context.terminal.show(&answer.json, || {
                 format!("the cluster writes format {format}; an older release that does not know it cannot come back\n")
             })?;
             return Ok(ExitKind::Ok);
         }
-        let cluster = api.get("/v1/admin/cluster").await.map_err(failed)?.body;
-        let (format, known) = (number(&cluster, "format"), number(&cluster, "format_known"));
+        let cluster = api.read(GetCluster::call()).await.map_err(failed)?;
+        let (format, known) = (cluster.format, cluster.format_known);
         context.terminal.show(&json!({ "changed": false, "format": format, "format_known": known }), || {
             format!("the cluster writes format {format}; the node that was asked knows formats up to {known}\n")
         })?;
@@ -67,8 +68,4 @@ impl Raise {
         ))
         .remedy("save a snapshot with `hellojohn cluster snapshot save`, then repeat it with the flag"))
     }
-}
-
-fn number(document: &Value, name: &str) -> u64 {
-    document.get(name).and_then(Value::as_u64).unwrap_or_default()
 }

@@ -1,15 +1,17 @@
 //! `hellojohn cluster members …` and `cluster step-down`: the members of the cluster, and its leader.
 
 use clap::{Args, Subcommand};
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use serde_json::{Value, json};
+use hellojohn_api::operations::cluster::{
+    AddMember, ClusterMember, ClusterResponse, GetCluster, NewMember, PromoteMember, RemoveMember, StepDown,
+    StepDownRequest,
+};
+use hellojohn_client::ApiAnswer;
+use serde_json::json;
 
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::{cell, pairs, table};
-
-const MEMBERS: &str = "/v1/admin/cluster/members";
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, pairs, table};
 
 #[derive(Debug, Subcommand)]
 pub enum MembersCommand {
@@ -90,11 +92,12 @@ impl ListMembers {
     async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let api = self.connection.authorised(context).await?;
         let answer = api
-            .get("/v1/admin/cluster")
+            .send(GetCluster::call())
             .await
             .map_err(|error| CommandError::from(error).while_doing("cannot list the cluster members"))?;
-        context.terminal.show(&answer.body, || members(&answer.body))?;
-        if let Some(note) = upgrading(&answer.body) {
+        let cluster = answer.body()?;
+        context.terminal.show(&answer.json, || members(&cluster))?;
+        if let Some(note) = upgrading(&cluster) {
             context.terminal.note(&note);
         }
         Ok(ExitKind::Ok)
@@ -102,9 +105,8 @@ impl ListMembers {
 }
 
 /// Notes for a cluster whose nodes run two releases.
-fn upgrading(cluster: &Value) -> Option<String> {
-    let number = |pointer: &str| cluster.pointer(pointer).and_then(Value::as_u64);
-    let (format, known) = (number("/format")?, number("/format_known")?);
+fn upgrading(cluster: &ClusterResponse) -> Option<String> {
+    let (format, known) = (cluster.format, cluster.format_known);
     (format < known).then(|| {
         format!(
             "the cluster writes format {format}, the node that was asked knows {known}: going back is possible until it is \
@@ -113,15 +115,15 @@ fn upgrading(cluster: &Value) -> Option<String> {
     })
 }
 
-fn members(cluster: &Value) -> String {
-    let leader = cell(cluster, "/leader_id");
-    let listed = cluster.get("members").and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default();
-    let rows: Vec<Vec<String>> = listed
+fn members(cluster: &ClusterResponse) -> String {
+    let leader = cell(&cluster.leader_id);
+    let rows: Vec<Vec<String>> = cluster
+        .members
         .iter()
         .map(|member| {
-            let name = cell(member, "/name");
+            let name = cell(&member.name);
             let leads = if name == leader { "leader".to_owned() } else { String::new() };
-            vec![name, cell(member, "/state"), leads, cell(member, "/raft_id"), cell(member, "/addr")]
+            vec![name, cell(&member.state), leads, cell(&member.raft_id), cell(&member.addr)]
         })
         .collect();
     table(&["NAME", "STATE", "ROLE", "RAFT ID", "ADDRESS"], &rows, "no members")
@@ -131,11 +133,11 @@ impl MemberArgs {
     async fn add(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let api = self.connection.authorised(context).await?;
         let answer = api
-            .post(MEMBERS, &json!({ "name": self.name }))
+            .send(AddMember::call().body(&NewMember { name: self.name.clone() }))
             .await
             .map_err(|error| CommandError::from(error).while_doing(format!("cannot add {}", self.name)))?;
-        self.show(context, &answer.body)?;
-        if cell(&answer.body, "/state") == "expected" {
+        let member = show_member(&answer, context)?;
+        if member.state == "expected" {
             context.terminal.note("start it with an empty disk; it becomes a learner by itself");
         }
         Ok(ExitKind::Ok)
@@ -143,11 +145,11 @@ impl MemberArgs {
 
     async fn promote(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let api = self.connection.authorised(context).await?;
-        let answer = api.post(&format!("{}/promote", self.path()), &json!({})).await.map_err(|error| {
+        let answer = api.send(PromoteMember::call(&self.name)).await.map_err(|error| {
             CommandError::from(error).while_doing(format!("cannot promote {}", self.name))
         })?;
-        self.show(context, &answer.body)?;
-        if cell(&answer.body, "/state") != "voter" {
+        let member = show_member(&answer, context)?;
+        if member.state != "voter" {
             context.terminal.note("the cluster members have not agreed yet; the leader keeps trying");
         }
         Ok(ExitKind::Ok)
@@ -156,10 +158,10 @@ impl MemberArgs {
     async fn remove(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let api = self.connection.authorised(context).await?;
         let answer = api
-            .delete(&self.path())
+            .send(RemoveMember::call(&self.name))
             .await
             .map_err(|error| CommandError::from(error).while_doing(format!("cannot remove {}", self.name)))?;
-        let left = answer.body.is_null();
+        let left = answer.json.is_null();
         context.terminal.show(&json!({ "removed": self.name, "left": left }), || {
             if left {
                 format!("{} has left the cluster\n", self.name)
@@ -169,36 +171,37 @@ impl MemberArgs {
         })?;
         Ok(ExitKind::Ok)
     }
+}
 
-    fn show(&self, context: &mut CommandContext<'_>, member: &Value) -> Result<(), CommandError> {
-        context.terminal.show(member, || {
-            pairs(&[
-                ("name", cell(member, "/name")),
-                ("state", cell(member, "/state")),
-                ("raft id", cell(member, "/raft_id")),
-                ("address", cell(member, "/addr")),
-            ])
-        })
-    }
-
-    fn path(&self) -> String {
-        format!("{MEMBERS}/{}", utf8_percent_encode(&self.name, NON_ALPHANUMERIC))
-    }
+fn show_member(
+    answer: &ApiAnswer<Option<ClusterMember>>,
+    context: &mut CommandContext<'_>,
+) -> Result<ClusterMember, CommandError> {
+    let member = answer.body()?.unwrap_or_default();
+    context.terminal.show(&answer.json, || {
+        pairs(&[
+            ("name", cell(&member.name)),
+            ("state", cell(&member.state)),
+            ("raft id", cell(&member.raft_id)),
+            ("address", cell(&member.addr)),
+        ])
+    })?;
+    Ok(member)
 }
 
 impl StepDownCommand {
     pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let api = self.connection.authorised(context).await?;
-        let body = self.to.as_ref().map_or_else(|| json!({}), |to| json!({ "to": to }));
         let answer = api
-            .post("/v1/admin/cluster/step-down", &body)
+            .send(StepDown::call().optional_body(&StepDownRequest { to: self.to.clone() }))
             .await
             .map_err(|error| CommandError::from(error).while_doing("cannot hand over the leadership"))?;
-        context.terminal.show(&answer.body, || {
+        let transfer = answer.body()?;
+        context.terminal.show(&answer.json, || {
             pairs(&[
-                ("leader", cell(&answer.body, "/leader")),
-                ("term", cell(&answer.body, "/term")),
-                ("milliseconds without writes", cell(&answer.body, "/gap_ms")),
+                ("leader", cell(&transfer.leader)),
+                ("term", cell(&transfer.term)),
+                ("milliseconds without writes", cell(&transfer.gap_ms)),
             ])
         })?;
         Ok(ExitKind::Ok)

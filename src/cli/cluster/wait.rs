@@ -5,16 +5,17 @@ use std::io::IsTerminal as _;
 use std::time::Duration;
 
 use clap::Args;
+use hellojohn_api::operations::health::Readiness;
+use hellojohn_client::{ApiClient, RetryLimits};
 use hellojohn_config::value::duration;
 use indicatif::ProgressBar;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{NodeReadiness, ask, extract_reason, failing, open_nodes};
-use crate::cli::api::{ApiClient, RetryLimits};
-use crate::cli::connection::NodeAddress;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::{Output, cell, pairs};
+use crate::connection::NodeAddress;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{Output, cell, pairs};
 
 /// Pause between two looks.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -110,13 +111,13 @@ impl Wait {
             .remedy("keep any other nodes running; `hellojohn cluster status --all` shows all of them"));
         };
         let (name, said) = outcome?;
-        let node = said.to_json();
-        context.terminal.show(&json!({ "node": node }), || {
+        let body = said.body().unwrap_or_default();
+        context.terminal.show(&json!({ "node": said.to_json() }), || {
             pairs(&[
                 ("node", name),
-                ("role", cell(&node, "/readyz/cluster/role")),
-                ("leader", cell(&node, "/readyz/cluster/leader_id")),
-                ("applied", cell(&node, "/readyz/raft/applied_index")),
+                ("role", cell(&body.cluster.role)),
+                ("leader", cell(&body.cluster.leader_id)),
+                ("applied", cell(&body.raft.applied_index)),
             ])
         })?;
         Ok(ExitKind::Ok)
@@ -147,33 +148,33 @@ impl Wait {
 async fn leader(nodes: &BTreeMap<String, ApiClient>) -> Option<CatchUpGoal> {
     let said = futures::future::join_all(nodes.values().map(|api| ask(api, None))).await;
     let leaders = said.iter().filter_map(|said| {
-        let (status, body) = said.answer.as_ref().ok()?;
-        let role = cell(body, "/cluster/role");
+        let body = said.body()?;
+        let role = body.cluster.role.as_str();
         // A single node has its role from the start, possibly before it has a cluster id.
-        let leads = role == "leader" || (role == "single" && *status == 200);
-        leads.then(|| (body.pointer("/cluster/term").and_then(Value::as_u64), body))
+        let leads = role == "leader" || (role == "single" && matches!(said.answer, Ok((200, _))));
+        leads.then_some(body)
     });
     // A leader that was just replaced may not know it yet.
-    let (_, body) = leaders.max_by_key(|(term, _)| *term)?;
+    let Readiness { cluster, raft, .. } = leaders.max_by_key(|body| body.cluster.term)?;
     Some(CatchUpGoal {
-        leader: cell(body, "/cluster/node_id"),
-        cluster: cell(body, "/cluster/cluster_id"),
-        index: body.pointer("/raft/commit_index").and_then(Value::as_u64)?,
+        leader: cluster.node_id,
+        cluster: cluster.cluster_id.unwrap_or_default(),
+        index: raft.commit_index,
     })
 }
 
 /// What is missing until the node is a full member; `None` if nothing is.
 fn missing_condition(said: &NodeReadiness, goal: Option<&CatchUpGoal>) -> Option<String> {
-    let body = match &said.answer {
-        Ok((200, body)) => body,
-        Ok((_, body)) => return Some(format!("not ready: {}", failing(body))),
+    let body = said.body().unwrap_or_default();
+    match &said.answer {
+        Ok((200, _)) => {}
+        Ok(_) => return Some(format!("not ready: {}", failing(&body))),
         Err(reason) => return Some(format!("no answer: {reason}")),
-    };
+    }
     let Some(goal) = goal else { return Some("no node leads".to_owned()) };
     // A node of an older release does not compare states.
-    let differs = cell(body, "/cluster/state_differs");
-    let (cluster, applied) = (cell(body, "/cluster/cluster_id"), body.pointer("/raft/applied_index"));
-    let is = |pointer: &str| body.pointer(pointer) == Some(&Value::Bool(true));
+    let differs = cell(&body.cluster.state_differs);
+    let (cluster, applied) = (cell(&body.cluster.cluster_id), body.raft.applied_index);
     if cluster != goal.cluster {
         Some(format!(
             "a member of cluster {cluster}; {}, which leads, is one of {}",
@@ -181,14 +182,14 @@ fn missing_condition(said: &NodeReadiness, goal: Option<&CatchUpGoal>) -> Option
         ))
     } else if !differs.is_empty() {
         Some(differs)
-    } else if applied.and_then(Value::as_u64) < Some(goal.index) {
-        Some(format!("has entry {} of {}", cell(body, "/raft/applied_index"), goal.index))
-    } else if !is("/cluster/voter") {
+    } else if applied < goal.index {
+        Some(format!("has entry {applied} of {}", goal.index))
+    } else if !body.cluster.voter {
         Some(
             "has no vote: a membership change is under way, or `hellojohn cluster members promote` is due"
                 .to_owned(),
         )
-    } else if !is("/raft/quorum_ok") {
+    } else if !body.raft.quorum_ok {
         Some("not in touch with a leader and a quorum".to_owned())
     } else {
         None
@@ -198,6 +199,7 @@ fn missing_condition(said: &NodeReadiness, goal: Option<&CatchUpGoal>) -> Option
 #[cfg(test)]
 mod tests {
     use hellojohn_config::value::url::BaseUrl;
+    use serde_json::Value;
 
     use super::*;
 
@@ -217,7 +219,6 @@ mod tests {
             ("/cluster/cluster_id", json!("c2"), "cluster c2"),
             ("/cluster/state_differs", json!("no majority agrees"), "no majority agrees"),
             ("/raft/applied_index", json!(6), "entry 6 of 7"),
-            ("/raft/applied_index", Value::Null, "of 7"),
             ("/cluster/voter", json!(false), "no vote"),
             ("/raft/quorum_ok", json!(false), "quorum"),
         ] {

@@ -4,23 +4,27 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use hellojohn_api::operations::files::{ApplyRequest, ApplyTenantFiles, TenantPlans};
+use hellojohn_client::ApiClient;
 use hellojohn_config::text_file::MIB;
 use hellojohn_control::{Slug, limits};
+use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::tenant_files::{TenantFiles, TenantPlan};
-use serde::Deserialize;
 use serde_json::json;
 
 use super::plan::plan_directory;
 use super::plan_text::plan_text;
 use super::{FileSelection, call_patiently};
-use crate::cli::admin::mint;
-use crate::cli::api::ApiClient;
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::document;
-use crate::cli::error::{CommandError, ExitKind};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::document;
+use crate::error::{CommandError, ExitKind};
+use crate::runtime::block_on;
 
 const TOKEN_LIFE: Duration = Duration::from_secs(10 * 60);
+
+/// Signs a token for a subject and a lifetime. The binary supplies it, because this crate reads no node's disk.
+type HostTokenMinter = fn(&str, Duration, &CommandContext<'_>) -> Result<SecretString, CommandError>;
 
 /// Create and change tenants from a directory of YAML files
 ///
@@ -49,11 +53,6 @@ pub struct ApplyFiles {
     connection: ApiConnection,
 }
 
-#[derive(Deserialize)]
-struct SavedPlans {
-    items: Vec<TenantPlan>,
-}
-
 struct ApplyChoices<'a> {
     prune: bool,
     message: Option<&'a str>,
@@ -62,22 +61,26 @@ struct ApplyChoices<'a> {
 }
 
 impl ApplyFiles {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let mut connection = self.connection.clone();
-        if self.mint_token {
-            let config = context.config()?.config;
-            connection.bearer =
-                Some(mint(&config, "apply", TOKEN_LIFE, context.clock.as_ref(), context.rng.as_ref())?);
-        }
-        let api = connection.authorised(context).await?;
-        let (plans, files) = plan_directory(context, &api, &self.selection, self.prune).await?;
-        if let Some(saved) = &self.plan {
-            check_saved_plans(&context.directory.join(saved), &plans)?;
-        }
-        let choices = ApplyChoices { prune: self.prune, message: self.message.as_deref(), mark: true };
-        choices.apply(context, &api, &plans, &files).await?;
-        context.terminal.show(&json!({"items": plans}), || plan_text(&plans, "changed"))?;
-        Ok(ExitKind::Ok)
+    pub fn run(
+        &self,
+        mint: HostTokenMinter,
+        context: &mut CommandContext<'_>,
+    ) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            let mut connection = self.connection.clone();
+            if self.mint_token {
+                connection.bearer = Some(mint("apply", TOKEN_LIFE, context)?);
+            }
+            let api = connection.authorised(context).await?;
+            let (plans, files) = plan_directory(context, &api, &self.selection, self.prune).await?;
+            if let Some(saved) = &self.plan {
+                check_saved_plans(&context.directory.join(saved), &plans)?;
+            }
+            let choices = ApplyChoices { prune: self.prune, message: self.message.as_deref(), mark: true };
+            choices.apply(context, &api, &plans, &files).await?;
+            context.terminal.show(&json!({"items": plans}), || plan_text(&plans, "changed"))?;
+            Ok(ExitKind::Ok)
+        })
     }
 }
 
@@ -111,9 +114,14 @@ impl ApplyChoices<'_> {
             if plan.changes.is_empty() && (plan.managed_by_files || !self.mark) {
                 continue;
             }
-            let path = format!("/v1/admin/tenants/{}/apply", plan.tenant_id);
-            let body = json!({"files": files, "version": plan.version, "prune": self.prune, "message": message, "mark": self.mark});
-            call_patiently(api, context.rng.as_ref(), &path, Some(&body)).await.map_err(|error| {
+            let call = ApplyTenantFiles::call(&plan.tenant_id).body(&ApplyRequest {
+                files: files.clone(),
+                prune: self.prune,
+                version: Some(plan.version.clone()),
+                message: message.clone(),
+                mark: self.mark,
+            });
+            call_patiently(api, context.rng.as_ref(), &call).await.map_err(|error| {
                 error
                     .while_doing(format!("cannot apply {}", plan.tenant_id))
                     .because(format!("{done} of {} tenants are done; another run does the rest", plans.len()))
@@ -125,10 +133,11 @@ impl ApplyChoices<'_> {
 
 /// A tenant without changes passes, so that an interrupted apply can be repeated with the same plan.
 fn check_saved_plans(file: &Path, plans: &[TenantPlan]) -> Result<(), CommandError> {
-    let saved: SavedPlans = serde_json::from_str(&document::text_within(file, 256 * MIB)?).map_err(|_| {
-        CommandError::usage(format!("{} is not a plan", file.display()))
-            .remedy("save the output of 'hellojohn plan DIR --output json'")
-    })?;
+    let saved: TenantPlans =
+        serde_json::from_str(&document::text_within(file, 256 * MIB)?).map_err(|_| {
+            CommandError::usage(format!("{} is not a plan", file.display()))
+                .remedy("save the output of 'hellojohn plan DIR --output json'")
+        })?;
     let mut failure = CommandError::new(ExitKind::Conflict, "the plan is outdated, and nothing was applied")
         .remedy("plan again; 'hellojohn changes list' shows who changed a tenant");
     for plan in plans.iter().filter(|plan| !plan.changes.is_empty()) {

@@ -14,16 +14,16 @@ use std::time::Duration;
 pub use apply::{ApplyFiles, apply_tenant};
 use clap::Args;
 pub use export::ExportFiles;
+use hellojohn_api::{ApiCall, Operation};
+use hellojohn_client::{ApiAnswer, ApiClient, CallError};
 use hellojohn_control::Slug;
 use hellojohn_domain::rng::{self, Rng};
 pub use hellojohn_domain::tenant_files::TenantFiles;
 pub use plan::PlanFiles;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 pub use write::write_tenant;
 
-use super::api::{ApiClient, CallError};
 use super::error::CommandError;
 
 /// How often a call waits for the rate limit, and for how long at most.
@@ -49,31 +49,22 @@ struct ScopesFile {
     without: Vec<String>,
 }
 
-/// A POST of the body, or else a GET. Thousands of tenants need more calls than the rate limit allows in a minute.
-async fn call_patiently(
+/// Thousands of tenants need more calls than the rate limit allows in a minute.
+async fn call_patiently<O: Operation + Clone>(
     api: &ApiClient,
     rng: &dyn Rng,
-    path: &str,
-    body: Option<&Value>,
-) -> Result<Value, CommandError> {
+    call: &ApiCall<O>,
+) -> Result<ApiAnswer<O::Response>, CommandError> {
     let mut waits = 0;
     loop {
-        let answer = match body {
-            Some(body) => api.post(path, body).await,
-            None => api.get(path).await,
-        };
-        let pause = match answer {
+        let pause = match api.send(call.clone()).await {
             Err(CallError::Refused(refusal)) if refusal.status == 429 && waits < WAITS => refusal.retry_after,
-            other => return Ok(other?.body),
+            other => return Ok(other?),
         };
         waits += 1;
         let jitter = Duration::from_millis(u64::from(rng::bytes::<1>(rng)[0]));
         tokio::time::sleep(pause.unwrap_or(LONGEST_WAIT).min(LONGEST_WAIT) + jitter).await;
     }
-}
-
-fn read_answer<T: DeserializeOwned>(answer: &Value) -> Result<T, CommandError> {
-    T::deserialize(answer).map_err(|error| CallError::Strange(error.to_string()).into())
 }
 
 fn cannot_write(path: &Path, why: &impl ToString) -> CommandError {

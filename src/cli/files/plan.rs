@@ -4,20 +4,21 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use futures::{StreamExt as _, TryStreamExt as _};
+use hellojohn_api::ApiCall;
+use hellojohn_api::operations::files::{PlanRequest, PlanTenantFiles, TenantPlans};
+use hellojohn_client::{ApiAnswer, ApiClient, CallError};
 use hellojohn_control::Slug;
 use hellojohn_domain::tenant_files::{PLANS_PER_REQUEST, TenantFiles, TenantPlan};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::plan_text::plan_text;
 use super::read::{TenantDirectory, read_tenants};
-use super::{FileSelection, call_patiently, read_answer};
-use crate::cli::api::{ApiClient, CallError};
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
+use super::{FileSelection, call_patiently};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::runtime::block_on;
 
-/// A follower must not plan against a state that is older than the last write.
-const PATH: &str = "/v1/admin/plan?consistency=linearizable";
 /// Most bytes of several tenants in one request.
 const REQUEST_BYTES: usize = 256 * 1024;
 const REQUESTS_AT_ONCE: usize = 4;
@@ -41,11 +42,17 @@ pub struct PlanFiles {
 }
 
 impl PlanFiles {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let api = self.connection.authorised(context).await?;
-        let (plans, _) = plan_directory(context, &api, &self.selection, self.prune).await?;
-        context.terminal.show(&json!({"items": plans}), || plan_text(&plans, "to change"))?;
-        Ok(if plans.iter().all(|plan| plan.changes.is_empty()) { ExitKind::Ok } else { ExitKind::Changes })
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            let api = self.connection.authorised(context).await?;
+            let (plans, _) = plan_directory(context, &api, &self.selection, self.prune).await?;
+            context.terminal.show(&json!({"items": plans}), || plan_text(&plans, "to change"))?;
+            Ok(if plans.iter().all(|plan| plan.changes.is_empty()) {
+                ExitKind::Ok
+            } else {
+                ExitKind::Changes
+            })
+        })
     }
 }
 
@@ -58,13 +65,13 @@ pub(super) async fn plan_directory(
 ) -> Result<(Vec<TenantPlan>, Vec<TenantFiles>), CommandError> {
     let root = context.directory.join(&selection.directory);
     let mut tenants = read_tenants(&root, selection.tenant.as_ref(), &context.variables()?)?;
-    let bodies = request_bodies(&tenants, prune);
-    let calls: Vec<_> =
-        bodies.iter().map(|body| call_patiently(api, context.rng.as_ref(), PATH, Some(body))).collect();
-    let answers: Vec<Value> = futures::stream::iter(calls).buffered(REQUESTS_AT_ONCE).try_collect().await?;
+    let calls = plan_calls(&tenants, prune);
+    let requests: Vec<_> = calls.iter().map(|call| call_patiently(api, context.rng.as_ref(), call)).collect();
+    let answers: Vec<ApiAnswer<TenantPlans>> =
+        futures::stream::iter(requests).buffered(REQUESTS_AT_ONCE).try_collect().await?;
     let mut plans = Vec::new();
     for answer in &answers {
-        plans.extend(read_answer::<Vec<TenantPlan>>(&answer["items"])?);
+        plans.extend(answer.body()?.items);
     }
     if !plans.iter().map(|plan| &plan.tenant_id).eq(tenants.keys()) {
         return Err(CallError::Strange("the plans are for other tenants".to_owned()).into());
@@ -85,18 +92,19 @@ pub(super) async fn plan_directory(
     Ok((plans, tenants.into_values().map(|tenant| tenant.files).collect()))
 }
 
-fn request_bodies(tenants: &BTreeMap<Slug, TenantDirectory>, prune: bool) -> Vec<Value> {
-    let (mut bodies, mut open, mut bytes) = (Vec::new(), BTreeMap::<&Slug, &TenantFiles>::new(), 0);
+fn plan_calls(tenants: &BTreeMap<Slug, TenantDirectory>, prune: bool) -> Vec<ApiCall<PlanTenantFiles>> {
+    // A follower must not plan against a state that is older than the last write.
+    let call = |tenants| PlanTenantFiles::call().linearizable().body(&PlanRequest { tenants, prune });
+    let (mut calls, mut open, mut bytes) = (Vec::new(), BTreeMap::new(), 0);
     for (slug, tenant) in tenants {
         let size = serde_json::to_vec(&tenant.files).map_or(0, |json| json.len());
         if open.len() == PLANS_PER_REQUEST || (!open.is_empty() && bytes + size > REQUEST_BYTES) {
-            bodies.push(json!({"tenants": open, "prune": prune}));
-            open.clear();
+            calls.push(call(std::mem::take(&mut open)));
             bytes = 0;
         }
-        open.insert(slug, &tenant.files);
+        open.insert(slug.clone(), tenant.files.clone());
         bytes += size;
     }
-    bodies.push(json!({"tenants": open, "prune": prune}));
-    bodies
+    calls.push(call(open));
+    calls
 }

@@ -4,7 +4,7 @@ use hellojohn_control::audit::{ChangedMember, DocumentFate};
 use hellojohn_domain::tenant_files::TenantPlan;
 use serde_json::Value;
 
-use crate::cli::terminal::printable;
+use crate::terminal::printable;
 
 /// `verb` says in the last line what happens to the tenants.
 pub(super) fn plan_text(plans: &[TenantPlan], verb: &str) -> String {

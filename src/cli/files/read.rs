@@ -14,8 +14,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use super::{ScopesFile, secrets};
-use crate::cli::context::Variables;
-use crate::cli::error::CommandError;
+use crate::context::Variables;
+use crate::error::CommandError;
 
 const MAX_BYTES: usize = 4 * MIB;
 

@@ -7,7 +7,7 @@ use hellojohn_control::Slug;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::cli::context::Variables;
+use crate::context::Variables;
 
 const FORM: &str = "is a secret; write {fromEnv: NAME} or {fromFile: PATH}";
 

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::read::documents_in;
 use super::{ScopesFile, cannot_write};
-use crate::cli::error::CommandError;
+use crate::error::CommandError;
 
 const SCHEMAS: &str = ".schemas";
 

@@ -3,24 +3,28 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use hellojohn_control::Slug;
+use hellojohn_api::operations::discovery::GetOpenidConfiguration;
+use hellojohn_api::operations::import::{ImportedUserSchema, LineStatus};
+use hellojohn_api::operations::keys::{ImportTenantKey, KeyImport, ListTenantKeys};
+use hellojohn_api::operations::tenants::GetTenant;
+use hellojohn_client::ApiClient;
+use hellojohn_control::documents::Tenant;
 use hellojohn_control::validate::DocumentErrors;
-use hellojohn_service::keycloak::{ConvertedRealm, RealmKey, convert_realm, find_signing_key};
-use hellojohn_service::users::import_file::LineStatus;
-use serde_json::{Value, json};
+use hellojohn_control::{Slug, field};
+use hellojohn_import::keycloak::{ConvertedRealm, RealmKey, convert_realm, find_signing_key};
+use serde_json::Value;
 use url::Url;
 
 use super::proxy_rules::KeycloakProxyRules;
 use super::realm_files;
 use super::report::{RealmImportOutcome, show_report};
-use crate::cli::api::ApiClient;
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::files::apply_tenant;
-use crate::cli::terminal::cell;
-use crate::cli::users::report::LineCounts;
-use crate::cli::users::sender::{BulkClient, NotSent};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::files::apply_tenant;
+use crate::terminal::cell;
+use crate::users::report::LineCounts;
+use crate::users::sender::{BulkClient, NotSent};
 
 /// Fewer than the route takes, because each link costs two statements.
 const USERS_PER_REQUEST: usize = 200;
@@ -120,15 +124,16 @@ impl ImportKeycloak {
     ) -> Result<RealmImportOutcome, CommandError> {
         let api = self.connection.authorised(context).await?;
         // The users of another tenant would get the realm's applications, and the realm's users theirs.
-        let existing = api.find(&format!("/v1/admin/tenants/{slug}")).await?;
-        if existing.is_some_and(|tenant| tenant.body["settings"]["issuerOverride"] != issuer.as_str()) {
+        let existing = api.find(GetTenant::call(slug)).await?;
+        let own_issuer = field!(Tenant.settings.issuer_override);
+        if existing.is_some_and(|tenant| own_issuer.of(&tenant.json).as_str() != Some(issuer.as_str())) {
             return Err(CommandError::new(
                 ExitKind::Conflict,
                 format!("the tenant {slug} exists with another issuer"),
             )
             .remedy("name a new tenant with --tenant"));
         }
-        let installation = cell(&api.get("/.well-known/openid-configuration").await?.body, "/issuer");
+        let installation = api.read(GetOpenidConfiguration::call()).await?.issuer;
         let directory = context.directory.join(&self.out);
         if directory.join(slug.as_str()).join("tenant.yaml").exists() {
             converted.notes.add(
@@ -187,7 +192,7 @@ impl ImportKeycloak {
                 for error in result.errors {
                     let reason = format!("{} {}", error.field, error.message);
                     converted.notes.add(
-                        &cell(user, "/username"),
+                        &cell(field!(ImportedUserSchema.username).of(user)),
                         &format!("Users were refused: {} [{}].", reason.trim(), error.code),
                         "Correct a new user in the export, and run the command again. Edit an \
                          existing one in the console.",
@@ -201,11 +206,11 @@ impl ImportKeycloak {
 
 /// A second run must not undo a rotation, so a key that the tenant knows is left as it is.
 async fn import_key(api: &ApiClient, slug: &Slug, key: &RealmKey) -> Result<(), CommandError> {
-    let path = format!("/v1/admin/tenants/{slug}/keys");
-    let known = api.get(&path).await?.body;
-    if known["items"].as_array().into_iter().flatten().all(|known| known["kid"] != key.kid) {
-        api.post(&format!("{path}/import"), &json!({"key": key.private_key.expose(), "kid": key.kid}))
-            .await?;
+    let known = api.read(ListTenantKeys::call(slug)).await?.items;
+    if known.iter().all(|known| known.kid.as_str() != key.kid) {
+        let body =
+            KeyImport { key: key.private_key.clone(), kid: Some(key.kid.clone()), grace_seconds: None };
+        api.send(ImportTenantKey::call(slug).body(&body)).await?;
     }
     Ok(())
 }

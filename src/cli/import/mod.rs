@@ -10,6 +10,7 @@ use keycloak::ImportKeycloak;
 
 use super::context::CommandContext;
 use super::error::{CommandError, ExitKind};
+use crate::runtime::block_on;
 
 #[derive(Debug, Subcommand)]
 pub enum ImportCommand {
@@ -17,8 +18,8 @@ pub enum ImportCommand {
 }
 
 impl ImportCommand {
-    pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let Self::Keycloak(import) = self;
-        Box::pin(import.run(context)).await
+        block_on(import.run(context))
     }
 }

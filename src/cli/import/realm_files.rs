@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 
 use hellojohn_config::text_file::MIB;
 use hellojohn_control::Slug;
-use hellojohn_service::keycloak::{ConvertedRealm, SECRETS_DIRECTORY};
+use hellojohn_import::keycloak::{ConvertedRealm, SECRETS_DIRECTORY};
 use serde_json::Value;
 use tempfile::NamedTempFile;
 
-use crate::cli::document;
-use crate::cli::error::CommandError;
-use crate::cli::files::{TenantFiles, write_tenant};
+use crate::document;
+use crate::error::CommandError;
+use crate::files::{TenantFiles, write_tenant};
 
 const MAX_FILE: usize = 512 * MIB;
 

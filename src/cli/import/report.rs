@@ -3,14 +3,14 @@
 use std::path::PathBuf;
 
 use hellojohn_control::Slug;
-use hellojohn_service::keycloak::ConvertedRealm;
+use hellojohn_import::keycloak::ConvertedRealm;
 use serde_json::{Value, json};
 
 use super::proxy_rules::KeycloakProxyRules;
-use crate::cli::context::CommandContext;
-use crate::cli::error::CommandError;
-use crate::cli::terminal::{pairs, printable};
-use crate::cli::users::report::LineCounts;
+use crate::context::CommandContext;
+use crate::error::CommandError;
+use crate::terminal::{pairs, printable};
+use crate::users::report::LineCounts;
 
 /// Most subjects of one note in the output for humans.
 const SHOWN: usize = 20;

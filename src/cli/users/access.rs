@@ -1,13 +1,14 @@
 //! `hellojohn users access`: whether a user may open an application.
 
 use clap::Args;
+use hellojohn_api::operations::rbac::{AccessQuery, GetUserAccess};
 use hellojohn_control::{ClientId, Slug};
 
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::{cell, pairs};
-use crate::cli::user_argument::UserArgument;
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, pairs};
+use crate::user_argument::UserArgument;
 
 /// Show whether a user may open an application, and if not, why
 ///
@@ -34,17 +35,16 @@ impl CheckUserAccess {
         let Self { user, client, tenant, connection } = self;
         let api = connection.authorised(context).await?;
         let id = user.find_id(&api, tenant).await?;
-        let access = api
-            .get(&format!("/v1/admin/users/{id}/access?tenant_id={tenant}&client_id={client}"))
-            .await?
-            .body;
-        context.terminal.show(&access, || {
+        let query = AccessQuery { client_id: client.clone() };
+        let answer = api.send(GetUserAccess::call(&id).tenant(tenant).query(&query)).await?;
+        let access = answer.body()?;
+        context.terminal.show(&answer.json, || {
             pairs(&[
-                ("allowed", cell(&access, "/allowed")),
-                ("login methods", cell(&access, "/login_methods")),
-                ("reason", cell(&access, "/detail")),
+                ("allowed", cell(&access.allowed)),
+                ("login methods", cell(&access.login_methods)),
+                ("reason", cell(&access.detail)),
             ])
         })?;
-        Ok(if access["allowed"] == true { ExitKind::Ok } else { ExitKind::Failed })
+        Ok(if access.allowed { ExitKind::Ok } else { ExitKind::Failed })
     }
 }

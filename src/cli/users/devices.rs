@@ -1,42 +1,18 @@
 //! `hellojohn users sessions` and `hellojohn users passkeys`: list them, or remove one.
 
 use clap::Args;
-use hellojohn_control::Slug;
-use serde_json::json;
+use hellojohn_api::operations::users::{
+    EndUserSession, ListUserPasskeys, ListUserSessions, RemoveUserPasskey, SessionBody, UserPasskey,
+    UserPasskeys,
+};
+use hellojohn_control::{Slug, field};
 use uuid::Uuid;
 
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::table_of;
-use crate::cli::user_argument::UserArgument;
-
-/// A list below a user in the API, and its table.
-pub(super) struct DeviceList {
-    name: &'static str,
-    columns: &'static [(&'static str, &'static str)],
-}
-
-pub(super) const SESSIONS: DeviceList = DeviceList {
-    name: "sessions",
-    columns: &[
-        ("SESSION", "/id"),
-        ("CLIENT", "/client_id"),
-        ("IP ADDRESS", "/ip"),
-        ("LAST USED", "/last_used_at"),
-        ("USER AGENT", "/user_agent"),
-    ],
-};
-
-pub(super) const PASSKEYS: DeviceList = DeviceList {
-    name: "passkeys",
-    columns: &[
-        ("PASSKEY", "/id"),
-        ("NAME", "/name"),
-        ("CREATED", "/created_at"),
-        ("LAST USED", "/last_used_at"),
-    ],
-};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, table};
+use crate::user_argument::UserArgument;
 
 #[derive(Debug, Args)]
 pub struct DeviceArgs {
@@ -54,28 +30,46 @@ pub struct DeviceArgs {
 }
 
 impl DeviceArgs {
-    pub(super) async fn run(
+    pub(super) async fn run_sessions(
         &self,
-        list: &DeviceList,
         context: &mut CommandContext<'_>,
     ) -> Result<ExitKind, CommandError> {
         let Self { user, remove, tenant, connection } = self;
         let api = connection.authorised(context).await?;
         let id = user.find_id(&api, tenant).await?;
-        let path = format!("/v1/admin/users/{id}/{}", list.name);
-        if let Some(one) = remove {
-            api.delete(&format!("{path}/{one}?tenant_id={tenant}")).await?;
-            context.terminal.note(&format!("these {} are left:", list.name));
+        if let Some(session) = remove {
+            api.send(EndUserSession::call(&id, session).tenant(tenant)).await?;
+            context.terminal.note("these sessions are left:");
         }
-        let (mut items, mut cursor) = (Vec::new(), String::new());
-        loop {
-            let page = api.get(&format!("{path}?tenant_id={tenant}{cursor}")).await?.body;
-            items.extend(page["items"].as_array().into_iter().flatten().cloned());
-            let Some(next) = page["next_cursor"].as_str() else { break };
-            cursor = format!("&cursor={next}");
+        let answer = api.list(ListUserSessions::call(&id).tenant(tenant)).await?;
+        let row = |SessionBody { id, client_id, ip, last_used_at, user_agent, .. }: &SessionBody| {
+            vec![cell(id), cell(client_id), cell(ip), cell(last_used_at), cell(user_agent)]
+        };
+        let rows: Vec<_> = answer.body()?.iter().map(row).collect();
+        let headings = ["SESSION", "CLIENT", "IP ADDRESS", "LAST USED", "USER AGENT"];
+        context.terminal.show(&answer.json, || table(&headings, &rows, "The user has no sessions."))?;
+        Ok(ExitKind::Ok)
+    }
+
+    pub(super) async fn run_passkeys(
+        &self,
+        context: &mut CommandContext<'_>,
+    ) -> Result<ExitKind, CommandError> {
+        let Self { user, remove, tenant, connection } = self;
+        let api = connection.authorised(context).await?;
+        let id = user.find_id(&api, tenant).await?;
+        if let Some(passkey) = remove {
+            api.send(RemoveUserPasskey::call(&id, passkey).tenant(tenant)).await?;
+            context.terminal.note("these passkeys are left:");
         }
-        context.terminal.show(&json!(items), || {
-            table_of(&items, list.columns, &format!("The user has no {}.", list.name))
+        let answer = api.send(ListUserPasskeys::call(&id).tenant(tenant)).await?;
+        let row = |UserPasskey { id, name, created_at, last_used_at, .. }: &UserPasskey| {
+            vec![cell(id), cell(name), cell(created_at), cell(last_used_at)]
+        };
+        let rows: Vec<_> = answer.body()?.items.iter().map(row).collect();
+        let headings = ["PASSKEY", "NAME", "CREATED", "LAST USED"];
+        context.terminal.show(field!(UserPasskeys.items).of(&answer.json), || {
+            table(&headings, &rows, "The user has no passkeys.")
         })?;
         Ok(ExitKind::Ok)
     }

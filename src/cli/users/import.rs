@@ -6,21 +6,20 @@ use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 
 use clap::Args;
+use hellojohn_api::operations::import::{LineProblem, LineStatus, MAX_IMPORT};
 use hellojohn_config::text_file;
 use hellojohn_control::Slug;
 use hellojohn_crypto::password::FirebaseProject;
-use hellojohn_service::users::MAX_IMPORT;
-use hellojohn_service::users::import_file::{
-    ColumnChoice, Columns, DryRunMemory, LineProblem, LineStatus, UserRecord, UserRecords,
-};
+use hellojohn_import::user_file::{ColumnChoice, Columns, DryRunMemory, UserRecord, UserRecords};
 use serde_json::Value;
 
 use super::progress::ImportProgress;
 use super::report::ImportReport;
 use super::sender::{BulkClient, NotSent};
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::runtime::block_on;
 
 /// Most bytes of one batch; half of what a node takes unless HTTP_MAX_BODY_BYTES says otherwise.
 const MAX_BYTES: usize = 512 * 1024;
@@ -113,37 +112,41 @@ struct ImportRun<'a, 's> {
 }
 
 impl Import {
-    pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let (source, bytes) = self.open()?;
-        let columns = Columns::new(self.map.clone(), self.firebase()?, context.clock.now());
-        let mut records = UserRecords::open(source, columns).map_err(|error| {
-            CommandError::usage(format!("cannot import {}", self.file.display())).because(error.to_string())
-        })?;
-        let report = ImportReport::new(self.report.as_deref(), &self.file)?;
-        let sender = BulkClient::new(&self.connection, context).await?;
-        let progress = ImportProgress::new(bytes, context);
-        let mut run = ImportRun {
-            sender,
-            report,
-            progress,
-            tenant: &self.tenant,
-            dry_run: self.dry_run,
-            memory: DryRunMemory::default(),
-            context,
-        };
-        let result = self.all(&mut records, &mut run).await;
-        run.progress.end();
-        let ImportRun { mut report, context, .. } = run;
-        report.flush()?;
-        result.map_err(|failure| {
-            let so_far = report.counts.in_words(self.dry_run);
-            failure.because(format!("before that: {so_far}; run it again, what is imported stays as it is"))
-        })?;
-        if report.counts.lines() == 0 {
-            context.terminal.note("warning: the file has no users; check that the export succeeded");
-        }
-        report.show(self.dry_run, &records.columns.left_out, context)?;
-        Ok(if report.counts.refused == 0 { ExitKind::Ok } else { ExitKind::Failed })
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            let (source, bytes) = self.open()?;
+            let columns = Columns::new(self.map.clone(), self.firebase()?, context.clock.now());
+            let mut records = UserRecords::open(source, columns).map_err(|error| {
+                CommandError::usage(format!("cannot import {}", self.file.display()))
+                    .because(error.to_string())
+            })?;
+            let report = ImportReport::new(self.report.as_deref(), &self.file)?;
+            let sender = BulkClient::new(&self.connection, context).await?;
+            let progress = ImportProgress::new(bytes, context);
+            let mut run = ImportRun {
+                sender,
+                report,
+                progress,
+                tenant: &self.tenant,
+                dry_run: self.dry_run,
+                memory: DryRunMemory::default(),
+                context,
+            };
+            let result = self.all(&mut records, &mut run).await;
+            run.progress.end();
+            let ImportRun { mut report, context, .. } = run;
+            report.flush()?;
+            result.map_err(|failure| {
+                let so_far = report.counts.in_words(self.dry_run);
+                failure
+                    .because(format!("before that: {so_far}; run it again, what is imported stays as it is"))
+            })?;
+            if report.counts.lines() == 0 {
+                context.terminal.note("warning: the file has no users; check that the export succeeded");
+            }
+            report.show(self.dry_run, &records.columns.left_out, context)?;
+            Ok(if report.counts.refused == 0 { ExitKind::Ok } else { ExitKind::Failed })
+        })
     }
 
     fn firebase(&self) -> Result<Option<FirebaseProject>, CommandError> {

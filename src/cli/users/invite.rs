@@ -1,14 +1,15 @@
 //! `hellojohn users invite`: an invitation by mail, for a new or an existing account.
 
 use clap::Args;
+use hellojohn_api::operations::users::{CreateUser, Invitation, InviteUser, NewUser};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_domain::role::Role;
 use serde_json::json;
 
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::user_argument::{UserArgument, find_by_email};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::user_argument::{UserArgument, find_by_email};
 
 /// Mail an invitation to a user
 ///
@@ -43,19 +44,17 @@ impl InviteUserArgs {
         if let UserArgument::Email(email) = user
             && find_by_email(&api, tenant, email).await?.is_none()
         {
-            api.post("/v1/admin/users", &json!({ "tenant_id": tenant, "email": email.as_str() })).await?;
+            let new_user = NewUser::new(tenant.clone(), email.as_str().to_owned());
+            api.send(CreateUser::call().body(&new_user)).await?;
             context.terminal.note(&format!("created the user {}", email.as_str()));
         }
-        let (id, mut body) = (user.find_id(&api, tenant).await?, json!({ "groups": groups }));
-        if let Some(client) = client {
-            body["client_id"] = json!(client);
-        }
+        let id = user.find_id(&api, tenant).await?;
+        let invitation =
+            Invitation { groups: groups.clone(), client_id: client.clone(), show_link: *show_link };
+        let answer = api.send(InviteUser::call(&id).tenant(tenant).optional_body(&invitation)).await?;
         if *show_link {
-            body["show_link"] = json!(true);
-        }
-        let answer = api.post(&format!("/v1/admin/users/{id}/invite?tenant_id={tenant}"), &body).await?;
-        if let Some(link) = answer.body["link"].as_str() {
-            context.terminal.show(&json!({ "user_id": id, "link": link }), || link.to_owned())?;
+            let link = answer.body()?.link.expose().to_owned();
+            context.terminal.show(&json!({ "user_id": id, "link": link }), || link)?;
             return Ok(ExitKind::Ok);
         }
         context.terminal.show(&json!({ "user_id": id }), || format!("invited {id}"))?;

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::report::LineCounts;
-use crate::cli::context::CommandContext;
-use crate::cli::terminal::Output;
+use crate::context::CommandContext;
+use crate::terminal::Output;
 
 /// Pause between two lines where there is no terminal.
 const EVERY: Duration = Duration::from_secs(10);

@@ -5,14 +5,14 @@ use std::fs::File;
 use std::io::{BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
-use hellojohn_service::users::import_file::LineProblem;
+use hellojohn_api::operations::import::LineProblem;
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::progress::ImportProgress;
-use crate::cli::context::CommandContext;
-use crate::cli::error::CommandError;
-use crate::cli::terminal::{Output, pairs};
+use crate::context::CommandContext;
+use crate::error::CommandError;
+use crate::terminal::{Output, pairs};
 
 #[derive(Serialize)]
 struct RefusedLine<'a> {
@@ -24,10 +24,10 @@ struct RefusedLine<'a> {
 
 /// Counts of lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(in crate::cli) struct LineCounts {
-    pub(in crate::cli) created: u64,
-    pub(in crate::cli) unchanged: u64,
-    pub(in crate::cli) refused: u64,
+pub(crate) struct LineCounts {
+    pub(crate) created: u64,
+    pub(crate) unchanged: u64,
+    pub(crate) refused: u64,
 }
 
 impl LineCounts {
@@ -35,7 +35,7 @@ impl LineCounts {
         self.created + self.unchanged + self.refused
     }
 
-    pub(in crate::cli) fn in_words(self, dry_run: bool) -> String {
+    pub(crate) fn in_words(self, dry_run: bool) -> String {
         let would = if dry_run { "would be " } else { "" };
         format!(
             "{} {would}created, {} unchanged, {} {would}refused",

@@ -1,13 +1,14 @@
 //! `hellojohn users reset-mfa`: help for a user who lost the second factor.
 
 use clap::Args;
+use hellojohn_api::operations::users::ResetUserMfa;
 use hellojohn_control::Slug;
 use hellojohn_domain::user::UserId;
 use serde_json::json;
 
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
 
 /// Reset the MFA of a user who has lost the second factor
 ///
@@ -33,7 +34,7 @@ impl ResetMfa {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let Self { user, tenant, connection } = self;
         let api = connection.authorised(context).await?;
-        api.delete(&format!("/v1/admin/users/{user}/mfa?tenant_id={tenant}")).await.map_err(|error| {
+        api.send(ResetUserMfa::call(user).tenant(tenant)).await.map_err(|error| {
             CommandError::from(error).while_doing(format!("cannot reset the second factor of {user}"))
         })?;
         let done = json!({ "user_id": user, "mfa": "removed" });

@@ -3,17 +3,17 @@
 
 use std::time::Duration;
 
+use hellojohn_api::operations::import::{ImportBody, ImportUsers, LineResult};
+use hellojohn_api::{ApiCall, Operation};
+use hellojohn_client::{ApiAnswer, ApiClient, CallError};
 use hellojohn_control::Slug;
 use hellojohn_domain::rng;
-use hellojohn_service::users::import_file::LineResult;
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::cli::api::{ApiAnswer, ApiClient, CallError};
-use crate::cli::connection::{ApiConnection, CODE};
-use crate::cli::context::CommandContext;
-use crate::cli::error::CommandError;
+use crate::connection::{ApiConnection, CODE};
+use crate::context::CommandContext;
+use crate::error::CommandError;
 
-const PATH: &str = "/v1/admin/users/import";
 /// How often a batch is sent again.
 const RETRIES: u32 = 10;
 /// First pause where the server names none; the next ones double.
@@ -23,7 +23,7 @@ const LONGEST: Duration = Duration::from_secs(60);
 
 /// Why a batch was not taken.
 #[derive(Debug)]
-pub(in crate::cli) enum NotSent {
+pub(crate) enum NotSent {
     /// The server takes no body of this size.
     TooLarge,
     /// Nothing more can be done.
@@ -31,13 +31,14 @@ pub(in crate::cli) enum NotSent {
 }
 
 /// A connection for commands that make many requests.
-pub(in crate::cli) struct BulkClient<'a> {
+#[derive(Debug)]
+pub struct BulkClient<'a> {
     api: ApiClient,
     connection: &'a ApiConnection,
 }
 
 impl<'a> BulkClient<'a> {
-    pub(in crate::cli) async fn new(
+    pub async fn new(
         connection: &'a ApiConnection,
         context: &CommandContext<'_>,
     ) -> Result<Self, CommandError> {
@@ -45,24 +46,26 @@ impl<'a> BulkClient<'a> {
     }
 
     /// Sends users; gives what became of each, in their order.
-    pub(in crate::cli) async fn import(
+    pub(crate) async fn import(
         &mut self,
         tenant: &Slug,
         users: &[Value],
         dry_run: bool,
         context: &CommandContext<'_>,
     ) -> Result<Vec<LineResult>, NotSent> {
-        let body = json!({ "tenant_id": tenant, "users": users, "dry_run": dry_run });
-        results(self.call(PATH, Some(&body), context).await?, users.len())
+        let body = ImportBody { tenant_id: tenant.clone(), users: users.to_vec(), dry_run };
+        let answer = self.call(&ImportUsers::call().body(&body), context).await?;
+        let imported = answer.body().map_err(|error| NotSent::Failed(error.into()))?;
+        check_results(imported.results, users.len())
     }
 
-    pub(super) async fn get(
+    pub async fn get<O: Operation + Clone>(
         &mut self,
-        path: &str,
+        call: &ApiCall<O>,
         context: &CommandContext<'_>,
-    ) -> Result<Value, CommandError> {
-        match self.call(path, None, context).await {
-            Ok(answer) => Ok(answer.body),
+    ) -> Result<ApiAnswer<O::Response>, CommandError> {
+        match self.call(call, context).await {
+            Ok(answer) => Ok(answer),
             Err(NotSent::Failed(failure)) => Err(failure),
             Err(NotSent::TooLarge) => {
                 Err(CallError::Strange("413 for a request without a body".to_owned()).into())
@@ -70,19 +73,14 @@ impl<'a> BulkClient<'a> {
         }
     }
 
-    async fn call(
+    async fn call<O: Operation + Clone>(
         &mut self,
-        path: &str,
-        body: Option<&Value>,
+        call: &ApiCall<O>,
         context: &CommandContext<'_>,
-    ) -> Result<ApiAnswer, NotSent> {
+    ) -> Result<ApiAnswer<O::Response>, NotSent> {
         let (mut tries, mut renewed) = (0, false);
         loop {
-            let result = match body {
-                Some(body) => self.api.post(path, body).await,
-                None => self.api.get(path).await,
-            };
-            let error = match result {
+            let error = match self.api.send(call.clone()).await {
                 Ok(answer) => return Ok(answer),
                 Err(error) => error,
             };
@@ -112,10 +110,7 @@ impl<'a> BulkClient<'a> {
     }
 }
 
-fn results(answer: ApiAnswer, count: usize) -> Result<Vec<LineResult>, NotSent> {
-    let ApiAnswer { mut body, .. } = answer;
-    let results = body.get_mut("results").map(Value::take).unwrap_or_default();
-    let results: Vec<LineResult> = serde_json::from_value(results).unwrap_or_default();
+fn check_results(results: Vec<LineResult>, count: usize) -> Result<Vec<LineResult>, NotSent> {
     let in_order = results.iter().enumerate().all(|(index, result)| result.index == index);
     if in_order && results.len() == count {
         return Ok(results);
@@ -165,8 +160,10 @@ fn pause_after(error: &CallError, tries: u32) -> Option<Duration> {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_api::operations::import::LineStatus;
+    use hellojohn_client::ApiRefusal;
+
     use super::*;
-    use crate::cli::api::ApiRefusal;
 
     fn refused(status: u16, retry_after: Option<u64>) -> CallError {
         let retry_after = retry_after.map(Duration::from_secs);
@@ -192,13 +189,10 @@ mod tests {
 
     #[test]
     fn an_answer_that_does_not_fit_the_batch_is_strange() {
-        let answer = |body: Value| ApiAnswer { status: 200, body, index: None };
-        let good = json!({"results": [{"index": 0, "status": "created"},
-            {"index": 1, "status": "refused", "errors": [{"field": "", "code": "differs", "message": "m"}]}]});
-        assert_eq!(results(answer(good.clone()), 2).unwrap()[1].errors[0].code, "differs");
-        let bad = json!({"results": [{"index": 1, "status": "created"}]});
-        for (body, count) in [(good, 3), (bad, 1), (json!({}), 1), (json!([]), 1)] {
-            let NotSent::Failed(failure) = results(answer(body), count).unwrap_err() else { panic!() };
+        let line = |index| LineResult { index, status: LineStatus::Created, id: None, errors: Vec::new() };
+        assert_eq!(check_results(vec![line(0), line(1)], 2).unwrap().len(), 2);
+        for (results, count) in [(vec![line(0), line(1)], 3), (vec![line(1)], 1), (Vec::new(), 1)] {
+            let NotSent::Failed(failure) = check_results(results, count).unwrap_err() else { panic!() };
             assert!(failure.what.contains("does not list"), "{failure}");
         }
     }

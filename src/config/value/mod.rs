@@ -1,6 +1,7 @@
 //! Parsers: text to typed value. Every one limits sizes and names the remedy.
 
 pub mod dsn;
+pub mod dsn_parts;
 pub mod duration;
 pub mod net;
 pub mod pem;

@@ -104,13 +104,6 @@ pub struct ProviderMetadata {
 }
 
 impl ProviderMetadata {
-    /// The path of the discovery document of a tenant, which is given as the API shows it.
-    pub fn discovery_path(tenant: &Value) -> String {
-        let below =
-            if has_own_issuer(tenant) { format!("/t/{}", text_at(tenant, "/slug")) } else { String::new() };
-        format!("{below}/.well-known/openid-configuration")
-    }
-
     /// The metadata of a tenant, which may use the global issuer. `None` if discovery lacks issuer or `userinfo_endpoint`.
     pub fn new(tenant: &Value, discovery: &Value) -> Option<Self> {
         let issuer = discovery.get("issuer")?.as_str()?.to_owned();

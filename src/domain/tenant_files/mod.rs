@@ -12,6 +12,7 @@ use hellojohn_control::Slug;
 use hellojohn_control::audit::{ChangedMember, DocumentFate};
 pub use removals::FieldRemovals;
 pub use schema::file_schemas;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -28,15 +29,20 @@ pub fn client_document(client_id: &str) -> String {
     format!("{CLIENTS_DIRECTORY}/{client_id}")
 }
 
-/// The content of a tenant's files. In the API a secret is its text, `true` for the stored one, or `false` for none.
-#[derive(Clone, Default, Serialize, Deserialize)]
+/// A field that is left out has its default. A secret is its text, `true` for the stored one, or `false` for none. A
+/// secret that is left out stays.
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+#[schemars(extend("x-judged-together" = true, "example" = {"tenant": {"name": "Acme"}}))]
 pub struct TenantFiles {
+    /// The fields of `TenantPatch`.
     pub tenant: Map<String, Value>,
     /// The scopes that a new tenant lacks, or that differ.
+    #[schemars(with = "Vec<Map<String, Value>>")]
     pub scopes: Vec<Value>,
     /// The scopes of a new tenant that this one lacks.
     pub without_scopes: Vec<String>,
+    /// The fields of `ClientPatch`, by client ID.
     pub clients: BTreeMap<String, Map<String, Value>>,
     /// The permissions of each role.
     pub roles: BTreeMap<String, Vec<String>>,
@@ -50,27 +56,30 @@ impl fmt::Debug for TenantFiles {
 }
 
 /// What an apply would do to a tenant. It has no secret.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TenantPlan {
     pub tenant_id: Slug,
     /// Names the state that the plan was made for.
     pub version: String,
     pub managed_by_files: bool,
     pub changes: Vec<PlannedChange>,
-    /// What the files lack, and only pruning deletes.
+    /// What only `prune` deletes.
     pub kept: Vec<String>,
     /// A plan with a problem cannot be applied.
     pub problems: Vec<DocumentProblem>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PlannedChange {
+    /// `tenant`, `scopes`, `roles` or `clients/ID`.
     pub document: String,
+    /// `created`, `changed` or `deleted`.
+    #[schemars(with = "String")]
     pub fate: DocumentFate,
     pub fields: Vec<ChangedMember>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DocumentProblem {
     pub document: String,
     /// Empty for the document as a whole.

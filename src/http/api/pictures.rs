@@ -4,11 +4,11 @@ use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::{StatusCode, Uri, header};
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_api::operations::pictures::{UploadLogo, UploadedLogo};
 use hellojohn_control::Slug;
+use hellojohn_service::Code;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::pictures::{PictureFile, picture_id};
-use hellojohn_service::{AdminTask, Code};
-use serde_json::{Value, json};
 
 use crate::server::extract::{Extracted, Segment, upload};
 use crate::server::state::AppState;
@@ -19,13 +19,12 @@ const CACHE: &str = "public, max-age=86400, immutable";
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
-    const LOGOS: &str = "/v1/admin/tenants/{slug}/user-store/logos";
-    Surface::new().route(Verb::Get, "/t/{slug}/pictures/{id}", Plane::User, Auth::ANONYMOUS, serve).route(
-        Verb::Post,
-        LOGOS,
+    Surface::new().serve(UploadLogo, upload_logo).route(
+        Verb::Get,
+        "/t/{slug}/pictures/{id}",
         Plane::User,
-        Auth::TenantAdmin(AdminTask::Manage),
-        upload_logo,
+        Auth::ANONYMOUS,
+        serve,
     )
 }
 
@@ -42,7 +41,7 @@ async fn upload_logo(
     Segment(slug): Segment<Slug>,
     Extracted(by): Extracted<Administrator>,
     request: Request,
-) -> ApiResult<(StatusCode, Json<Value>)> {
+) -> ApiResult<(StatusCode, Json<UploadedLogo>)> {
     let url = state.pictures.upload_logo(&by, &slug, Box::pin(upload::read_picture(request))).await?;
-    Ok((StatusCode::CREATED, Json(json!({ "url": url }))))
+    Ok((StatusCode::CREATED, Json(UploadedLogo { url })))
 }

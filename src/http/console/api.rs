@@ -7,15 +7,20 @@ use std::sync::atomic::Ordering;
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderMap, HeaderName, Method, Request, StatusCode, header};
 use axum::response::Response;
+use futures::future::BoxFuture;
+use hellojohn_api::json::from_value;
+use hellojohn_api::operations::tenants::GetTenant;
+use hellojohn_api::problem::Problem;
+use hellojohn_api::{ApiCall, FieldError, Operation, UntypedCall};
 use hellojohn_control::TenantEntry;
 use hellojohn_control::format::APPLICATIONS_FORMAT;
-use hellojohn_service::{Code, Error, WriteCondition};
+use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tower::ServiceExt as _;
 
-use super::visit::{Cookie, VisitParts, with_query};
+use super::visit::{Cookie, VisitParts};
 use crate::server::edge::Connection;
 use crate::server::error::{problem, status_of};
 use crate::server::extract::{ClientInfo, conditions};
@@ -32,18 +37,15 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b
 #[derive(Debug)]
 pub(super) struct ApiProblem {
     pub(super) status: StatusCode,
-    pub(super) body: Value,
+    /// `None` if a page refused, because that is HTML.
+    pub(super) body: Option<Box<Problem>>,
 }
 
 impl From<Error> for ApiProblem {
     fn from(error: Error) -> Self {
         log(&error);
         let status = status_of(error.code());
-        Self {
-            status,
-            body: serde_json::from_slice(&problem::body(&error, status.as_u16(), "", None))
-                .unwrap_or_default(),
-        }
+        Self { status, body: Some(Box::new(problem::problem_of(&error, status.as_u16(), "", None))) }
     }
 }
 
@@ -55,76 +57,78 @@ pub(super) struct ApiReply {
     pub(super) revision: u64,
 }
 
+impl ApiReply {
+    pub(super) fn parse<T: DeserializeOwned>(&self) -> Result<T, ApiProblem> {
+        Ok(from_value(&self.body).map_err(Error::internal)?)
+    }
+}
+
+/// Boxed, so that the transport is compiled once and the futures of pages stay small.
+pub(super) type ApiFuture<'a, T = ApiReply> = BoxFuture<'a, Result<T, ApiProblem>>;
+
 /// A text as one segment of a path, or as a value in a query.
 pub(super) fn segment(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
 impl VisitParts {
-    /// A path of the API below the tenant of this page.
-    pub(super) fn tenant_api(&self, below: &str) -> String {
-        format!("/v1/admin/tenants/{}{below}", segment(&self.slug))
-    }
-
-    /// A path of the API that takes the tenant of this page in its query.
-    pub(super) fn users_api(&self, path: &str, more: &[(&str, &str)]) -> String {
-        with_query(&format!("/v1/admin{path}"), &[&[("tenant_id", self.slug.as_str())], more].concat())
-    }
-
     /// A page below the tenant of this page.
     pub(super) fn tenant_page(&self, below: &str) -> String {
         format!("/tenants/{}{below}", segment(&self.slug))
     }
 
-    /// Reads an answer as the type that the API made it from.
-    pub(super) async fn read<T: DeserializeOwned>(&self, path: &str) -> Result<T, ApiProblem> {
-        Ok(serde_json::from_value(self.get(path).await?).map_err(Error::internal)?)
+    /// Makes a call, and reads its response.
+    pub(super) async fn read<O>(&self, call: ApiCall<O>) -> Result<O::Response, ApiProblem>
+    where
+        O: Operation<Response: DeserializeOwned>,
+    {
+        self.send(call).await?.parse()
     }
 
-    /// Sends a body, and reads the answer as the type that the API made it from.
-    pub(super) async fn write<T: DeserializeOwned>(
-        &self,
-        method: Method,
-        path: &str,
-        body: &Value,
-    ) -> Result<T, ApiProblem> {
-        Ok(serde_json::from_value(self.send(method, path, body).await?).map_err(Error::internal)?)
+    /// Makes a call whose response is not needed, or is a tenant or a client. Read those with `field!`.
+    pub(super) fn send<O>(&self, call: ApiCall<O>) -> ApiFuture<'_> {
+        self.call(call.untyped, WriteCondition::None)
+    }
+
+    /// Reads what the visitor has typed as the field `name` of a write. A bad value is refused as the API would refuse it.
+    pub(super) fn parse_field<T: DeserializeOwned>(&self, name: &str, typed: &Value) -> Result<T, Error> {
+        from_value(typed).map_err(|error| self.refuse_field(name, error))
+    }
+
+    fn refuse_field(&self, name: &str, error: FieldError) -> Error {
+        match self.rights().check_task(AdminTask::Manage) {
+            Ok(()) => FieldError { field: format!("{name}{}", error.field).into(), ..error }.into(),
+            Err(forbidden) => forbidden,
+        }
     }
 
     /// The tenant of this page with its clients and scopes, if the API lets the visitor read it.
     ///
     /// It holds encrypted secrets. Templates get `ShownTenant` and `ShownClient` in its place.
     pub(super) async fn read_tenant(&self) -> Result<Arc<TenantEntry>, ApiProblem> {
-        Box::pin(self.exchange(Method::GET, &self.tenant_api(""), &Value::Null, WriteCondition::None))
-            .await?;
+        self.call_raw(GetTenant::call(&self.slug).untyped, WriteCondition::None).await?;
         Ok(Arc::clone(self.rights().tenant(&self.app().control_plane.plane().view(), &self.tenant()?)?))
     }
 
-    async fn get(&self, path: &str) -> Result<Value, ApiProblem> {
-        // Boxed, because a page makes many of these calls at once.
-        Ok(Box::pin(self.call(Method::GET, path, &Value::Null, WriteCondition::None)).await?.body)
-    }
-
-    pub(super) async fn send(&self, method: Method, path: &str, body: &Value) -> Result<Value, ApiProblem> {
-        Ok(self.call(method, path, body, WriteCondition::None).await?.body)
-    }
-
-    /// Makes one call whose answer is JSON.
-    pub(super) async fn call(
-        &self,
-        method: Method,
-        path: &str,
-        body: &Value,
-        condition: WriteCondition,
-    ) -> Result<ApiReply, ApiProblem> {
-        let (parts, body) = self.exchange(method, path, body, condition).await?.into_parts();
-        Ok(ApiReply {
-            body: json_of(body).await?,
-            revision: number(&parts.headers, &header::ETAG).unwrap_or(0),
+    /// Makes one call whose response is JSON.
+    pub(super) fn call(&self, call: UntypedCall, condition: WriteCondition) -> ApiFuture<'_> {
+        Box::pin(async move {
+            let (parts, body) = self.call_raw(call, condition).await?.into_parts();
+            Ok(ApiReply {
+                body: json_of(body).await?,
+                revision: number(&parts.headers, &header::ETAG).unwrap_or(0),
+            })
         })
     }
 
-    /// Makes one call, and returns the answer unless it is a refusal. A read waits until this node has the visitor's last write.
+    /// Makes one call, and leaves its body unread.
+    pub(super) fn call_raw(&self, call: UntypedCall, condition: WriteCondition) -> ApiFuture<'_, Response> {
+        Box::pin(
+            async move { self.exchange(call.spec.verb.method(), &call.target, &call.body, condition).await },
+        )
+    }
+
+    /// Makes one request, and returns the answer unless it is a refusal. A read waits until this node has the visitor's last write.
     pub(super) async fn exchange(
         &self,
         method: Method,
@@ -178,7 +182,8 @@ impl VisitParts {
             return Err(Error::new(Code::UpgradePending).detail(detail).into());
         }
         if !status.is_success() {
-            return Err(ApiProblem { status, body: json_of(response.into_body()).await? });
+            let body = from_value(&json_of(response.into_body()).await?).ok();
+            return Err(ApiProblem { status, body });
         }
         Ok(response)
     }

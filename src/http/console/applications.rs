@@ -2,12 +2,16 @@
 
 use std::sync::Arc;
 
-use hellojohn_control::documents::{Client, ClientType, GrantType};
-use hellojohn_control::{ClientId, TenantEntry, Timestamp};
+use hellojohn_api::operations::audit::AuditListQuery;
+use hellojohn_api::operations::clients::{ClientFilter, GetClient, ListClients, PutClient, ShownClient};
+use hellojohn_api::operations::tenants::ShownTenant;
+use hellojohn_api::{ApiCall, PageOf};
+use hellojohn_control::documents::{Client, ClientType, FieldPath, GrantType};
+use hellojohn_control::{ClientId, TenantEntry, Timestamp, field};
 use hellojohn_domain::config_warnings::{ConfigWarning, find_warnings};
 use hellojohn_domain::consent::ADMIN_SCOPE;
 use hellojohn_service::{Code, Error};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::Shown;
@@ -16,16 +20,34 @@ use super::editor::Editor;
 use super::events::read_events;
 use super::fields::CLIENT;
 use super::logins::method_choices;
-use super::visit::{Visit, VisitParts, go_to, with_query};
-use crate::api::admin::shown::{ShownClient, ShownTenant};
-use crate::server::extract::PageOf;
+use super::visit::{Visit, VisitParts, go_to};
 
 /// The part of a [`ShownClient`] that names it, and the secret that a write has made.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize)]
 pub(super) struct AnsweredClient {
-    pub(super) client_id: ClientId,
+    pub(super) client_id: String,
     name: String,
     pub(super) client_secret: Option<String>,
+}
+
+impl AnsweredClient {
+    pub(super) fn of(shown: &Value) -> Self {
+        let text = |path: FieldPath| path.of(shown).as_str().map(str::to_owned);
+        Self {
+            client_id: text(field!(Client.client_id)).unwrap_or_default(),
+            name: text(field!(Client.name)).unwrap_or_default(),
+            client_secret: text(field!(ShownClient.client_secret)),
+        }
+    }
+}
+
+/// The clients that the request's `q` selects.
+pub(super) async fn find_clients(
+    visit: &Visit,
+    call: ApiCall<ListClients>,
+) -> Result<PageOf<AnsweredClient>, ApiProblem> {
+    let page: PageOf<Value> = visit.send(call.query(&ClientFilter { q: visit.given("q") })).await?.parse()?;
+    Ok(PageOf { items: page.items.iter().map(AnsweredClient::of).collect(), next_cursor: page.next_cursor })
 }
 
 /// What the list and every tab say about an application.
@@ -118,11 +140,10 @@ pub(super) fn administers(client: &Client) -> bool {
 
 pub(super) async fn list(visit: Visit) -> Shown {
     let q = visit.value("q");
-    let path = with_query(&visit.tenant_api("/clients"), &[("q", q), ("cursor", visit.value("cursor"))]);
-    let page: PageOf<AnsweredClient> = visit.read(&path).await?;
+    let page = find_clients(&visit, ListClients::call(&visit.slug).cursor(visit.value("cursor"))).await?;
     let entry = visit.read_tenant().await?;
     let (tenant, mut rows) = (shown_tenant(&entry), Vec::new());
-    for client in page.items.iter().filter_map(|item| entry.clients.get(&item.client_id)) {
+    for client in page.items.iter().filter_map(|item| entry.clients.get(item.client_id.as_str())) {
         let shown = json!(ShownClient::from(client));
         let is_open = find_warnings(&tenant, Some(&shown)).contains(&ConfigWarning::OpenToStrangers);
         rows.push((ApplicationSummary::of(&visit, client), is_open));
@@ -132,12 +153,11 @@ pub(super) async fn list(visit: Visit) -> Shown {
 
 pub(super) async fn edit(visit: Visit) -> Shown {
     let (open, name) = (OpenApplication::read(&visit).await?, segment(&visit.id));
-    let (editor, path) = (editor_of(&visit, &open), visit.tenant_api(&format!("/clients/{name}")));
-    let mut problem = None;
+    let (editor, mut problem) = (editor_of(&visit, &open), None);
     if visit.is_post() {
-        match editor.save(&path, &editor.patch()).await {
-            Ok(answer) => {
-                let saved: AnsweredClient = serde_json::from_value(answer).map_err(Error::internal)?;
+        match editor.save(PutClient::call(&visit.slug, &visit.id).patch(editor.patch())).await {
+            Ok(reply) => {
+                let saved = AnsweredClient::of(&reply.body);
                 // A client that becomes confidential gets a secret.
                 if saved.client_secret.is_some() {
                     return visit.show("secret", json!({"client": saved}));
@@ -147,7 +167,8 @@ pub(super) async fn edit(visit: Visit) -> Shown {
             Err(refusal) => problem = Some(refusal),
         }
     }
-    let form = editor.view_of(&path, problem.as_ref()).await?;
+    let stored = visit.send(GetClient::call(&visit.slug, &visit.id)).await?;
+    let form = editor.view(&stored.body, stored.revision, problem.as_ref());
     open.show_tab(&visit, "settings", json!({"form": form}), problem.as_ref())
 }
 
@@ -199,8 +220,12 @@ fn editor_of<'a>(visit: &'a Visit, OpenApplication { entry, client }: &OpenAppli
 
 pub(super) async fn activity(visit: Visit) -> Shown {
     let open = OpenApplication::read(&visit).await?;
-    let filters = [("tenant_id", visit.slug.as_str()), ("client_id", visit.id.as_str()), ("limit", "25")];
-    let events = read_events(&visit, &filters).await?;
+    let query = AuditListQuery {
+        tenant_id: Some(visit.slug.clone()),
+        client_id: Some(visit.id.clone()),
+        ..AuditListQuery::default()
+    };
+    let events = read_events(&visit, query, 25, "").await?;
     open.show_tab(&visit, "activity", json!({"events": events}), None)
 }
 

@@ -4,18 +4,19 @@ use std::collections::BTreeMap;
 
 use axum::http::{HeaderValue, header};
 use axum::response::IntoResponse as _;
+use hellojohn_api::operations::audit::{AuditListQuery, ListAuditEvents};
+use hellojohn_api::page::{DEFAULT_LIMIT, MAX_LIMIT};
 use hellojohn_control::Slug;
-use hellojohn_service::Error;
-use hellojohn_service::audit::AuditItem;
+use hellojohn_service::{AdminTask, Code, Error};
 use serde::Serialize;
 use serde_json::json;
 
 use super::Shown;
+use super::api::ApiProblem;
 use super::events::{EventList, read_events};
 use super::offered_names::OfferedNames;
 use super::sentences::action_choices;
 use super::visit::{Visit, with_query};
-use crate::server::extract::PageOf;
 
 const FILTERS: [&str; 11] = [
     "tenant_id",
@@ -57,8 +58,8 @@ struct AuditView<'a> {
 }
 
 pub(super) async fn show(visit: Visit) -> Shown {
-    let (values, cursor) = (filter_values(&visit), visit.value("cursor"));
-    let (events, problem) = match read_events(&visit, &parameters(&values, cursor, "50")).await {
+    let cursor = visit.value("cursor");
+    let (events, problem) = match read_page(&visit, cursor).await {
         Ok(events) => (events, None),
         Err(problem) if problem.status == 400 => (EventList::default(), Some(problem)),
         Err(problem) => return Err(problem),
@@ -80,15 +81,14 @@ pub(super) async fn show(visit: Visit) -> Shown {
 
 /// The part of the page that its script renews.
 pub(super) async fn live(visit: Visit) -> Shown {
-    let events = read_events(&visit, &parameters(&filter_values(&visit), "", "50")).await?;
+    let events = read_page(&visit, "").await?;
     visit.show("events", json!({"events": events}))
 }
 
 pub(super) async fn download(visit: Visit) -> Shown {
-    let (values, mut all, mut cursor) = (filter_values(&visit), Vec::new(), String::new());
+    let (query, mut all, mut cursor) = (query_of(&visit)?, Vec::new(), String::new());
     for _ in 0..DOWNLOAD_PAGES {
-        let path = with_query("/v1/admin/audit", &parameters(&values, &cursor, "200"));
-        let page: PageOf<AuditItem> = visit.read(&path).await?;
+        let page = visit.read(ListAuditEvents::call().query(&query).limit(MAX_LIMIT).cursor(&cursor)).await?;
         all.extend(page.items);
         let Some(next) = page.next_cursor else { break };
         cursor = next;
@@ -103,20 +103,34 @@ pub(super) async fn download(visit: Visit) -> Shown {
     Ok((headers.map(|(name, value)| (name, HeaderValue::from_static(value))), body).into_response())
 }
 
-fn filter_values(visit: &Visit) -> [String; FILTERS.len()] {
-    // A browser's field for a time has no zone, and no seconds. Its label says UTC.
-    FILTERS.map(|name| match (name, visit.value(name)) {
-        ("from" | "to", time) if time.len() == "2026-01-31T08:00".len() => format!("{time}:00Z"),
-        (_, value) => value.to_owned(),
-    })
+async fn read_page(visit: &Visit, cursor: &str) -> Result<EventList, ApiProblem> {
+    read_events(visit, query_of(visit)?, DEFAULT_LIMIT, cursor).await
 }
 
-fn parameters<'a>(values: &'a [String], cursor: &'a str, limit: &'a str) -> Vec<(&'a str, &'a str)> {
-    FILTERS
-        .into_iter()
-        .zip(values.iter().map(String::as_str))
-        .chain([("cursor", cursor), ("limit", limit)])
-        .collect()
+fn query_of(visit: &Visit) -> Result<AuditListQuery, Error> {
+    let [tenant_id, user, client_id, action, outcome, reason, routine, actor, target, from, to] =
+        FILTERS.map(|name| visit.given(name));
+    // A browser's field for a time has no zone, and no seconds. Its label says UTC.
+    let complete = |time: String| if time.len() == "2026-01-31T08:00".len() { time + ":00Z" } else { time };
+    let (from, to) = (from.map(complete), to.map(complete));
+    let Ok(routine) = routine.map(|text| text.parse()).transpose() else {
+        visit.rights().check_task(AdminTask::Read)?;
+        return Err(Error::bad_input(Code::InvalidParameter, "routine must be true or false"));
+    };
+    Ok(AuditListQuery {
+        tenant_id,
+        user,
+        client_id,
+        action,
+        outcome,
+        reason,
+        routine,
+        actor,
+        target,
+        from,
+        to,
+        quick: None,
+    })
 }
 
 /// RFC 4180, with the mark by which spreadsheets know UTF-8.

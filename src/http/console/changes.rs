@@ -1,21 +1,23 @@
 //! Writes to the control plane: the list, and one change with its revert.
 
-use axum::http::Method;
+use hellojohn_api::PageOf;
+use hellojohn_api::operations::changes::{
+    ChangeFilter, GetChange, ListChanges, RevertChange, ShownChange, ShownMember,
+};
 use hellojohn_control::audit::DocumentFate;
+use hellojohn_control::documents::TenantSettings;
+use hellojohn_control::field;
 use hellojohn_texts::{Language, text};
 use serde::Serialize;
 use serde_json::Value;
 
 use super::Shown;
-use super::api::segment;
 use super::fields::{
     CLIENT, DIRECTORY, GROUP, PROVIDER, SCIM_SOURCE, SCOPE, SETUP_LINK, TENANT, TENANT_API, WEBHOOK, label_of,
 };
 use super::names::UserNames;
 use super::sentences::{Deed, SentencePart};
 use super::visit::{Visit, go_to, with_query};
-use crate::api::admin::changes::{ShownChange, ShownMember};
-use crate::server::extract::PageOf;
 
 #[derive(Serialize)]
 struct ChangeListView<'a> {
@@ -42,23 +44,24 @@ struct FieldDifference {
 
 pub(super) async fn list(visit: Visit) -> Shown {
     let (tenant_id, target) = (visit.value("tenant_id"), visit.value("target"));
-    let asked = [("tenant_id", tenant_id), ("target", target), ("cursor", visit.value("cursor"))];
-    let changes: PageOf<ShownChange> = visit.read(&with_query("/v1/admin/changes", &asked)).await?;
+    let filter =
+        ChangeFilter { tenant_id: visit.given("tenant_id"), target: visit.given("target"), action: None };
+    let changes = visit.read(ListChanges::call().query(&filter).cursor(visit.value("cursor"))).await?;
     let deeds: Vec<_> = changes.items.iter().map(deed_of).collect();
     let names = UserNames::read(&visit, &deeds).await;
     let numbered = changes.items.iter().enumerate();
     let items =
         numbered.map(|(index, change)| describe(change, &changes.items[index + 1..], &names)).collect();
-    let (page, query) = (PageOf { items, next_cursor: changes.next_cursor }, with_query("", &asked[..2]));
+    let page = PageOf { items, next_cursor: changes.next_cursor };
+    let query = with_query("", &[("tenant_id", tenant_id), ("target", target)]);
     visit.show("changes", ChangeListView { page, query: query.trim_start_matches('?'), tenant_id, target })
 }
 
 /// Shows a change, and takes the form that reverts it.
 pub(super) async fn one(visit: Visit) -> Shown {
-    let path = format!("/v1/admin/changes/{}", segment(&visit.id));
-    let (change, mut problem) = (visit.read::<ShownChange>(&path).await?, None);
+    let (change, mut problem) = (visit.read(GetChange::call(&visit.id)).await?, None);
     if visit.is_post() {
-        match visit.send(Method::POST, &format!("{path}/revert"), &Value::Null).await {
+        match visit.send(RevertChange::call(&visit.id)).await {
             Ok(_) => {
                 return go_to(&with_query(
                     "/changes",
@@ -132,17 +135,16 @@ impl ChangeLabels<'_> {
     fn find_in_entry(&self, path: &str) -> Option<String> {
         let (map, entry) = path.trim_start_matches("settings.").split_once('.')?;
         let (name, field) = entry.split_once('.')?;
-        let fields = match map {
-            "socialProviders" => &PROVIDER,
-            "directories" => &DIRECTORY,
-            "scimSources" => &SCIM_SOURCE,
-            "setupLinks" => &SETUP_LINK,
-            "webhooks" => &WEBHOOK,
-            "groups" => &GROUP,
-            "apis" => &TENANT_API,
-            "scopes" => &SCOPE,
-            _ => return None,
-        };
+        let maps = [
+            (field!(TenantSettings.social_providers), &PROVIDER),
+            (field!(TenantSettings.directories), &DIRECTORY),
+            (field!(TenantSettings.scim_sources), &SCIM_SOURCE),
+            (field!(TenantSettings.setup_links), &SETUP_LINK),
+            (field!(TenantSettings.webhooks), &WEBHOOK),
+            (field!(TenantSettings.groups), &GROUP),
+            (field!(TenantSettings.apis), &TENANT_API),
+        ];
+        let fields = if map == "scopes" { &SCOPE } else { maps.iter().find(|(of, _)| of.name() == map)?.1 };
         Some(format!("{} › {name} › {}", self.find_own(map)?, label_of(self.language, fields, field)?))
     }
 

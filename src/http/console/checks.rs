@@ -1,16 +1,15 @@
 //! Tests of a tenant's mail server, database, providers and directories. They use what is stored, never what a form says, so a stored
 //! secret goes to its stored address only.
 
-use axum::http::Method;
+use hellojohn_api::operations::tenants::TestUserStore;
 use hellojohn_service::{AdminTask, Code, Error};
 use hellojohn_texts::text;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::Shown;
 use super::api::segment;
 use super::look::mail_kind;
 use super::visit::Visit;
-use crate::api::admin::user_store::Tested;
 
 pub(super) async fn test(visit: Visit) -> Shown {
     let (app, tenant, of) = (visit.app(), visit.tenant()?, visit.value("of"));
@@ -25,10 +24,7 @@ pub(super) async fn test(visit: Visit) -> Shown {
                 .await?;
             (sent.map(|()| login.user.email.as_str().to_owned()), String::new())
         }
-        "database" => match visit
-            .write::<Tested>(Method::POST, &visit.tenant_api("/user-store/test-connection"), &Value::Null)
-            .await
-        {
+        "database" => match visit.read(TestUserStore::call(&tenant)).await {
             Ok(found) => {
                 let schema =
                     text(visit.requester.language, &format!("console_tested_schema_{}", found.migrations));
@@ -36,7 +32,7 @@ pub(super) async fn test(visit: Visit) -> Shown {
                 (Ok(found), String::new())
             }
             Err(problem) if problem.status.is_server_error() => {
-                (Err(problem.body["detail"].as_str().unwrap_or_default().to_owned()), String::new())
+                (Err(problem.body.map(|body| body.detail).unwrap_or_default()), String::new())
             }
             Err(problem) => return Err(problem),
         },

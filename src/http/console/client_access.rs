@@ -4,14 +4,15 @@
 
 use std::collections::BTreeSet;
 
-use axum::http::Method;
+use hellojohn_api::operations::clients::PutClient;
 use hellojohn_control::documents::{Client, ClientAccess, TenantSettings};
+use hellojohn_control::field;
 use hellojohn_service::{Error, WriteCondition};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::Shown;
-use super::api::{ApiProblem, segment};
+use super::api::ApiProblem;
 use super::applications::OpenApplication;
 use super::logins::WhoRegisters;
 use super::visit::{Visit, go_to};
@@ -58,7 +59,11 @@ impl<'a> AccessChoice<'a> {
     pub(super) fn to_patch(&self, stored: Option<&ClientAccess>) -> Result<Value, Error> {
         let is_stored = |name: &&str| stored.is_some_and(|stored| stored.allow.iter().any(|own| own == name));
         match self.who {
-            "only" => Ok(json!({"allow": self.allow, "contact": self.contact})),
+            "only" => {
+                let mut access = field!(ClientAccess.allow).patch(json!(self.allow));
+                field!(ClientAccess.contact).set(&mut access, json!(self.contact));
+                Ok(access)
+            }
             // A visitor who adds a group expects a restriction.
             "everybody" if self.allow.iter().all(is_stored) => Ok(Value::Null),
             _ => Err(Error::invalid_field(
@@ -86,13 +91,13 @@ pub(super) async fn edit(visit: Visit) -> Shown {
 
 async fn save(visit: &Visit) -> Result<(), ApiProblem> {
     let (open, choice) = (OpenApplication::read(visit).await?, AccessChoice::typed(visit));
-    let mut patch = json!({"access": choice.to_patch(open.client.access.as_ref())?});
+    let mut patch = field!(Client.access).patch(choice.to_patch(open.client.access.as_ref())?);
     match choice.receives {
-        "all" => patch["visible_groups"] = Value::Null,
-        "only" => patch["visible_groups"] = json!(choice.visible),
+        "all" => field!(Client.visible_groups).set(&mut patch, Value::Null),
+        "only" => field!(Client.visible_groups).set(&mut patch, json!(choice.visible)),
         _ => {}
     }
-    let path = visit.tenant_api(&format!("/clients/{}", segment(&visit.id)));
+    let call = PutClient::call(&visit.slug, &visit.id).patch(patch);
     let condition = WriteCondition::Revision(visit.value("revision").parse().unwrap_or(0));
-    visit.call(Method::PUT, &path, &patch, condition).await.map(drop)
+    visit.call(call.untyped, condition).await.map(drop)
 }

@@ -2,19 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use axum::http::Method;
 use futures::future::join_all;
-use hellojohn_cluster::{Handover, MemberStatus};
+use hellojohn_api::json::from_value;
+use hellojohn_api::operations::cluster::{StepDown, StepDownRequest};
+use hellojohn_api::operations::health::Readiness;
+use hellojohn_cluster::MemberStatus;
 use hellojohn_control::Timestamp;
 use hellojohn_service::console::{LeaderChange, Minute};
 use hellojohn_service::control_plane::LastBackup;
-use serde::{Deserialize as _, Serialize};
-use serde_json::json;
+use serde::Serialize;
 
 use super::Shown;
 use super::api::ApiProblem;
 use super::database_cards::DatabaseCards;
-use super::node_card::{NodeCard, ReportedReadiness, has_no_spare_voter};
+use super::node_card::{NodeCard, has_no_spare_voter, leads, serves_keys, serves_logins};
 use super::node_report::NodeReport;
 use super::visit::{Visit, go_to};
 
@@ -54,8 +55,7 @@ pub(super) async fn live(visit: Visit) -> Shown {
 }
 
 pub(super) async fn hand_over(visit: Visit) -> Shown {
-    let to = Some(visit.value("to")).filter(|to| !to.is_empty());
-    match visit.write::<Handover>(Method::POST, "/v1/admin/cluster/step-down", &json!({"to": to})).await {
+    match visit.read(StepDown::call().optional_body(&StepDownRequest { to: visit.given("to") })).await {
         Ok(done) => go_to(&format!("/cluster?gap={}", done.gap_ms)),
         Err(problem) => visit.show_again("cluster", ask_nodes(&visit).await?, Some(&problem)),
     }
@@ -76,7 +76,7 @@ async fn ask_nodes(visit: &Visit) -> Result<ClusterPage, ApiProblem> {
     let mut answers = BTreeMap::new();
     for (name, report) in names.iter().zip(&reports) {
         if let Some(report) = report {
-            answers.insert(name.as_str(), ReportedReadiness::deserialize(&report.ready).unwrap_or_default());
+            answers.insert(name.as_str(), from_value::<Readiness>(&report.ready).unwrap_or_default());
         }
     }
     let nodes = names.iter().zip(&reports).map(|(name, report)| {
@@ -88,9 +88,9 @@ async fn ask_nodes(visit: &Visit) -> Result<ClusterPage, ApiProblem> {
     Ok(ClusterPage {
         at: now,
         works: [
-            ("people", answers.values().any(ReportedReadiness::serves_logins)),
-            ("writes", answers.values().any(ReportedReadiness::leads)),
-            ("keys", answers.values().any(ReportedReadiness::serves_keys)),
+            ("people", answers.values().any(serves_logins)),
+            ("writes", answers.values().any(leads)),
+            ("keys", answers.values().any(serves_keys)),
         ],
         has_no_spare_voter,
         last_backup: app.control_plane.last_backup(),

@@ -1,6 +1,7 @@
 //! The forms of companies' directories, SCIM sources and setup links. Each is an entry of a map in the tenant's settings.
 
-use hellojohn_control::documents::TenantSettings;
+use hellojohn_control::documents::{Directory, FieldPath, ScimSource, SetupLink, Tenant, TenantSettings};
+use hellojohn_control::field;
 use hellojohn_crypto::pkce::new_verifier;
 use hellojohn_domain::email::Email;
 use hellojohn_service::Error;
@@ -18,12 +19,16 @@ use super::visit::{Visit, go_to};
 pub(super) struct SettingsMap {
     /// Its name in URLs and texts.
     pub(super) page: &'static str,
-    pub(super) member: &'static str,
+    /// The path of an entry in the tenant, by its name.
+    pub(super) entry: fn(&str) -> FieldPath,
 }
 
-const DIRECTORIES: SettingsMap = SettingsMap { page: "directories", member: "directories" };
-const SCIM_SOURCES: SettingsMap = SettingsMap { page: "scim", member: "scimSources" };
-const SETUP_LINKS: SettingsMap = SettingsMap { page: "setup_links", member: "setupLinks" };
+const DIRECTORIES: SettingsMap =
+    SettingsMap { page: "directories", entry: |name| field!(Tenant.settings.directories[name]) };
+const SCIM_SOURCES: SettingsMap =
+    SettingsMap { page: "scim", entry: |name| field!(Tenant.settings.scim_sources[name]) };
+const SETUP_LINKS: SettingsMap =
+    SettingsMap { page: "setup_links", entry: |name| field!(Tenant.settings.setup_links[name]) };
 pub(super) static MAPS: [SettingsMap; 3] = [DIRECTORIES, SCIM_SOURCES, SETUP_LINKS];
 
 /// The form of the entry that the path names.
@@ -47,11 +52,11 @@ pub(super) async fn directory(visit: Visit) -> Shown {
     let is_one_of_many =
         !settings.setup_links.is_empty() || company_names(settings).iter().any(|name| *name != company);
     if !exists && is_one_of_many {
-        editor = editor.preset("bareNames", json!(false));
+        editor = editor.preset(&field!(Directory.bare_names), json!(false));
     }
     let form =
         ConnectionForm { visit: &visit, map: DIRECTORIES, editor, company, exists }.placed_in(settings);
-    let answer = if visit.is_post() { Some(form.save(&form.editor.patch()).await) } else { None };
+    let answer = if visit.is_post() { Some(form.save(form.editor.patch()).await) } else { None };
     form.finish(answer).await
 }
 
@@ -89,35 +94,36 @@ pub(super) async fn setup_link(visit: Visit) -> Shown {
 impl ConnectionForm<'_> {
     /// Tells the editor where the entry lies. A new entry gets the domains that its company has already.
     fn placed_in(mut self, settings: &TenantSettings) -> Self {
-        self.editor = self.editor.at(&format!("settings.{}.{}", self.map.member, self.visit.id));
+        self.editor = self.editor.at(&(self.map.entry)(&self.visit.id).dotted());
         if !self.exists {
             let company = CompanyView::named(self.visit, settings, self.company);
-            self.editor = self.editor.preset("domains", json!(company.domains));
+            // All three documents have this field.
+            self.editor = self.editor.preset(&field!(SetupLink.domains), json!(company.domains));
         }
         self
     }
 
     /// Saves the entry. The answer leads back to the form.
-    async fn save(&self, patch: &Value) -> Shown {
-        let (visit, member, name) = (self.visit, self.map.member, self.visit.id.as_str());
-        self.editor.save(&visit.tenant_api(""), &json!({"settings": {member: {name: patch}}})).await?;
+    async fn save(&self, patch: Value) -> Shown {
+        let (visit, name) = (self.visit, self.visit.id.as_str());
+        self.editor.save_tenant((self.map.entry)(name).patch(patch)).await?;
         go_to(&visit.tenant_page(&format!("/{}/{}?done=saved", self.map.page, segment(name))))
     }
 
     /// Saves the entry with a new token, and returns that.
-    async fn save_with_token(&self) -> Result<String, ApiProblem> {
+    async fn save_with_token(&self, field: &FieldPath) -> Result<String, ApiProblem> {
         let (mut patch, token) = (self.editor.patch(), new_verifier(self.visit.app().rng.as_ref()));
-        patch["token"] = json!(token.expose());
-        self.save(&patch).await?;
+        field.set(&mut patch, json!(token.expose()));
+        self.save(patch).await?;
         Ok(token.expose().to_owned())
     }
 
     async fn save_scim_source(&self, has_token: bool) -> Shown {
-        let patch = self.editor.patch();
-        if patch.get("token").map_or(has_token, Value::is_string) && !is_sent(self.visit, "renew", "1") {
-            return self.save(&patch).await;
+        let (patch, field) = (self.editor.patch(), field!(ScimSource.token));
+        if patch.get(field.name()).map_or(has_token, Value::is_string) && !is_sent(self.visit, "renew", "1") {
+            return self.save(patch).await;
         }
-        let token = self.save_with_token().await?;
+        let token = self.save_with_token(&field).await?;
         let values = json!({"company": self.company, "token": token, "scim_url": self.public_url("scim/v2")});
         self.visit.show("company_token", values)
     }
@@ -128,9 +134,9 @@ impl ConnectionForm<'_> {
         let to = Some(visit.value("mail_to")).filter(|to| !to.is_empty()).map(Email::parse).transpose();
         let to = to.map_err(|why| Error::invalid_field("email", "invalid_email", why.to_string()))?;
         if self.exists && to.is_none() && !is_sent(visit, "renew", "1") {
-            return self.save(&self.editor.patch()).await;
+            return self.save(self.editor.patch()).await;
         }
-        let token = self.save_with_token().await?;
+        let token = self.save_with_token(&field!(SetupLink.token)).await?;
         let link = self.public_url(&format!("setup?token={token}"));
         // The link is shown whatever happens to the mail.
         let failure = match &to {

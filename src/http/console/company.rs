@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use hellojohn_api::operations::sources::GetSourceActivity;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SocialKind, SourceKind, TenantSettings};
+use hellojohn_domain::source_activity::SourceActivity;
 use hellojohn_service::Error;
 use hellojohn_service::console::link_covers_its_parts;
-use hellojohn_store::pg::source_activity::{MAX_COUNTED_MEMBERS, MAX_COUNTED_USERS, SourceActivity};
+use hellojohn_store::pg::source_activity::{MAX_COUNTED_MEMBERS, MAX_COUNTED_USERS};
 use serde::Serialize;
 use serde_json::json;
 
@@ -14,7 +16,6 @@ use super::Shown;
 use super::api::{ApiProblem, segment};
 use super::logins::WhoRegisters;
 use super::visit::{Visit, go_to};
-use crate::api::admin::sources::SourceActivityList;
 
 /// A directory cannot have the name of a provider, so setup links add this.
 const DIRECTORY_SUFFIX: &str = "-ldap";
@@ -180,10 +181,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
         if connection.enabled.is_none() || problem.is_some() {
             continue;
         }
-        match visit
-            .read::<SourceActivityList>(&visit.tenant_api(&format!("/sources/{}", connection.name)))
-            .await
-        {
+        match visit.read(GetSourceActivity::call(&visit.slug, &connection.name)).await {
             Ok(found) => {
                 connection.activity = found.items.into_iter().find(|item| item.kind == connection.kind);
             }

@@ -1,17 +1,19 @@
 //! Connects an application: makes its client, and shows what to enter at the other side.
 
-use axum::http::{Method, StatusCode};
+use axum::http::StatusCode;
+use hellojohn_api::operations::clients::PutClient;
+use hellojohn_api::operations::tenants::PutTenant;
 use hellojohn_config::value::Invalid;
 use hellojohn_config::value::url::BaseUrl;
-use hellojohn_control::TenantEntry;
+use hellojohn_control::documents::{Client, ClientType, Tenant};
 use hellojohn_control::format::{ACCESS_FORMAT, GRANTS_FORMAT};
+use hellojohn_control::{TenantEntry, field};
 use hellojohn_domain::applications::{
-    APPLICATIONS, Application, ApplicationValues, SAML_PRESETS, SamlPreset, missing_scopes, proxy_client,
+    APPLICATIONS, Application, ApplicationValues, SAML_PRESETS, SamlPreset, proxy_client,
 };
 use hellojohn_domain::config_warnings::find_warnings;
 use hellojohn_domain::first_factor::PASSWORD;
 use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
-use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
 use super::Shown;
@@ -19,10 +21,11 @@ use super::api::{ApiProblem, segment};
 use super::applications::{AnsweredClient, shown_tenant};
 use super::client_access::AccessChoice;
 use super::editor::Editor;
-use super::fields::CLIENT;
+use super::fields::{CLIENT, texts_in};
 use super::instructions::{SetupInstructions, read_metadata};
 use super::logins::WhoRegisters;
 use super::offers::{posted_values, providers_of_new_application};
+use super::scopes::add_missing_scopes;
 use super::visit::{Visit, go_to};
 
 /// Kinds of applications that are not in the table.
@@ -66,7 +69,9 @@ pub(super) async fn connect(visit: Visit) -> Shown {
 async fn connect_by_saml(visit: &Visit, entry: &TenantEntry, preset: Option<&SamlPreset>) -> Shown {
     let editor = Editor::new(visit, &CLIENT);
     let editor = match preset.map(|preset| Value::from(preset.client(preset.url, Map::new()))) {
-        Some(example) if example["saml"]["entity_id"].is_null() => editor.section("", &["saml.entity_id"]),
+        Some(example) if field!(Client.saml.entity_id).of(&example).is_null() => {
+            editor.section("", &["saml.entity_id"])
+        }
         Some(_) => editor,
         None => editor
             .section("app_by_metadata", &["saml.metadata"])
@@ -107,20 +112,23 @@ fn asks_for_access(visit: &Visit) -> bool {
 /// Adds who may use the application, and with which providers.
 fn add_access(visit: &Visit, client: &mut Value) -> Result<(), Error> {
     if asks_for_access(visit) {
-        client["access"] = AccessChoice::typed(visit).to_patch(None)?;
+        field!(Client.access).set(client, AccessChoice::typed(visit).to_patch(None)?);
     }
-    client["providers"] = std::iter::once(PASSWORD).chain(posted_values(visit, "offer")).collect();
+    field!(Client.providers)
+        .set(client, std::iter::once(PASSWORD).chain(posted_values(visit, "offer")).collect());
     Ok(())
 }
 
 pub(super) async fn create(visit: &Visit, client: &Value) -> Result<Value, ApiProblem> {
-    let path = visit.tenant_api(&format!("/clients/{}", segment(visit.value("client_id"))));
     let mut client = client.clone();
     // Programs have no other way to a protected site.
-    if client["proxy"].is_null() && visit.app().control_plane.plane().view().format() >= GRANTS_FORMAT {
-        client["password_api"] = json!(false);
+    if field!(Client.proxy).of(&client).is_null()
+        && visit.app().control_plane.plane().view().format() >= GRANTS_FORMAT
+    {
+        field!(Client.password_api).set(&mut client, json!(false));
     }
-    Ok(visit.call(Method::PUT, &path, &client, WriteCondition::Absent).await?.body)
+    let call = PutClient::call(&visit.slug, visit.value("client_id")).patch(client);
+    Ok(visit.call(call.untyped, WriteCondition::Absent).await?.body)
 }
 
 /// Makes the client of a service provider, and the tenant's first SAML key. Returns the page that follows.
@@ -137,11 +145,11 @@ async fn make_saml_client(
     }
     add_access(visit, &mut client)?;
     // An empty form would otherwise make a client without SAML.
-    if client["saml"].is_null() {
-        client["saml"] = json!({});
+    if field!(Client.saml).of(&client).is_null() {
+        field!(Client.saml).set(&mut client, json!({}));
     }
     if entry.tenant.settings.saml.is_none() {
-        visit.send(Method::PUT, &visit.tenant_api(""), &json!({"settings": {"saml": {}}})).await?;
+        visit.send(PutTenant::call(&visit.slug).patch(field!(Tenant.settings.saml).patch(json!({})))).await?;
     }
     create(visit, &client).await?;
     Ok(setup_page(visit))
@@ -173,22 +181,19 @@ async fn make_client(
     };
     // It gives the application a tile on the account page.
     match known {
-        Some(known) if known.needs_url() => client["client_uri"] = json!(url),
+        Some(known) if known.needs_url() => field!(Client.client_uri).set(&mut client, json!(url)),
         None if matches!(visit.id.as_str(), "web" | "spa") && url.starts_with("http") => {
-            client["client_uri"] = json!(origin_of(url));
+            field!(Client.client_uri).set(&mut client, json!(origin_of(url)));
         }
         _ => {}
     }
     add_access(visit, &mut client)?;
-    let scopes = Vec::<&str>::deserialize(&client["scopes"]).map_err(Error::internal)?;
-    let missing = missing_scopes(&json!(*entry.scopes), &scopes);
-    if !missing.is_empty() {
-        visit.send(Method::PUT, &visit.tenant_api("/scopes?mode=merge"), &json!({"scopes": missing})).await?;
-    }
+    let scopes = Vec::from_iter(texts_in(field!(Client.scopes).of(&client)));
+    add_missing_scopes(visit, entry, &scopes).await?;
     // Before the write, because no call may fail between it and the page that shows the secret.
     let provider = read_metadata(visit, entry).await?;
     let (tenant, answer) = (shown_tenant(entry), create(visit, &client).await?);
-    let made = AnsweredClient::deserialize(&answer).map_err(Error::internal)?;
+    let made = AnsweredClient::of(&answer);
     let values = ApplicationValues {
         url,
         client: made.client_id.as_str(),
@@ -199,27 +204,30 @@ async fn make_client(
     Ok(json!({
         "instructions": SetupInstructions::for_oidc(known, &values),
         "warnings": find_warnings(&tenant, Some(&answer)),
-        "allowed": client["access"]["allow"],
+        "allowed": field!(Client.access.allow).of(&client),
         "client": made,
     }))
 }
 
 /// The document of a client of one of the [`PLAIN`] kinds.
 fn plain_client(kind: &str, redirect_uri: &str) -> Value {
-    let mut client = json!({"redirect_uris": [redirect_uri], "scopes": ["openid", "profile", "email"], "first_party": true});
+    let mut client = field!(Client.scopes).patch(match kind {
+        "service" => json!([]),
+        "web" | "spa" => json!(["openid", "profile", "email"]),
+        _ => json!(["openid", "profile", "email", "offline_access"]),
+    });
     match kind {
-        "service" => {
-            return json!({"client_type": "confidential", "grant_types": ["client_credentials"], "scopes": []});
+        "service" => field!(Client.grant_types).set(&mut client, json!(["client_credentials"])),
+        "device" => field!(Client.grant_types).set(&mut client, json!(["device_code", "refresh_token"])),
+        _ => {
+            field!(Client.redirect_uris).set(&mut client, json!([redirect_uri]));
+            field!(Client.first_party).set(&mut client, json!(true));
         }
-        "device" => {
-            let scopes = ["openid", "profile", "email", "offline_access"];
-            return json!({"grant_types": ["device_code", "refresh_token"], "scopes": scopes});
-        }
-        "web" => client["client_type"] = json!("confidential"),
-        "spa" => {
-            client["allowed_origins"] = json!([origin_of(redirect_uri)]);
-        }
-        _ => client["scopes"] = json!(["openid", "profile", "email", "offline_access"]),
+    }
+    match kind {
+        "service" | "web" => field!(Client.client_type).set(&mut client, json!(ClientType::Confidential)),
+        "spa" => field!(Client.allowed_origins).set(&mut client, json!([origin_of(redirect_uri)])),
+        _ => {}
     }
     client
 }

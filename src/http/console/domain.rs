@@ -1,13 +1,13 @@
 //! A tenant's own domain. A new one is tested and must be confirmed, because every connected application depends on it.
 
+use hellojohn_control::documents::Tenant;
+use hellojohn_control::field;
 use serde::Serialize;
 
 use super::Shown;
 use super::editor::{Editor, FormView};
 use super::fields::TENANT;
 use super::visit::{Visit, go_to};
-
-const FIELD: &str = "settings.publicUrl";
 
 #[derive(Serialize)]
 struct DomainPage {
@@ -27,12 +27,14 @@ struct DomainPage {
 
 pub(super) async fn edit(visit: Visit) -> Shown {
     let entry = visit.read_tenant().await?;
-    let editor = Editor::new(&visit, &TENANT).section("domain_title", &[FIELD]);
+    let field = field!(Tenant.settings.public_url).dotted();
+    let editor = Editor::new(&visit, &TENANT).section("domain_title", &[&field]);
     let (patch, mut problem, mut tested) = (editor.patch(), None, None);
+    let is_changed = !field!(Tenant.settings).of(&patch).is_null();
     let is_confirmed = visit.posted().iter().any(|(name, _)| name == "new_issuer");
-    let url = visit.value(FIELD).trim_end_matches('/');
+    let url = visit.value(&field).trim_end_matches('/');
     if is_confirmed && visit.value("do") != "test" {
-        match editor.save(&visit.tenant_api(""), &patch).await {
+        match editor.save_tenant(patch).await {
             Ok(_) => return go_to(&visit.tenant_page("/domain?done=saved")),
             Err(refusal) => problem = Some(refusal),
         }
@@ -53,7 +55,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
         workloads: entry.clients.values().filter(|client| client.workload.is_some()).count(),
         apis: entry.tenant.settings.apis.len(),
         providers: entry.tenant.settings.social_providers.len(),
-        is_changed: patch.get("settings").is_some(),
+        is_changed,
         is_tested: tested.is_some(),
         failure: tested.and_then(Result::err),
     };

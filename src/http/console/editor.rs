@@ -5,13 +5,15 @@
 
 use std::collections::BTreeMap;
 
-use axum::http::Method;
+use hellojohn_api::ApiCall;
+use hellojohn_api::operations::tenants::{GetTenant, PutTenant};
 use hellojohn_control::TenantEntry;
+use hellojohn_control::documents::FieldPath;
 use hellojohn_service::WriteCondition;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::api::{ApiProblem, ApiReply};
+use super::api::{ApiFuture, ApiProblem};
 use super::field_defaults::default_in_force;
 use super::field_view::{ControlValues, FieldView, FieldViewer};
 use super::fields::{DocumentFields, FormControl, FormField, value_at};
@@ -151,17 +153,17 @@ impl<'a> Editor<'a> {
     }
 
     /// Fills the field in while the document lacks it.
-    pub(super) fn preset(mut self, path: &str, value: Value) -> Self {
-        if let Some(extras) = self.extras.get_mut(path) {
+    pub(super) fn preset(mut self, path: &FieldPath, value: Value) -> Self {
+        if let Some(extras) = self.extras.get_mut(path.dotted().as_str()) {
             extras.preset = Some(value);
         }
         self
     }
 
     /// Puts a value into every patch, in place of its field.
-    pub(super) fn fixed(mut self, path: &str, value: Value) -> Self {
-        self.fixed.push((path.to_owned(), value));
-        self.without(&[path])
+    pub(super) fn fixed(mut self, path: &FieldPath, value: Value) -> Self {
+        self.fixed.push((path.dotted(), value));
+        self.without(&[&path.dotted()])
     }
 
     fn add_section(mut self, title: &str, wanted: &[&str], is_folded: bool) -> Self {
@@ -184,6 +186,8 @@ impl<'a> Editor<'a> {
 
     fn expand(&self, paths: &[&str]) -> Vec<&'static str> {
         let fields = self.fields;
+        // The tests open every form, so they notice a field that was renamed.
+        debug_assert_eq!(paths.iter().find(|path| !fields.iter().any(|field| field.is_within(path))), None);
         let found = paths.iter().flat_map(|path| fields.iter().filter(move |field| field.is_within(path)));
         found.map(|field| field.path.as_str()).collect()
     }
@@ -235,30 +239,21 @@ impl<'a> Editor<'a> {
         patch
     }
 
-    /// Writes `body` if the document still has the revision that the form showed.
-    pub(super) async fn save(&self, path: &str, body: &Value) -> Result<Value, ApiProblem> {
-        let condition = WriteCondition::Revision(self.posted.text("revision").parse().unwrap_or(0));
-        Ok(self.visit.call(Method::PUT, path, body, condition).await?.body)
+    /// Makes the write if the document still has the revision that the form showed.
+    pub(super) fn save<O>(&self, call: ApiCall<O>) -> ApiFuture<'a> {
+        self.visit
+            .call(call.untyped, WriteCondition::Revision(self.posted.text("revision").parse().unwrap_or(0)))
+    }
+
+    /// Saves a patch of the page's tenant.
+    pub(super) fn save_tenant(&self, patch: Value) -> ApiFuture<'a> {
+        self.save(PutTenant::call(&self.visit.slug).patch(patch))
     }
 
     /// The form of the page's tenant, or of the document in it that [`Self::at`] names.
     pub(super) async fn view_in_tenant(&self, problem: Option<&ApiProblem>) -> Result<FormView, ApiProblem> {
-        let tenant = self.read(&self.visit.tenant_api("")).await?;
+        let tenant = self.visit.send(GetTenant::call(&self.visit.slug)).await?;
         Ok(self.view(value_at(&tenant.body, &self.above), tenant.revision, problem))
-    }
-
-    /// The form of what the API has at this path.
-    pub(super) async fn view_of(
-        &self,
-        path: &str,
-        problem: Option<&ApiProblem>,
-    ) -> Result<FormView, ApiProblem> {
-        let document = self.read(path).await?;
-        Ok(self.view(&document.body, document.revision, problem))
-    }
-
-    async fn read(&self, path: &str) -> Result<ApiReply, ApiProblem> {
-        Box::pin(self.visit.call(Method::GET, path, &Value::Null, WriteCondition::None)).await
     }
 
     /// The form of a document as the API shows it.

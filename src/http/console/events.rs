@@ -1,14 +1,13 @@
 //! Reads audit events for the template `events`.
 
-use hellojohn_service::audit::AuditItem;
+use hellojohn_api::operations::audit::{AuditItem, AuditListQuery, ListAuditEvents};
 use hellojohn_texts::device;
 use serde::Serialize;
 
 use super::api::ApiProblem;
 use super::names::UserNames;
 use super::sentences::{Deed, SentencePart, reason_text};
-use super::visit::{Visit, with_query};
-use crate::server::extract::PageOf;
+use super::visit::Visit;
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct EventList {
@@ -25,10 +24,15 @@ pub(super) struct EventLine {
     event: AuditItem,
 }
 
-/// One page of `GET /v1/admin/audit` with these parameters. It can be short and still have a next page.
-pub(super) async fn read_events(visit: &Visit, filters: &[(&str, &str)]) -> Result<EventList, ApiProblem> {
-    let path = with_query("/v1/admin/audit", &[filters, &[("quick", "true")]].concat());
-    let page: PageOf<AuditItem> = visit.read(&path).await?;
+/// One page of events. It can be short and still have a next page.
+pub(super) async fn read_events(
+    visit: &Visit,
+    mut query: AuditListQuery,
+    limit: usize,
+    cursor: &str,
+) -> Result<EventList, ApiProblem> {
+    query.quick = Some(true);
+    let page = visit.read(ListAuditEvents::call().query(&query).limit(limit).cursor(cursor)).await?;
     let deeds: Vec<_> = page.items.iter().map(deed_of).collect();
     let names = UserNames::read(visit, &deeds).await;
     let language = visit.requester.language;
@@ -38,11 +42,10 @@ pub(super) async fn read_events(visit: &Visit, filters: &[(&str, &str)]) -> Resu
         let device = event.user_agent.as_deref().map(|agent| device(language, Some(agent)));
         EventLine { sentence, reason, device, event }
     };
-    let has_tenant = filters.iter().any(|(name, value)| *name == "tenant_id" && !value.is_empty());
     Ok(EventList {
         items: page.items.into_iter().map(line).collect(),
         next_cursor: page.next_cursor,
-        shows_tenants: !has_tenant && visit.rights().own_tenant().is_none(),
+        shows_tenants: query.tenant_id.is_none() && visit.rights().own_tenant().is_none(),
     })
 }
 

@@ -1,7 +1,6 @@
 //! Explains what is pasted. The page never repeats it.
 
-use axum::http::Method;
-use hellojohn_service::explain::Explanation;
+use hellojohn_api::operations::explain::{Explain, ExplainRequest, Explanation};
 use serde_json::json;
 
 use super::Shown;
@@ -19,5 +18,5 @@ pub(super) async fn explain(visit: Visit) -> Shown {
 }
 
 pub(super) async fn read_explanation(visit: &Visit, text: &str) -> Result<Explanation, ApiProblem> {
-    visit.write(Method::POST, "/v1/admin/explain", &json!({"text": text})).await
+    visit.read(Explain::call().body(&ExplainRequest { text: text.into() })).await
 }

@@ -1,8 +1,9 @@
 //! Assigns the errors of a refused form to its fields.
 
+use hellojohn_api::FieldError;
 use hellojohn_service::Error;
 use hellojohn_texts::{self as texts, Language};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 
 use super::api::ApiProblem;
@@ -10,25 +11,30 @@ use super::field_view::best_unit;
 use super::fields::{FormControl, FormField};
 
 /// An entry of a refusal's `errors`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize)]
 pub(super) struct LabelledError {
     #[serde(rename = "field")]
     path: String,
     code: String,
     message: String,
     /// The label of its field; empty if the form lacks that field.
-    #[serde(skip_deserializing)]
     label: String,
     /// The API writes English.
-    #[serde(skip_deserializing)]
     is_translated: bool,
 }
 
 impl LabelledError {
     /// `above` is the path of the document in errors. An error about that path is about the document's name.
     pub(super) fn all_of(problem: Option<&ApiProblem>, language: Language, above: &str) -> Vec<Self> {
-        let errors = problem.and_then(|problem| Vec::<Self>::deserialize(&problem.body["errors"]).ok());
-        let mut errors = errors.unwrap_or_default();
+        let unlabelled = |error: &FieldError| Self {
+            path: error.field.to_string(),
+            code: error.code.to_string(),
+            message: error.message.to_string(),
+            label: String::new(),
+            is_translated: false,
+        };
+        let body = problem.and_then(|problem| problem.body.as_ref());
+        let mut errors: Vec<_> = body.iter().flat_map(|body| &body.errors).map(unlabelled).collect();
         for error in &mut errors {
             if error.path.trim_start_matches(above) == "name" || error.path == above.trim_end_matches('.') {
                 error.label = texts::text(language, "console_form_name").to_owned();

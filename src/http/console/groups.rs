@@ -2,30 +2,32 @@
 
 use std::collections::BTreeSet;
 
-use axum::http::Method;
-use hellojohn_api::operations::groups::GroupMember;
-use hellojohn_control::TenantEntry;
-use hellojohn_control::documents::Group;
+use hellojohn_api::PageOf;
+use hellojohn_api::operations::groups::{
+    ChangeGroupMembers, GetGroup, GroupMember, GroupMemberChange, ListGroupMembers, PutGroup,
+};
+use hellojohn_api::operations::rbac::{CountedRole, ListRoles, RoleListQuery};
+use hellojohn_api::operations::tenants::GetTenant;
+use hellojohn_api::operations::users::{SearchUsers, UserBody, UserFilter};
+use hellojohn_control::documents::{Group, Tenant};
+use hellojohn_control::{TenantEntry, field};
 use hellojohn_domain::config_warnings::{ConfigWarning, find_warnings};
 use hellojohn_domain::email::Email;
-use hellojohn_service::users::CountedRole;
 use hellojohn_service::{AdminTask, Error, WriteCondition};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::Shown;
-use super::api::{ApiProblem, segment};
+use super::api::{ApiProblem, ApiReply, segment};
 use super::editor::{Editor, FormView};
 use super::fields::GROUP;
 use super::names::client_label;
-use super::visit::{Visit, VisitParts, go_to, with_query};
-use crate::api::admin::users::UserItem;
-use crate::server::extract::PageOf;
+use super::visit::{Visit, VisitParts, go_to};
 
 /// Most email addresses in one form. The API adds as many users in one transaction.
 const MAX_PASTED: usize = 200;
 /// The list stops counting a group's members here.
-const MAX_COUNTED: i64 = 1000;
+const MAX_COUNTED: u32 = 1000;
 
 #[derive(Serialize)]
 struct RoleLine {
@@ -43,7 +45,7 @@ struct GroupView<'a> {
     clients: Vec<(&'a str, &'a str)>,
 }
 
-/// The path of a group below its tenant, in the API and in the console.
+/// The path of a group's page below its tenant.
 pub(super) fn group_path(name: &str) -> String {
     format!("/groups/{}", segment(name))
 }
@@ -54,8 +56,9 @@ pub(super) async fn list(visit: Visit) -> Shown {
     let mut problem = None;
     if visit.is_post() {
         let path = group_path(name);
-        let group = json!({"description": (!description.is_empty()).then_some(description)});
-        match visit.call(Method::PUT, &visit.tenant_api(&path), &group, WriteCondition::Absent).await {
+        let group = field!(Group.description).patch(json!(visit.given("description")));
+        match visit.call(PutGroup::call(&visit.slug, name).patch(group).untyped, WriteCondition::Absent).await
+        {
             Ok(_) => return go_to(&visit.tenant_page(&format!("{path}?done=created"))),
             Err(refusal) => problem = Some(refusal),
         }
@@ -69,13 +72,11 @@ pub(super) async fn list(visit: Visit) -> Shown {
         );
     }
     let entry = visit.tenant_entry().await?;
-    let counted = MAX_COUNTED.to_string();
-    let path = visit
-        .users_api("/rbac/roles", &[("cursor", visit.value("cursor")), ("count_up_to", counted.as_str())]);
-    let roles: PageOf<CountedRole> = visit.read(&path).await?;
+    let call = ListRoles::call().tenant(&visit.slug).cursor(visit.value("cursor"));
+    let roles = visit.read(call.query(&RoleListQuery { count_up_to: Some(MAX_COUNTED) })).await?;
     let line = |role: CountedRole| RoleLine {
         group: entry.tenant.settings.groups.get(&role.name).cloned(),
-        holders: format!("{}{}", role.holders, if role.holders == MAX_COUNTED { "+" } else { "" }),
+        holders: format!("{}{}", role.holders, if role.holders == i64::from(MAX_COUNTED) { "+" } else { "" }),
         name: role.name,
     };
     let page = PageOf { items: roles.items.into_iter().map(line).collect(), next_cursor: roles.next_cursor };
@@ -85,15 +86,14 @@ pub(super) async fn list(visit: Visit) -> Shown {
 /// Shows a group, and takes the forms that change it and its members.
 pub(super) async fn edit(visit: Visit) -> Shown {
     let editor = Editor::new(&visit, &GROUP)
-        .at(&format!("settings.groups.{}", visit.id))
+        .at(&field!(Tenant.settings.groups[&visit.id]).dotted())
         .section("", &["description", "roles", "default"])
         .rest();
     let (below, mut problem) = (group_path(&visit.id), None);
-    let path = visit.tenant_api(&below);
     if visit.is_post() {
         let changed = match (visit.value("emails"), visit.value("remove")) {
-            ("", "") => editor.save(&path, &editor.patch()).await,
-            ("", user) => change_members(&visit, &visit.id, &json!({"remove": [user]})).await,
+            ("", "") => editor.save(PutGroup::call(&visit.slug, &visit.id).patch(editor.patch())).await,
+            ("", user) => remove_member(&visit, user).await,
             (pasted, _) => add_pasted(&visit, pasted).await,
         };
         match changed {
@@ -101,12 +101,13 @@ pub(super) async fn edit(visit: Visit) -> Shown {
             Err(refusal) => problem = Some(refusal),
         }
     }
-    let form = editor.view_of(&path, problem.as_ref()).await?;
+    let stored = visit.send(GetGroup::call(&visit.slug, &visit.id)).await?;
+    let form = editor.view(&stored.body, stored.revision, problem.as_ref());
     let page =
-        visit.read(&with_query(&format!("{path}/members"), &[("cursor", visit.value("cursor"))])).await?;
+        visit.read(ListGroupMembers::call(&visit.slug, &visit.id).cursor(visit.value("cursor"))).await?;
     let (entry, may_read) = (visit.tenant_entry().await?, visit.rights().may(AdminTask::Read));
     let is_warned = may_read && entry.tenant.default_groups().contains(&visit.id.as_str());
-    let tenant = if is_warned { visit.read(&visit.tenant_api("")).await? } else { Value::Null };
+    let tenant = if is_warned { visit.send(GetTenant::call(&visit.slug)).await?.body } else { Value::Null };
     let values = GroupView {
         warnings: find_warnings(&tenant, None),
         form,
@@ -117,16 +118,23 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     visit.show_again("group", values, problem.as_ref())
 }
 
-/// Sends `add` and `remove` with user ids.
-pub(super) async fn change_members(visit: &Visit, group: &str, change: &Value) -> Result<Value, ApiProblem> {
-    let path = visit.tenant_api(&group_path(group));
+pub(super) async fn change_members(
+    visit: &Visit,
+    group: &str,
+    change: &GroupMemberChange,
+) -> Result<ApiReply, ApiProblem> {
     // Only a read waits until this node has a group that the visitor has just made.
     visit.tenant_entry().await?;
-    visit.send(Method::POST, &format!("{path}/members"), change).await
+    visit.send(ChangeGroupMembers::call(&visit.slug, group).body(change)).await
+}
+
+async fn remove_member(visit: &Visit, user: &str) -> Result<ApiReply, ApiProblem> {
+    let remove = visit.parse_field("remove", &json!([user]))?;
+    change_members(visit, &visit.id, &GroupMemberChange { remove, ..GroupMemberChange::default() }).await
 }
 
 /// Adds all users or none, so that a mistyped address is noticed.
-async fn add_pasted(visit: &Visit, pasted: &str) -> Result<Value, ApiProblem> {
+async fn add_pasted(visit: &Visit, pasted: &str) -> Result<ApiReply, ApiProblem> {
     visit.rights().check_task(AdminTask::Manage)?;
     let addresses = split_addresses(pasted);
     if addresses.len() > MAX_PASTED {
@@ -140,7 +148,7 @@ async fn add_pasted(visit: &Visit, pasted: &str) -> Result<Value, ApiProblem> {
     let (mut ids, mut unknown) = (BTreeSet::new(), Vec::new());
     for address in addresses {
         if let Some(found) = find_user(visit, address).await? {
-            ids.insert(found.user.id);
+            ids.insert(found.id);
         } else {
             unknown.push(address);
         }
@@ -149,7 +157,8 @@ async fn add_pasted(visit: &Visit, pasted: &str) -> Result<Value, ApiProblem> {
         let message = format!("no user has the email address {}", unknown.join(", "));
         return Err(Error::invalid_field("emails", "user_not_found", message).into());
     }
-    change_members(visit, &visit.id, &json!({"add": ids, "by_email": true})).await
+    let change = GroupMemberChange { add: Vec::from_iter(ids), remove: Vec::new(), by_email: true };
+    change_members(visit, &visit.id, &change).await
 }
 
 pub(super) fn split_addresses(pasted: &str) -> BTreeSet<&str> {
@@ -157,15 +166,14 @@ pub(super) fn split_addresses(pasted: &str) -> BTreeSet<&str> {
 }
 
 /// The user with exactly this email address.
-pub(super) async fn find_user(visit: &Visit, address: &str) -> Result<Option<UserItem>, ApiProblem> {
+pub(super) async fn find_user(visit: &Visit, address: &str) -> Result<Option<UserBody>, ApiProblem> {
     let Ok(email) = Email::parse(address) else { return Ok(None) };
-    // The search matches beginnings, and a whole address comes first.
-    let path = visit.users_api("/users", &[("q", email.key()), ("limit", "1"), ("summary", "true")]);
-    let page: PageOf<UserItem> = visit.read(&path).await?;
-    Ok(page
-        .items
-        .into_iter()
-        .find(|item| Email::parse(&item.user.email).is_ok_and(|found| found.key() == email.key())))
+    let filter = UserFilter {
+        email: Some(email.as_str().to_owned()),
+        summary: Some(true.to_string()),
+        ..UserFilter::default()
+    };
+    Ok(visit.read(SearchUsers::call().tenant(&visit.slug).query(&filter)).await?.items.pop())
 }
 
 /// Id and name of the clients whose `access` names the group or a role that it includes.

@@ -2,12 +2,9 @@
 
 use std::io::Cursor;
 
-use axum::http::Method;
+use hellojohn_api::operations::import::{ImportBody, ImportUsers, LineStatus, MAX_IMPORT};
 use hellojohn_control::Timestamp;
-use hellojohn_service::users::MAX_IMPORT;
-use hellojohn_service::users::import_file::{
-    Columns, DryRunMemory, ImportAnswer, LineStatus, UserRecord, UserRecords,
-};
+use hellojohn_import::user_file::{Columns, DryRunMemory, UserRecord, UserRecords};
 use hellojohn_service::{AdminTask, Error};
 use serde_json::{Value, json};
 
@@ -59,9 +56,8 @@ async fn run(visit: &Visit) -> Result<Value, ApiProblem> {
     let (is_preview, mut new, mut unchanged) = (visit.value("import").is_empty(), Vec::new(), 0);
     let mut memory = DryRunMemory::default();
     for (lines, users) in lines.chunks(MAX_IMPORT).zip(users.chunks(MAX_IMPORT)) {
-        let body = json!({"tenant_id": visit.slug, "users": users, "dry_run": is_preview});
-        let answer = visit.send(Method::POST, "/v1/admin/users/import", &body).await?;
-        let mut answer: ImportAnswer = serde_json::from_value(answer).map_err(Error::internal)?;
+        let body = ImportBody { tenant_id: visit.tenant()?, users: users.to_vec(), dry_run: is_preview };
+        let mut answer = visit.read(ImportUsers::call().body(&body)).await?;
         if is_preview {
             memory.correct(users, &mut answer.results);
         }

@@ -1,15 +1,15 @@
 //! What to enter in an application. Connect shows it with the new secret, and the tab Setup without.
 
-use hellojohn_control::ScopeName;
-use hellojohn_control::TenantEntry;
-use hellojohn_control::documents::{Client, ClientType, GrantType};
+use hellojohn_api::operations::discovery::{GetOpenidConfiguration, GetTenantOpenidConfiguration};
+use hellojohn_control::documents::{Client, ClientType, GrantType, IssuerMode};
+use hellojohn_control::{ScopeName, TenantEntry};
 use hellojohn_domain::applications::{
     APPLICATIONS, Application, ApplicationValues, PROXY_PRESETS, ProviderMetadata, SAML_PRESETS, SECRET,
 };
 use hellojohn_service::Error;
 use hellojohn_service::saml::saml_url;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::Shown;
 use super::api::ApiProblem;
@@ -122,9 +122,12 @@ pub(super) async fn read_metadata(
     visit: &Visit,
     entry: &TenantEntry,
 ) -> Result<ProviderMetadata, ApiProblem> {
-    let tenant = shown_tenant(entry);
-    let discovery: Value = visit.read(&ProviderMetadata::discovery_path(&tenant)).await?;
-    Ok(ProviderMetadata::new(&tenant, &discovery)
+    let discovery = if entry.tenant.settings.issuer_mode == IssuerMode::Path {
+        visit.send(GetTenantOpenidConfiguration::call(&entry.tenant.slug)).await?
+    } else {
+        visit.send(GetOpenidConfiguration::call()).await?
+    };
+    Ok(ProviderMetadata::new(&shown_tenant(entry), &discovery.body)
         .ok_or_else(|| Error::internal("discovery lacks its endpoints"))?)
 }
 

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use axum::http::Method;
+use hellojohn_api::operations::groups::GroupMemberChange;
+use hellojohn_api::operations::users::{CreateUser, Invitation, InviteUser, NewUser, UserBody};
+use hellojohn_api::problem::Problem;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::{AdminTask, Error};
@@ -15,7 +17,6 @@ use super::groups::{change_members, find_user, split_addresses};
 use super::offered_names::OfferedNames;
 use super::users::UserLine;
 use super::visit::{Visit, VisitParts, go_to};
-use crate::api::admin::users::{InvitationLink, UserAnswer, UserBody};
 
 /// Most users in one form, which is one page of the table. Each needs calls of its own.
 pub(super) const MAX_AT_ONCE: usize = 50;
@@ -39,7 +40,7 @@ enum InvitationResult {
     Created,
     /// The user can log in already, and would get a password reset.
     Known,
-    Failed(Value),
+    Failed(Option<Box<Problem>>),
 }
 
 pub(super) async fn invite(visit: Visit) -> Shown {
@@ -93,10 +94,10 @@ async fn check_form(visit: &Visit, addresses: &BTreeSet<&str>) -> Result<(), Api
 
 async fn invite_address(visit: &Visit, address: &str) -> Result<InvitationResult, ApiProblem> {
     let user = match find_user(visit, address).await? {
-        Some(found) => found.user,
+        Some(found) => found,
         None => {
-            let new = json!({"tenant_id": visit.slug, "email": address});
-            visit.write::<UserAnswer>(Method::POST, "/v1/admin/users", &new).await?.user
+            let new = NewUser::new(visit.tenant()?, address.to_owned());
+            visit.read(CreateUser::call().body(&new)).await?.user
         }
     };
     invite_user(visit, &user).await
@@ -105,19 +106,23 @@ async fn invite_address(visit: &Visit, address: &str) -> Result<InvitationResult
 async fn invite_user(visit: &Visit, user: &UserBody) -> Result<InvitationResult, ApiProblem> {
     let is_known = user.has_password || user.last_login_at.is_some();
     if is_known || visit.value("delivery") == "none" {
+        let change = GroupMemberChange { add: vec![user.id], remove: Vec::new(), by_email: true };
         for group in visit.role_names("chosen") {
-            change_members(visit, group, &json!({"add": [user.id], "by_email": true})).await?;
+            change_members(visit, group, &change).await?;
         }
         return Ok(if is_known { InvitationResult::Known } else { InvitationResult::Created });
     }
-    let body = json!({
-        "groups": visit.role_names("chosen"),
-        "client_id": Some(visit.value("client_id")).filter(|id| !id.is_empty()),
-        "show_link": visit.value("delivery") == "link",
-    });
-    let path = visit.users_api(&format!("/users/{}/invite", user.id), &[]);
-    let answer: Option<InvitationLink> = visit.write(Method::POST, &path, &body).await?;
-    Ok(answer.map_or(InvitationResult::Mailed, |answer| InvitationResult::Link(answer.link)))
+    let invitation = Invitation {
+        client_id: visit.parse_field("client_id", &json!(visit.given("client_id")))?,
+        groups: visit.parse_field("groups", &json!(visit.role_names("chosen")))?,
+        show_link: visit.value("delivery") == "link",
+    };
+    let call = InviteUser::call(&user.id).tenant(&visit.slug).optional_body(&invitation);
+    if invitation.show_link {
+        return Ok(InvitationResult::Link(visit.read(call).await?.link.expose().to_owned()));
+    }
+    visit.send(call).await?;
+    Ok(InvitationResult::Mailed)
 }
 
 /// The form keeps the addresses that failed, for another attempt.

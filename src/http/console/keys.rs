@@ -1,6 +1,6 @@
 //! The keys that sign a tenant's tokens: its own, or those of the global issuer.
 
-use axum::http::Method;
+use hellojohn_api::operations::keys::{ImportTenantKey, KeyImport, ListGlobalKeys, ListTenantKeys, ShownKey};
 use hellojohn_control::documents::IssuerMode;
 use hellojohn_service::AdminRights;
 use serde::Serialize;
@@ -8,8 +8,6 @@ use serde_json::json;
 
 use super::Shown;
 use super::visit::{Visit, go_to};
-use crate::api::admin::shown::ShownKey;
-use crate::server::extract::PageOf;
 
 #[derive(Serialize)]
 struct KeysPage {
@@ -22,9 +20,13 @@ struct KeysPage {
 pub(super) async fn list(visit: Visit) -> Shown {
     let entry = visit.read_tenant().await?;
     let is_own = entry.tenant.settings.issuer_mode == IssuerMode::Path;
-    let path = if is_own { visit.tenant_api("/keys") } else { "/v1/admin/keys".to_owned() };
-    let may_read = is_own || *visit.rights() == AdminRights::Installation;
-    let keys = if may_read { visit.read::<PageOf<ShownKey>>(&path).await?.items } else { Vec::new() };
+    let keys = if is_own {
+        visit.read(ListTenantKeys::call(&visit.slug)).await?.items
+    } else if *visit.rights() == AdminRights::Installation {
+        visit.read(ListGlobalKeys::call()).await?.items
+    } else {
+        Vec::new()
+    };
     let issuer = visit.app().control_plane.plane().view().issuer_of(&entry);
     visit.show("keys", KeysPage { is_own, issuer, keys })
 }
@@ -35,8 +37,8 @@ pub(super) async fn import(visit: Visit) -> Shown {
     visit.read_tenant().await?;
     let (kid, mut problem) = (visit.value("kid").trim(), None);
     if visit.is_post() {
-        let body = json!({"key": visit.value("key"), "kid": (!kid.is_empty()).then_some(kid)});
-        match visit.send(Method::POST, &visit.tenant_api("/keys/import"), &body).await {
+        let body = KeyImport { key: visit.value("key").into(), kid: visit.given("kid"), grace_seconds: None };
+        match visit.send(ImportTenantKey::call(&visit.slug).body(&body)).await {
             Ok(_) => return go_to(&visit.tenant_page("/keys?done=import_key")),
             Err(refusal) => problem = Some(refusal),
         }

@@ -1,7 +1,7 @@
 //! Login methods: a switch for each method and provider, who needs MFA, and who may register.
 
-use hellojohn_control::TenantEntry;
-use hellojohn_control::documents::{SocialKind, TenantSettings};
+use hellojohn_control::documents::{SocialKind, Tenant, TenantSettings};
+use hellojohn_control::{TenantEntry, field};
 use hellojohn_domain::config_warnings::find_warnings;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_texts::text;
@@ -52,10 +52,10 @@ pub(super) async fn edit(visit: Visit) -> Shown {
         let mut patch = editor.patch();
         for name in [posted_values(&visit, "provider"), posted_values(&visit, "was.provider")].concat() {
             if let Some(is_on) = switched(&visit, name) {
-                patch["settings"]["socialProviders"][name] = json!({"enabled": is_on});
+                field!(Tenant.settings.social_providers[name].enabled).set(&mut patch, json!(is_on));
             }
         }
-        match editor.save(&visit.tenant_api(""), &patch).await {
+        match editor.save_tenant(patch).await {
             Ok(_) => return go_to(&visit.tenant_page("/logins?done=saved")),
             Err(refusal) => problem = Some(refusal),
         }

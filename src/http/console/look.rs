@@ -3,6 +3,8 @@
 use axum::body::{Bytes, to_bytes};
 use axum::http::{HeaderValue, Method, header};
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_control::documents::Tenant;
+use hellojohn_control::field;
 use hellojohn_domain::color::Color;
 use hellojohn_domain::mail::MailKind;
 use hellojohn_service::{AdminTask, Error, WriteCondition};
@@ -66,15 +68,18 @@ pub(super) async fn edit(visit: Visit) -> Shown {
 async fn save(visit: &Visit, editor: &Editor<'_>) -> Result<(), ApiProblem> {
     let by = visit.administrator()?;
     let mut patch = editor.patch();
-    for (input, field) in [("logo", "logoUrl"), ("icon", "iconUrl")] {
+    for (input, field) in [
+        ("logo", field!(Tenant.settings.branding.logo_url)),
+        ("icon", field!(Tenant.settings.branding.icon_url)),
+    ] {
         let file = Bytes::from(file_of(visit.value(input)));
         if !file.is_empty() {
             let url =
                 visit.app().pictures.upload_logo(&by, &visit.tenant()?, std::future::ready(Ok(file))).await?;
-            patch["settings"]["branding"][field] = url.into();
+            field.set(&mut patch, url.into());
         }
     }
-    editor.save(&visit.tenant_api(""), &patch).await.map(drop)
+    editor.save_tenant(patch).await.map(drop)
 }
 
 /// The style of a colour that is not saved yet. Pages adjust a colour for contrast, and so must the preview.

@@ -2,81 +2,30 @@
 
 use std::collections::BTreeMap;
 
+use hellojohn_api::operations::health::{Readiness, ReadyPeer};
 use hellojohn_control::Timestamp;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// A certificate that expires within this many days is marked.
 const CERTIFICATE_DAYS: i64 = 30;
 /// A clock that differs by more milliseconds than this is marked.
 const CLOCK_MS: u64 = 1000;
 
-/// A node's answer. Any field can be missing, because the node can be of another release.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub(super) struct ReportedReadiness {
-    status: String,
-    failing: Vec<ReportedProblem>,
-    checks: ReportedChecks,
-    fs_degraded: bool,
-    cluster: ReportedCluster,
-    raft: ReportedRaft,
+/// A leader that was cut off may still have its role, so it needs a quorum too.
+pub(super) fn leads(node: &Readiness) -> bool {
+    matches!(node.cluster.role.as_str(), "leader" | "single") && node.raft.quorum_ok
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-struct ReportedProblem {
-    detail: String,
+pub(super) fn serves_logins(node: &Readiness) -> bool {
+    node.status == "ready" && node.checks.db == "ok"
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-struct ReportedChecks {
-    db: String,
-    keystore: String,
+pub(super) fn serves_keys(node: &Readiness) -> bool {
+    node.checks.keystore == "ok"
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-struct ReportedCluster {
-    role: String,
-    certificate_ends: Option<Timestamp>,
-}
-
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-struct ReportedRaft {
-    applied_index: u64,
-    snapshot_index: u64,
-    quorum_ok: bool,
-    peers: Vec<ReportedPeer>,
-}
-
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-struct ReportedPeer {
-    id: String,
-    lag: Option<u64>,
-    last_contact_ms: Option<i64>,
-    clock_ahead_ms: Option<i64>,
-}
-
-impl ReportedReadiness {
-    /// A leader that was cut off may still have its role, so it needs a quorum too.
-    pub(super) fn leads(&self) -> bool {
-        matches!(self.cluster.role.as_str(), "leader" | "single") && self.raft.quorum_ok
-    }
-
-    pub(super) fn serves_logins(&self) -> bool {
-        self.status == "ready" && self.checks.db == "ok"
-    }
-
-    pub(super) fn serves_keys(&self) -> bool {
-        self.checks.keystore == "ok"
-    }
-
-    fn peer(&self, name: &str) -> Option<&ReportedPeer> {
-        self.raft.peers.iter().find(|peer| peer.id == name)
-    }
+fn find_peer<'a>(node: &'a Readiness, name: &str) -> Option<&'a ReadyPeer> {
+    node.raft.peers.iter().find(|peer| peer.id == name)
 }
 
 #[derive(Debug, Serialize)]
@@ -84,7 +33,7 @@ pub(super) struct NodeCard {
     name: String,
     release: Option<String>,
     /// `None` for a silent node.
-    answer: Option<ReportedReadiness>,
+    answer: Option<Readiness>,
     /// When another node last heard from it.
     last_contact: Option<Timestamp>,
     lag: Option<u64>,
@@ -97,19 +46,21 @@ impl NodeCard {
     pub(super) fn of(
         name: &str,
         release: Option<String>,
-        answers: &BTreeMap<&str, ReportedReadiness>,
+        answers: &BTreeMap<&str, Readiness>,
         now: Timestamp,
     ) -> Self {
         let answer = answers.get(name).cloned();
-        let at_leader = answers.values().find(|other| other.leads()).and_then(|leader| leader.peer(name));
+        let at_leader =
+            answers.values().find(|other| leads(other)).and_then(|leader| find_peer(leader, name));
         let clock = at_leader.and_then(|peer| peer.clock_ahead_ms);
-        let silence = answers.values().filter_map(|other| other.peer(name)?.last_contact_ms).min();
+        let silence = answers.values().filter_map(|other| find_peer(other, name)?.last_contact_ms).min();
         let ends = answer.as_ref().and_then(|answer| answer.cluster.certificate_ends);
         Self {
             name: name.to_owned(),
             release,
             answer,
-            last_contact: silence.map(|millis| Timestamp::from_millis(now.millis().saturating_sub(millis))),
+            last_contact: silence
+                .map(|millis| Timestamp::from_millis(now.millis().saturating_sub_unsigned(millis))),
             lag: at_leader.and_then(|peer| peer.lag),
             clock,
             clock_is_off: clock.is_some_and(|ahead| ahead.unsigned_abs() > CLOCK_MS),
@@ -120,7 +71,7 @@ impl NodeCard {
 }
 
 /// Whether the voters that answer are a bare majority. A single node is meant to be alone.
-pub(super) fn has_no_spare_voter(voters: &[&str], answers: &BTreeMap<&str, ReportedReadiness>) -> bool {
+pub(super) fn has_no_spare_voter(voters: &[&str], answers: &BTreeMap<&str, Readiness>) -> bool {
     let answering = answers.keys().filter(|name| voters.contains(name)).count();
     voters.len() > 1 && answering == voters.len() / 2 + 1
 }
@@ -133,7 +84,7 @@ mod tests {
 
     #[test]
     fn a_bare_majority_of_voters_has_no_spare() {
-        let answers = BTreeMap::from(["a", "b", "c"].map(|name| (name, ReportedReadiness::default())));
+        let answers = BTreeMap::from(["a", "b", "c"].map(|name| (name, Readiness::default())));
         for (voters, is_bare) in [
             ("a", false),
             ("a b", true),
@@ -153,8 +104,8 @@ mod tests {
     #[test]
     fn a_node_is_silent_since_its_last_contact_with_any_other() {
         let heard = |millis: Option<u64>| {
-            ReportedReadiness::deserialize(
-                json!({"raft": {"peers": [{"id": "x", "last_contact_ms": millis}]}}),
+            hellojohn_api::json::from_value::<Readiness>(
+                &json!({"raft": {"peers": [{"id": "x", "last_contact_ms": millis}]}}),
             )
             .unwrap()
         };

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use axum::http::Method;
-use hellojohn_control::TenantEntry;
+use hellojohn_api::operations::clients::PutClient;
 use hellojohn_control::documents::Client;
+use hellojohn_control::{TenantEntry, field};
 use hellojohn_service::WriteCondition;
 use serde::Serialize;
 use serde_json::json;
 
-use super::api::{ApiProblem, segment};
+use super::api::ApiProblem;
 use super::applications::{administers, is_service};
 use super::provider_presets::provider_label;
 use super::visit::Visit;
@@ -80,9 +80,8 @@ pub(super) async fn save_offers(visit: &Visit, entry: &TenantEntry) -> Result<()
         let mut providers = client.providers.clone();
         providers.retain(|name| *name != visit.id);
         providers.extend(is_wanted.then(|| visit.id.clone()));
-        let (path, patch) =
-            (visit.tenant_api(&format!("/clients/{}", segment(id))), json!({"providers": providers}));
-        visit.call(Method::PUT, &path, &patch, WriteCondition::Revision(client.revision)).await?;
+        let call = PutClient::call(&visit.slug, id).patch(field!(Client.providers).patch(json!(providers)));
+        visit.call(call.untyped, WriteCondition::Revision(client.revision)).await?;
     }
     Ok(())
 }

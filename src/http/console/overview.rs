@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use hellojohn_api::operations::stats::GetStats;
+use hellojohn_api::operations::tenants::ShownTenant;
 use hellojohn_control::documents::TenantStatus;
 use hellojohn_control::{ClientId, TenantEntry, Timestamp};
 use hellojohn_domain::config_warnings::{ConfigWarning, find_warnings};
@@ -13,7 +15,6 @@ use super::Shown;
 use super::api::{ApiProblem, segment};
 use super::charts::{ChartBar, DayChart};
 use super::visit::{Visit, VisitParts};
-use crate::api::admin::shown::ShownTenant;
 
 /// Most applications, reasons and expiring secrets on the page.
 const LISTED: usize = 5;
@@ -61,7 +62,7 @@ struct TenantConcern {
 impl VisitParts {
     /// The statistics of this page's tenant. Those of a large tenant can be old, or empty before its first count.
     pub(super) async fn read_stats(&self) -> Result<TenantStats, ApiProblem> {
-        self.read(&self.users_api("/stats", &[])).await
+        self.read(GetStats::call().tenant(&self.slug)).await
     }
 }
 

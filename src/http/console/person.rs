@@ -1,15 +1,24 @@
 //! Everything about one user.
 
-use axum::http::Method;
+use hellojohn_api::PageOf;
+use hellojohn_api::operations::audit::AuditListQuery;
+use hellojohn_api::operations::consents::{ConsentBody, ListUserConsents, UserConsentFilter};
+use hellojohn_api::operations::rbac::{
+    AccessQuery, ChangeUserRoles, GetUserAccess, GetUserRoles, RoleChange, UserAccess,
+};
+use hellojohn_api::operations::users::{
+    AccountLink, EditUser, GetUserMfa, ListUserLinks, ListUserPasskeys, ListUserSessions, SessionBody,
+    UserPasskey, UserPatch,
+};
+use hellojohn_control::documents::Patch;
 use hellojohn_domain::role::Role;
 use hellojohn_service::AdminTask;
-use hellojohn_service::users::{AccountLink, UserAccess, UserPasskey};
 use hellojohn_texts::device;
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::Shown;
-use super::api::{ApiProblem, segment};
+use super::api::{ApiProblem, ApiReply, segment};
 use super::events::{EventList, read_events};
 use super::groups::find_user;
 use super::names::name_client;
@@ -17,14 +26,9 @@ use super::offered_names::OfferedNames;
 use super::sentences::SentencePart;
 use super::users::UserLine;
 use super::visit::{Visit, VisitParts, go_to};
-use crate::api::admin::consents::ConsentBody;
-use crate::api::admin::rbac::RolesAnswer;
-use crate::api::admin::users::{UserFactors, UserLinks, UserPasskeys};
-use crate::api::sessions::SessionBody;
-use crate::server::extract::PageOf;
 
 /// Events and sessions on the page.
-const LATEST: &str = "15";
+const LATEST: usize = 15;
 
 #[derive(Serialize)]
 struct UserView<'a> {
@@ -56,28 +60,32 @@ struct SessionLine {
 pub(super) async fn show(visit: Visit) -> Shown {
     let (id, mut problem) = (segment(&visit.id), None);
     if visit.is_post() {
-        match change(&visit, &id).await {
+        match change(&visit, &visit.id).await {
             Ok(_) => return go_to(&visit.tenant_page(&format!("/people/{id}?done=saved"))),
             Err(refusal) => problem = Some(refusal),
         }
     }
-    let page = Box::pin(read_page(&visit, &id)).await?;
+    let page = Box::pin(read_page(&visit, &visit.id)).await?;
     visit.show_again("person", page, problem.as_ref())
 }
 
-async fn change(visit: &Visit, id: &str) -> Result<Value, ApiProblem> {
+async fn change(visit: &Visit, id: &str) -> Result<ApiReply, ApiProblem> {
     if visit.values("email").next().is_none() {
-        let path = visit.users_api(&format!("/rbac/users/{id}/roles"), &[]);
-        let roles = json!({"add": visit.role_names("add"), "remove": visit.role_names("remove")});
-        return visit.send(Method::POST, &path, &roles).await;
+        // An old login is refused before a bad name.
+        visit.check_write(&Value::Null).await?;
+        let roles = |name| visit.parse_field(name, &json!(visit.role_names(name)));
+        let change = RoleChange { add: roles("add")?, remove: roles("remove")? };
+        return visit.send(ChangeUserRoles::call(id).tenant(&visit.slug).body(&change)).await;
     }
-    let mut patch = json!({});
-    for name in ["email", "given_name", "family_name"] {
-        if visit.value(name) != visit.value(&format!("was.{name}")) {
-            patch[name] = json!(Some(visit.value(name)).filter(|text| !text.is_empty()));
+    let [email, given_name, family_name] = ["email", "given_name", "family_name"].map(|name| {
+        if visit.value(name) == visit.value(&format!("was.{name}")) {
+            Patch::Keep
+        } else {
+            visit.given(name).map_or(Patch::Clear, Patch::Set)
         }
-    }
-    visit.send(Method::PATCH, &visit.users_api(&format!("/users/{id}"), &[]), &patch).await
+    });
+    let patch = UserPatch { email, given_name, family_name, ..UserPatch::default() };
+    visit.send(EditUser::call(id).tenant(&visit.slug).body(&patch)).await
 }
 
 async fn read_page<'a>(visit: &'a Visit, id: &str) -> Result<UserView<'a>, ApiProblem> {
@@ -86,25 +94,20 @@ async fn read_page<'a>(visit: &'a Visit, id: &str) -> Result<UserView<'a>, ApiPr
         user.summary =
             find_user(visit, &user.account.email).await?.and_then(|found| found.summary).unwrap_or_default();
     }
-    let [links, factors, passkeys] =
-        ["links", "mfa", "passkeys"].map(|list| visit.users_api(&format!("/users/{id}/{list}"), &[]));
-    let sessions = visit
-        .users_api(&format!("/users/{id}/sessions"), &[("limit", LATEST), ("cursor", visit.value("cursor"))]);
-    let roles = visit.users_api(&format!("/rbac/users/{id}/roles"), &[]);
-    let consents = visit.users_api(&format!("/consents/by-user/{id}"), &[("active_only", "true")]);
+    let (slug, active) = (&visit.slug, UserConsentFilter { active_only: Some(true.to_string()) });
     let (sessions, links, factors, passkeys, roles, consents, events) = futures::try_join!(
-        visit.read::<PageOf<SessionBody>>(&sessions),
-        visit.read::<UserLinks>(&links),
-        visit.read::<UserFactors>(&factors),
-        visit.read::<UserPasskeys>(&passkeys),
-        visit.read::<RolesAnswer>(&roles),
-        visit.read::<PageOf<ConsentBody>>(&consents),
+        visit.read(ListUserSessions::call(id).tenant(slug).limit(LATEST).cursor(visit.value("cursor"))),
+        visit.read(ListUserLinks::call(id).tenant(slug)),
+        visit.read(GetUserMfa::call(id).tenant(slug)),
+        visit.read(ListUserPasskeys::call(id).tenant(slug)),
+        visit.read(GetUserRoles::call(id).tenant(slug)),
+        visit.read(ListUserConsents::call(id).tenant(slug).query(&active)),
         read_history(visit, id),
     )?;
     let (check, mut access, mut allowed) = (visit.value("check"), None, Vec::new());
     if let Some(client) = entry.clients.get(check) {
-        let path = visit.users_api(&format!("/users/{id}/access"), &[("client_id", check)]);
-        access = Some(visit.read::<UserAccess>(&path).await?);
+        let query = AccessQuery { client_id: client.client_id.clone() };
+        access = Some(visit.read(GetUserAccess::call(id).tenant(slug).query(&query)).await?);
         allowed.extend(client.access.iter().flat_map(|access| &access.allow).cloned());
     }
     let line = |session: SessionBody| SessionLine {
@@ -136,11 +139,13 @@ async fn read_history(visit: &Visit, id: &str) -> Result<EventList, ApiProblem> 
     if !visit.rights().may(AdminTask::Read) {
         return Ok(EventList::default());
     }
-    read_events(
-        visit,
-        &[("tenant_id", visit.slug.as_str()), ("user", id), ("routine", "false"), ("limit", LATEST)],
-    )
-    .await
+    let query = AuditListQuery {
+        tenant_id: Some(visit.slug.clone()),
+        user: Some(id.to_owned()),
+        routine: Some(false),
+        ..AuditListQuery::default()
+    };
+    read_events(visit, query, LATEST, "").await
 }
 
 /// A `sys:` role or another email address gives a user the rights of another, or takes them.

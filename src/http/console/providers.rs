@@ -1,7 +1,9 @@
 //! The page of one identity provider: the steps at the other side, its settings, and the applications that offer it.
 
-use hellojohn_control::TenantEntry;
-use hellojohn_control::documents::SocialKind;
+use hellojohn_api::json::from_value;
+use hellojohn_api::operations::social::FinishTenantSocialLogin;
+use hellojohn_control::documents::{SocialKind, SocialProvider, Tenant};
+use hellojohn_control::{TenantEntry, field};
 use hellojohn_service::saml::saml_url;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde_json::{Value, json};
@@ -41,13 +43,13 @@ pub(super) async fn edit(visit: Visit) -> Shown {
         .ok_or_else(|| Error::new(Code::RouteNotFound))?;
     let (editor, mut problem, mut tested) = (editor_of(&visit, &entry, preset), None, None);
     if visit.is_post() {
-        let body = json!({"settings": {"socialProviders": {name: editor.patch()}}});
+        let body = field!(Tenant.settings.social_providers[name]).patch(editor.patch());
         if visit.value("do") == "test" {
-            match Box::pin(test_unsaved(&visit, body)).await {
+            match Box::pin(test_unsaved(&visit, &body)).await {
                 Ok(result) => tested = Some(json!({"failure": result.err()})),
                 Err(refusal) => problem = Some(refusal),
             }
-        } else if let Err(refusal) = save(&visit, &editor, &body).await {
+        } else if let Err(refusal) = save(&visit, &editor, body).await {
             problem = Some(refusal);
             entry = visit.read_tenant().await?;
         } else {
@@ -66,7 +68,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
         "exists": stored.is_some(),
         "is_enabled": stored.is_some_and(|stored| stored.enabled),
         "saml": is_saml.then(|| saml_url(public_url, &entry.tenant.slug, &format!("providers/{name}"))),
-        "callback": format!("{public_url}/t/{}/v1/auth/social/{name}/callback", visit.slug),
+        "callback": format!("{public_url}{}", FinishTenantSocialLogin::call(&visit.slug, name).untyped.target),
         "offers": has_button.then(|| applications_of_provider(&visit, &entry)),
         "max_offers": MAX_OFFERS,
         "registration": WhoRegisters::of(settings),
@@ -75,18 +77,17 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     visit.show_again("provider", values, problem.as_ref())
 }
 
-async fn save(visit: &Visit, editor: &Editor<'_>, body: &Value) -> Result<(), ApiProblem> {
-    editor.save(&visit.tenant_api(""), body).await?;
+async fn save(visit: &Visit, editor: &Editor<'_>, body: Value) -> Result<(), ApiProblem> {
+    editor.save_tenant(body).await?;
     let entry = visit.read_tenant().await?;
     save_offers(visit, &entry).await
 }
 
 /// Tests a new provider, after the checks that saving it would meet. The inner error says what failed.
-async fn test_unsaved(visit: &Visit, body: Value) -> Result<Result<(), String>, ApiProblem> {
+async fn test_unsaved(visit: &Visit, body: &Value) -> Result<Result<(), String>, ApiProblem> {
     visit.rights().check_task(AdminTask::Manage)?;
-    visit.check_write(&body).await?;
-    // The parser's own message could quote the secret.
-    let input = serde_json::from_value(body).map_err(|_| {
+    visit.check_write(body).await?;
+    let input = from_value(body).map_err(|_| {
         Error::bad_input(Code::InvalidParameter, "a field has a wrong value; save to see which")
     })?;
     let draft = visit.app().control_plane.draft_tenant(visit.rights(), &visit.tenant()?, input)?;
@@ -95,7 +96,8 @@ async fn test_unsaved(visit: &Visit, body: Value) -> Result<Result<(), String>, 
 
 fn editor_of<'a>(visit: &'a Visit, entry: &TenantEntry, preset: &ProviderPreset) -> Editor<'a> {
     let settings = &entry.tenant.settings;
-    let editor = Editor::new(visit, &PROVIDER).at(&format!("settings.socialProviders.{}", visit.id));
+    let editor =
+        Editor::new(visit, &PROVIDER).at(&field!(Tenant.settings.social_providers[&visit.id]).dotted());
     let editor = if preset.kind == SocialKind::Saml {
         saml_sections(editor)
     } else {
@@ -108,13 +110,15 @@ fn editor_of<'a>(visit: &'a Visit, entry: &TenantEntry, preset: &ProviderPreset)
         SocialKind::Saml => {
             let domains = json!(CompanyView::named(visit, settings, &visit.id).domains);
             editor
-                .fixed("kind", json!(preset.kind))
-                .preset("button", json!(false))
-                .preset("hostedDomains", domains.clone())
-                .preset("trustedEmailDomains", domains)
+                .fixed(&field!(SocialProvider.kind), json!(preset.kind))
+                .preset(&field!(SocialProvider.button), json!(false))
+                .preset(&field!(SocialProvider.hosted_domains), domains.clone())
+                .preset(&field!(SocialProvider.trusted_email_domains), domains)
         }
-        kind if preset.issuer.is_empty() => editor.preset("kind", json!(kind)),
-        kind => editor.preset("kind", json!(kind)).preset("displayName", json!(preset.title)),
+        kind if preset.issuer.is_empty() => editor.preset(&field!(SocialProvider.kind), json!(kind)),
+        kind => editor
+            .preset(&field!(SocialProvider.kind), json!(kind))
+            .preset(&field!(SocialProvider.display_name), json!(preset.title)),
     }
 }
 

@@ -2,14 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use hellojohn_control::TenantEntry;
+use hellojohn_api::ApiCall;
+use hellojohn_api::operations::scopes::{PutScopes, PutScopesBody, PutScopesQuery};
 use hellojohn_control::documents::{Scope, ScopeCatalogue};
+use hellojohn_control::{ScopesMode, TenantEntry};
+use hellojohn_domain::applications::missing_scopes;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::Shown;
-use super::api::ApiProblem;
+use super::api::{ApiProblem, ApiReply};
 use super::editor::{Editor, FormView};
 use super::fields::SCOPE;
 use super::form_values::patched;
@@ -74,17 +77,35 @@ fn find_scope<'a>(entry: &'a TenantEntry, name: &str) -> Option<&'a Scope> {
     entry.scopes.scopes.iter().find(|scope| scope.name.as_str() == name)
 }
 
-async fn save(visit: &Visit, editor: &Editor<'_>, name: &str) -> Result<Value, ApiProblem> {
+async fn save(visit: &Visit, editor: &Editor<'_>, name: &str) -> Result<ApiReply, ApiProblem> {
     let entry = visit.read_tenant().await?;
     let (mode, scopes) = match find_scope(&entry, name) {
         Some(_) if visit.id.is_empty() => return Err(ApiProblem::name_taken()),
-        Some(removed) if !visit.value("remove").is_empty() => {
-            ("replace", json!(Vec::from_iter(entry.scopes.scopes.iter().filter(|scope| *scope != removed))))
-        }
+        Some(removed) if !visit.value("remove").is_empty() => (
+            ScopesMode::Replace,
+            json!(Vec::from_iter(entry.scopes.scopes.iter().filter(|scope| *scope != removed))),
+        ),
         None if !visit.value("remove").is_empty() => return Err(Error::new(Code::PreconditionFailed).into()),
         // The API replaces a scope as a whole.
-        Some(scope) => ("merge", json!([patched(&json!(scope), &editor.patch())])),
-        None => ("merge", json!([patched(&json!({"name": name}), &editor.patch())])),
+        Some(scope) => (ScopesMode::Merge, json!([patched(&json!(scope), &editor.patch())])),
+        None => (ScopesMode::Merge, json!([patched(&json!({"name": name}), &editor.patch())])),
     };
-    editor.save(&visit.tenant_api(&format!("/scopes?mode={mode}")), &json!({"scopes": scopes})).await
+    editor.save(put_scopes(visit, mode, &scopes)?).await
+}
+
+pub(super) async fn add_missing_scopes(
+    visit: &Visit,
+    entry: &TenantEntry,
+    wanted: &[&str],
+) -> Result<(), ApiProblem> {
+    let missing = missing_scopes(&json!(*entry.scopes), wanted);
+    if !missing.is_empty() {
+        visit.send(put_scopes(visit, ScopesMode::Merge, &json!(missing))?).await?;
+    }
+    Ok(())
+}
+
+fn put_scopes(visit: &Visit, mode: ScopesMode, scopes: &Value) -> Result<ApiCall<PutScopes>, Error> {
+    let body = PutScopesBody { scopes: visit.parse_field("scopes", scopes)? };
+    Ok(PutScopes::call(&visit.slug).query(&PutScopesQuery { mode }).body(&body))
 }

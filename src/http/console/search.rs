@@ -3,19 +3,20 @@
 //! The text can be a live token, so the page repeats it only if it is a name that was found.
 
 use axum::http::StatusCode;
-use hellojohn_control::ClientId;
-use hellojohn_service::explain::Explanation;
+use hellojohn_api::PageOf;
+use hellojohn_api::operations::clients::ListClients;
+use hellojohn_api::operations::explain::Explanation;
+use hellojohn_api::operations::users::{GetUser, SearchUsers, UserBody, UserFilter};
 use hellojohn_service::{AdminRights, AdminTask};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use uuid::Uuid;
 
 use super::Shown;
-use super::api::{ApiProblem, segment};
+use super::api::ApiProblem;
+use super::applications::{AnsweredClient, find_clients};
 use super::explain::read_explanation;
 use super::tenant_list::{TenantRow, find_tenants};
-use super::visit::{Visit, with_query};
-use crate::api::admin::users::{UserAnswer, UserBody};
-use crate::server::extract::PageOf;
+use super::visit::Visit;
 
 /// Most results of each kind.
 const LISTED: usize = 8;
@@ -29,16 +30,10 @@ struct SearchPage<'a> {
     tenant: &'a str,
     q: Option<&'a str>,
     users: Option<PageOf<UserBody>>,
-    applications: Option<PageOf<ApplicationHit>>,
+    applications: Option<PageOf<AnsweredClient>>,
     tenants: Option<PageOf<TenantRow>>,
     told: Option<Explanation>,
     has_searched: bool,
-}
-
-#[derive(Serialize, Deserialize)]
-struct ApplicationHit {
-    client_id: ClientId,
-    name: String,
 }
 
 pub(super) async fn search(visit: Visit) -> Shown {
@@ -61,19 +56,17 @@ pub(super) async fn search(visit: Visit) -> Shown {
 }
 
 async fn find_names(visit: &Visit, q: &str, page: &mut SearchPage<'_>) -> Result<(), ApiProblem> {
-    let limit = LISTED.to_string();
-    let (of_tenant, text, limit) = (("tenant_id", page.tenant), ("q", q), ("limit", limit.as_str()));
     page.users = if let Ok(id) = Uuid::parse_str(q) {
-        let found =
-            visit.read::<UserAnswer>(&with_query(&format!("/v1/admin/users/{id}"), &[of_tenant])).await;
+        let found = visit.read(GetUser::call(&id).tenant(page.tenant)).await;
         none_at(StatusCode::NOT_FOUND, found)?
             .map(|found| PageOf { items: vec![found.user], next_cursor: None })
     } else {
-        unless_empty(visit.read(&with_query("/v1/admin/users", &[of_tenant, text, limit])).await?)
+        let filter = UserFilter { q: Some(q.to_owned()), ..UserFilter::default() };
+        unless_empty(visit.read(SearchUsers::call().tenant(page.tenant).query(&filter).limit(LISTED)).await?)
     };
     if visit.rights().may(AdminTask::Read) {
-        let clients = format!("/v1/admin/tenants/{}/clients", segment(page.tenant));
-        page.applications = unless_empty(visit.read(&with_query(&clients, &[text, limit])).await?);
+        page.applications =
+            unless_empty(find_clients(visit, ListClients::call(page.tenant).limit(LISTED)).await?);
     }
     if *visit.rights() == AdminRights::Installation {
         page.tenants = unless_empty(find_tenants(visit, LISTED).await?);

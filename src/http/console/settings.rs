@@ -1,6 +1,7 @@
 //! A tenant's settings, except those that Login methods, Look and Own domain have.
 
 use hellojohn_control::documents::{FieldClass, Tenant};
+use hellojohn_control::field;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -87,11 +88,12 @@ fn sys_admin_fields() -> Vec<&'static str> {
 pub(super) async fn edit(visit: Visit) -> Shown {
     let (editor, mut problem) = (editor_of(&visit), None);
     let patch = editor.patch();
-    let changes_issuer =
-        ["issuerMode", "issuerOverride"].iter().any(|name| patch["settings"].get(name).is_some());
+    let changes_issuer = [field!(Tenant.settings.issuer_mode), field!(Tenant.settings.issuer_override)]
+        .iter()
+        .any(|field| field!(Tenant.settings).of(&patch).get(field.name()).is_some());
     let is_confirmed = visit.posted().iter().any(|(name, _)| name == "new_issuer");
     if visit.is_post() && (is_confirmed || !changes_issuer) {
-        match editor.save(&visit.tenant_api(""), &patch).await {
+        match editor.save_tenant(patch).await {
             Ok(_) => return go_to(&visit.tenant_page("?done=saved")),
             Err(refusal) => problem = Some(refusal),
         }

@@ -1,26 +1,61 @@
 //! Steps that are one call of the API. A destructive one is explained first, and needs a fresh login.
 
-use axum::http::{Method, header};
+use axum::http::header;
+use hellojohn_api::UntypedCall;
+use hellojohn_api::operations::clients::{
+    DeleteClient, NewSecret, RevokeClientTokens, RotateClientSecret, ShownClient,
+};
+use hellojohn_api::operations::cluster::{
+    AddMember, DownloadSnapshot, NewMember, PromoteMember, RemoveMember,
+};
+use hellojohn_api::operations::groups::DeleteGroup;
+use hellojohn_api::operations::keys::{RotateGlobalKeys, RotateTenantKeys};
+use hellojohn_api::operations::tenants::{DeleteTenant, PutTenant};
+use hellojohn_api::operations::users::{
+    DeleteUser, DisableUser, EnableUser, EndUserSession, EndUserSessions, GetUser, InviteUser,
+    RemoveUserLink, RemoveUserPasskey, ResetUserMfa, UnlockUser,
+};
+use hellojohn_control::documents::{FieldPath, Tenant};
+use hellojohn_control::field;
 use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use serde_json::{Value, json};
 
+use self::StepSubject::{Named, User, Whole};
 use super::Shown;
 use super::api::segment;
+use super::applications::AnsweredClient;
 use super::companies::MAPS;
 use super::visit::{Visit, VisitParts, go_to};
-use crate::api::admin::users::UserAnswer;
 
 /// Seconds for which the old secret of a client still works.
 const SECRET_OVERLAP: u32 = 24 * 60 * 60;
 
-/// A step. In its paths `{slug}` is the tenant, `{of}` the person, group, client, provider or node, and `{link}` a link, session or passkey.
+/// What the URL of a step names.
+struct StepTarget<'a> {
+    slug: &'a str,
+    /// The user, group, client, provider or node.
+    of: &'a str,
+    /// A link, session or passkey of that user.
+    link: &'a str,
+}
+
+/// What the page of a step names in its question.
+enum StepSubject {
+    User,
+    /// What `of` says.
+    Named,
+    /// The tenant or the cluster.
+    Whole,
+}
+
+type StepCall = fn(&StepTarget<'_>) -> UntypedCall;
+
 struct ConsoleStep {
     /// Its name in the address and in the texts.
     name: &'static str,
-    method: Method,
-    /// Below `/v1/admin`.
-    api: &'static str,
-    /// The page that follows.
+    subject: StepSubject,
+    call: StepCall,
+    /// The page that follows, with places for `{slug}` and `{of}`.
     then: &'static str,
     is_destructive: bool,
 }
@@ -29,52 +64,80 @@ const CLUSTER: &str = "/cluster";
 const PERSON: &str = "/tenants/{slug}/people/{of}";
 const APPLICATION: &str = "/tenants/{slug}/applications/{of}";
 
-const fn harmless(name: &'static str, api: &'static str) -> ConsoleStep {
-    ConsoleStep { name, method: Method::POST, api, then: PERSON, is_destructive: false }
+const fn harmless(name: &'static str, call: StepCall) -> ConsoleStep {
+    ConsoleStep { name, subject: User, call, then: PERSON, is_destructive: false }
 }
 
 const fn destructive(
     name: &'static str,
-    method: Method,
-    api: &'static str,
+    subject: StepSubject,
     then: &'static str,
+    call: StepCall,
 ) -> ConsoleStep {
-    ConsoleStep { name, method, api, then, is_destructive: true }
+    ConsoleStep { name, subject, call, then, is_destructive: true }
 }
 
 static STEPS: [ConsoleStep; 25] = [
-    harmless("unlock", "/users/{of}/unlock?tenant_id={slug}"),
-    harmless("enable", "/users/{of}/enable?tenant_id={slug}"),
-    harmless("invite", "/users/{of}/invite?tenant_id={slug}"),
-    destructive("end_sessions", Method::DELETE, "/users/{of}/sessions?tenant_id={slug}", PERSON),
-    destructive("end_session", Method::DELETE, "/users/{of}/sessions/{link}?tenant_id={slug}", PERSON),
-    destructive("remove_passkey", Method::DELETE, "/users/{of}/passkeys/{link}?tenant_id={slug}", PERSON),
-    destructive("reset_factors", Method::DELETE, "/users/{of}/mfa?tenant_id={slug}", PERSON),
-    destructive("remove_link", Method::DELETE, "/users/{of}/links/{link}?tenant_id={slug}", PERSON),
-    destructive("disable", Method::POST, "/users/{of}/disable?tenant_id={slug}", PERSON),
-    destructive("delete_person", Method::DELETE, "/users/{of}?tenant_id={slug}", "/tenants/{slug}/people"),
-    destructive("delete_group", Method::DELETE, "/tenants/{slug}/groups/{of}", "/tenants/{slug}/groups"),
-    destructive("new_secret", Method::POST, "/tenants/{slug}/clients/{of}/secret", APPLICATION),
-    destructive("revoke_application", Method::POST, "/tenants/{slug}/clients/{of}/revoke", APPLICATION),
-    destructive(
-        "delete_application",
-        Method::DELETE,
-        "/tenants/{slug}/clients/{of}",
-        "/tenants/{slug}/applications",
-    ),
-    destructive("delete_api", Method::PUT, "/tenants/{slug}", "/tenants/{slug}/apis"),
-    destructive("delete_provider", Method::PUT, "/tenants/{slug}", "/tenants/{slug}/logins"),
-    destructive("delete_connection", Method::PUT, "/tenants/{slug}", "/tenants/{slug}/companies"),
-    destructive("delete_webhook", Method::PUT, "/tenants/{slug}", "/tenants/{slug}/webhooks"),
-    destructive("rotate_keys", Method::POST, "/tenants/{slug}/keys/rotate", "/tenants/{slug}/keys"),
-    destructive("rotate_global_keys", Method::POST, "/keys/rotate", "/tenants/{slug}/keys"),
-    destructive("delete_tenant", Method::DELETE, "/tenants/{slug}", "/tenants"),
-    destructive("add_member", Method::POST, "/cluster/members", CLUSTER),
-    destructive("promote_member", Method::POST, "/cluster/members/{of}/promote", CLUSTER),
-    destructive("remove_member", Method::DELETE, "/cluster/members/{of}", CLUSTER),
+    harmless("unlock", |at| UnlockUser::call(at.of).tenant(at.slug).untyped),
+    harmless("enable", |at| EnableUser::call(at.of).tenant(at.slug).untyped),
+    harmless("invite", |at| InviteUser::call(at.of).tenant(at.slug).untyped),
+    destructive("end_sessions", User, PERSON, |at| EndUserSessions::call(at.of).tenant(at.slug).untyped),
+    destructive("end_session", User, PERSON, |at| {
+        EndUserSession::call(at.of, at.link).tenant(at.slug).untyped
+    }),
+    destructive("remove_passkey", User, PERSON, |at| {
+        RemoveUserPasskey::call(at.of, at.link).tenant(at.slug).untyped
+    }),
+    destructive("reset_factors", User, PERSON, |at| ResetUserMfa::call(at.of).tenant(at.slug).untyped),
+    destructive("remove_link", User, PERSON, |at| {
+        RemoveUserLink::call(at.of, at.link).tenant(at.slug).untyped
+    }),
+    destructive("disable", User, PERSON, |at| DisableUser::call(at.of).tenant(at.slug).untyped),
+    destructive("delete_person", User, "/tenants/{slug}/people", |at| {
+        DeleteUser::call(at.of).tenant(at.slug).untyped
+    }),
+    destructive("delete_group", Named, "/tenants/{slug}/groups", |at| {
+        DeleteGroup::call(at.slug, at.of).untyped
+    }),
+    destructive("new_secret", Named, APPLICATION, |at| {
+        let secret = NewSecret { overlap_seconds: SECRET_OVERLAP, client_secret: None };
+        RotateClientSecret::call(at.slug, at.of).optional_body(&secret).untyped
+    }),
+    destructive("revoke_application", Named, APPLICATION, |at| {
+        RevokeClientTokens::call(at.slug, at.of).untyped
+    }),
+    destructive("delete_application", Named, "/tenants/{slug}/applications", |at| {
+        DeleteClient::call(at.slug, at.of).untyped
+    }),
+    destructive("delete_api", Named, "/tenants/{slug}/apis", |at| {
+        remove_entry(at, &field!(Tenant.settings.apis[at.of]))
+    }),
+    destructive("delete_provider", Named, "/tenants/{slug}/logins", remove_connection),
+    destructive("delete_connection", Named, "/tenants/{slug}/companies", remove_connection),
+    destructive("delete_webhook", Named, "/tenants/{slug}/webhooks", |at| {
+        remove_entry(at, &field!(Tenant.settings.webhooks[at.of]))
+    }),
+    destructive("rotate_keys", Whole, "/tenants/{slug}/keys", |at| RotateTenantKeys::call(at.slug).untyped),
+    destructive("rotate_global_keys", Whole, "/tenants/{slug}/keys", |_| RotateGlobalKeys::call().untyped),
+    destructive("delete_tenant", Whole, "/tenants", |at| DeleteTenant::call(at.slug).untyped),
+    destructive("add_member", Named, CLUSTER, |at| {
+        AddMember::call().body(&NewMember { name: at.of.to_owned() }).untyped
+    }),
+    destructive("promote_member", Named, CLUSTER, |at| PromoteMember::call(at.of).untyped),
+    destructive("remove_member", Named, CLUSTER, |at| RemoveMember::call(at.of).untyped),
     // The file has the sealed keys of every tenant.
-    destructive("save_snapshot", Method::POST, "/cluster/snapshot", CLUSTER),
+    destructive("save_snapshot", Whole, CLUSTER, |_| DownloadSnapshot::call().untyped),
 ];
+
+fn remove_entry(at: &StepTarget<'_>, entry: &FieldPath) -> UntypedCall {
+    PutTenant::call(at.slug).patch(entry.patch(Value::Null)).untyped
+}
+
+/// `of` is the name of a provider, or `PAGE/NAME` for an entry of one of the [`MAPS`].
+fn remove_connection(at: &StepTarget<'_>) -> UntypedCall {
+    let entry = MAPS.iter().find_map(|map| at.of.strip_prefix(map.page)?.strip_prefix('/').map(map.entry));
+    remove_entry(at, &entry.unwrap_or_else(|| field!(Tenant.settings.social_providers[at.of])))
+}
 
 /// The step that the request names, if the visitor may take steps.
 fn step_of(visit: &VisitParts) -> Result<&'static ConsoleStep, Error> {
@@ -95,69 +158,34 @@ pub(super) fn is_destructive(visit: &VisitParts) -> bool {
 pub(super) async fn take(visit: Visit) -> Shown {
     let step = step_of(&visit)?;
     let of = visit.value("of");
-    let fill = |path: &str| {
-        path.replace("{slug}", &segment(&visit.slug))
-            .replace("{of}", &segment(of))
-            .replace("{link}", &segment(visit.value("link")))
-    };
+    let then = step.then.replace("{slug}", &segment(&visit.slug)).replace("{of}", &segment(of));
     let mut problem = None;
-    if visit.is_post() && step.name == "save_snapshot" {
-        return download(&visit, step).await;
-    }
     if visit.is_post() {
-        let body = match step.name {
-            "new_secret" => json!({"overlap_seconds": SECRET_OVERLAP}),
-            "delete_api" => json!({"settings": {"apis": {of: null}}}),
-            "delete_provider" | "delete_connection" => {
-                let of_map = MAPS
-                    .iter()
-                    .find_map(|map| Some((map.member, of.strip_prefix(map.page)?.strip_prefix('/')?)));
-                let (member, name) = of_map.unwrap_or(("socialProviders", of));
-                json!({"settings": {member: {name: null}}})
+        let call = (step.call)(&StepTarget { slug: &visit.slug, of, link: visit.value("link") });
+        if step.name == "save_snapshot" {
+            return download(&visit, call).await;
+        }
+        match visit.call(call, WriteCondition::None).await {
+            Ok(reply) if field!(ShownClient.client_secret).of(&reply.body).is_string() => {
+                return visit.show("secret", json!({"client": AnsweredClient::of(&reply.body)}));
             }
-            "delete_webhook" => json!({"settings": {"webhooks": {of: null}}}),
-            "add_member" => json!({"name": of}),
-            _ => Value::Null,
-        };
-        match visit.send(step.method.clone(), &format!("/v1/admin{}", fill(step.api)), &body).await {
-            Ok(client) if client["client_secret"].is_string() => {
-                return visit.show("secret", json!({"client": client}));
-            }
-            Ok(_) => return go_to(&format!("{}?done={}", fill(step.then), step.name)),
+            Ok(_) => return go_to(&format!("{then}?done={}", step.name)),
             Err(refusal) => problem = Some(refusal),
         }
     }
     // The name comes from the account, so that no link can make one person pass for another.
-    let subject = match (step.api.starts_with("/users/"), of) {
-        (true, _) => {
-            let path = visit.users_api(&format!("/users/{}", segment(of)), &[]);
-            visit.read::<UserAnswer>(&path).await?.user.email
-        }
-        (false, of)
-            if of.is_empty()
-                || !(step.api.contains("{of}")
-                    || matches!(
-                        step.name,
-                        "delete_provider"
-                            | "delete_connection"
-                            | "delete_webhook"
-                            | "delete_api"
-                            | "add_member"
-                    )) =>
-        {
-            visit.slug.clone()
-        }
-        (false, of) => of.to_owned(),
+    let subject = match step.subject {
+        User => visit.read(GetUser::call(of).tenant(&visit.slug)).await?.user.email,
+        Named if !of.is_empty() => of.to_owned(),
+        Named | Whole => visit.slug.clone(),
     };
-    let values =
-        json!({"of": of, "subject": subject, "back": fill(step.then), "is_destructive": step.is_destructive});
+    let values = json!({"of": of, "subject": subject, "back": then, "is_destructive": step.is_destructive});
     visit.show_again("step", values, problem.as_ref())
 }
 
 /// The answer of the step as a file.
-async fn download(visit: &Visit, step: &ConsoleStep) -> Shown {
-    let path = format!("/v1/admin{}", step.api);
-    let mut response = visit.exchange(step.method.clone(), &path, &Value::Null, WriteCondition::None).await?;
+async fn download(visit: &Visit, call: UntypedCall) -> Shown {
+    let mut response = visit.call_raw(call, WriteCondition::None).await?;
     let name = format!("attachment; filename=\"hellojohn-{}.snap\"", visit.app().clock.now().secs());
     response.headers_mut().insert(header::CONTENT_DISPOSITION, name.try_into().map_err(Error::internal)?);
     Ok(response)

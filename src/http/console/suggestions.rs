@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hellojohn_control::TenantEntry;
+use hellojohn_api::operations::groups::ListGroups;
+use hellojohn_control::documents::{Client, Tenant, TenantApi};
+use hellojohn_control::{TenantEntry, field};
 use hellojohn_service::{AdminTask, Code, Error};
-use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
 use super::api::ApiProblem;
@@ -19,12 +20,16 @@ const MAX_SUGGESTIONS: usize = 200;
 pub(super) fn suggestions_for(field: &FormField, entry: Option<&TenantEntry>) -> Vec<String> {
     let Some(settings) = entry.map(|entry| &entry.tenant.settings) else { return Vec::new() };
     match field.path.as_str() {
-        "claim_sources" => ["groups", "roles", "permissions", "custom."].map(str::to_owned).into(),
-        "settings.saml.activeKey" => {
+        path if path == field!(Client.claim_sources).dotted() => {
+            ["groups", "roles", "permissions", "custom."].map(str::to_owned).into()
+        }
+        path if path == field!(Tenant.settings.saml.active_key).dotted() => {
             settings.saml.iter().flat_map(|saml| saml.keys.keys()).cloned().collect()
         }
-        "resources" => settings.apis.values().map(|api| api.resource.clone()).collect(),
-        path if path == "allow" || path.to_lowercase().ends_with("roles") => {
+        path if path == field!(Client.resources).dotted() => {
+            settings.apis.values().map(|api| api.resource.clone()).collect()
+        }
+        path if path == field!(TenantApi.allow).dotted() || path.to_lowercase().ends_with("roles") => {
             settings.groups.keys().take(MAX_SUGGESTIONS).cloned().collect()
         }
         _ => Vec::new(),
@@ -35,7 +40,7 @@ impl VisitParts {
     /// The configuration of this page's tenant, if the visitor may see its groups.
     pub(super) async fn tenant_entry(&self) -> Result<Arc<TenantEntry>, ApiProblem> {
         // The call checks the rights, and waits until this node has the visitor's last write.
-        self.read::<IgnoredAny>(&self.tenant_api("/groups?limit=1")).await?;
+        self.send(ListGroups::call(&self.slug).limit(1)).await?;
         let view = self.app().control_plane.plane().view();
         Ok(view.tenant(&self.tenant()?).cloned().ok_or_else(|| Error::new(Code::TenantNotFound))?)
     }

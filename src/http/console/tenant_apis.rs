@@ -1,8 +1,7 @@
 //! The APIs of a tenant, and the form of one.
 
-use axum::http::Method;
-use hellojohn_control::documents::ShownObject;
-use hellojohn_domain::applications::missing_scopes;
+use hellojohn_control::documents::{ShownObject, Tenant, TenantApi};
+use hellojohn_control::field;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde_json::json;
 
@@ -10,6 +9,7 @@ use super::Shown;
 use super::api::{ApiProblem, segment};
 use super::editor::Editor;
 use super::fields::{TENANT_API, texts_in};
+use super::scopes::add_missing_scopes;
 use super::visit::{Visit, go_to};
 
 pub(super) async fn list(visit: Visit) -> Shown {
@@ -28,7 +28,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     }
     let name = if is_new { visit.value("name").to_lowercase() } else { visit.id.clone() };
     let editor = Editor::new(&visit, &TENANT_API)
-        .at(&format!("settings.apis.{name}"))
+        .at(&field!(Tenant.settings.apis[&name]).dotted())
         .section("", &["resource", "displayName", "scopes", "clients"])
         .section("api_access", &["allow", "everybody", "agents"]);
     let mut problem = None;
@@ -52,10 +52,8 @@ async fn save(visit: &Visit, editor: &Editor<'_>, name: &str) -> Shown {
     if visit.id.is_empty() && entry.tenant.settings.apis.contains_key(name) {
         return Err(ApiProblem::name_taken());
     }
-    editor.save(&visit.tenant_api(""), &json!({"settings": {"apis": {name: patch}}})).await?;
-    let missing = missing_scopes(&json!(*entry.scopes), &Vec::from_iter(texts_in(&patch["scopes"])));
-    if !missing.is_empty() {
-        visit.send(Method::PUT, &visit.tenant_api("/scopes?mode=merge"), &json!({"scopes": missing})).await?;
-    }
+    editor.save_tenant(field!(Tenant.settings.apis[name]).patch(patch.clone())).await?;
+    let scopes = Vec::from_iter(texts_in(field!(TenantApi.scopes).of(&patch)));
+    add_missing_scopes(visit, &entry, &scopes).await?;
     go_to(&visit.tenant_page(&format!("/apis/{}?done=saved", segment(name))))
 }

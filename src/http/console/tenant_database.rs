@@ -1,14 +1,13 @@
 //! Where a tenant's users are stored, and their move to another database.
 
-use axum::http::Method;
-use hellojohn_service::control_plane::MoveStatus;
+use hellojohn_api::operations::databases::{
+    CancelTenantMove, GetTenantMove, KnownDatabases, ListDatabases, MoveStatus, MoveTarget, MoveTenant,
+};
 use serde::Serialize;
-use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::Shown;
 use super::visit::{Visit, go_to};
-use crate::api::admin::databases::KnownDatabases;
 
 #[derive(Serialize)]
 struct TenantDatabasePage {
@@ -18,23 +17,23 @@ struct TenantDatabasePage {
 }
 
 pub(super) async fn show(visit: Visit) -> Shown {
-    let (path, slug) = (visit.tenant_api("/move"), visit.tenant()?);
-    let mut problem = None;
+    let (slug, mut problem) = (visit.tenant()?, None);
     if visit.is_post() {
-        let (method, body) = match visit.value("do") {
-            "cancel" => (Method::DELETE, Value::Null),
-            "to_global" => (Method::POST, json!({"dsn": null})),
-            _ => (Method::POST, json!({"dsn": visit.value("dsn")})),
+        let move_to = |dsn| visit.send(MoveTenant::call(&slug).body(&MoveTarget { dsn }));
+        let sent = match visit.value("do") {
+            "cancel" => visit.send(CancelTenantMove::call(&slug)),
+            "to_global" => move_to(None),
+            _ => move_to(Some(visit.value("dsn").into())),
         };
-        match visit.send(method, &path, &body).await {
+        match sent.await {
             Ok(_) => return go_to(&visit.tenant_page("/database")),
             Err(refusal) => problem = Some(refusal),
         }
     }
-    let KnownDatabases { items } = visit.read("/v1/admin/databases").await?;
+    let KnownDatabases { items } = visit.read(ListDatabases::call()).await?;
     let own = items.iter().find(|database| database.tenant_id.as_ref() == Some(&slug));
     let used = own.or_else(|| items.iter().find(|database| database.tenant_id.is_none()));
     let (is_own, identity) = (own.is_some(), used.and_then(|database| database.identity));
-    let page = TenantDatabasePage { is_own, identity, status: visit.read(&path).await? };
+    let page = TenantDatabasePage { is_own, identity, status: visit.read(GetTenantMove::call(&slug)).await? };
     visit.show_again("tenant_database", page, problem.as_ref())
 }

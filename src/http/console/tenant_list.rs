@@ -1,34 +1,32 @@
 //! The list of tenants, and the form for a new one.
 
-use axum::http::{Method, StatusCode};
-use hellojohn_control::documents::TenantStatus;
+use axum::http::StatusCode;
+use hellojohn_api::PageOf;
+use hellojohn_api::operations::tenants::{ListTenants, PutTenant, TenantFilter};
+use hellojohn_control::documents::{DiscoveryEndpoints, IssuerMode, Tenant, TenantStatus};
 use hellojohn_control::format::ACCESS_FORMAT;
-use hellojohn_control::{Slug, Timestamp};
+use hellojohn_control::{Slug, Timestamp, field};
 use hellojohn_domain::derived_slug::derive_slug;
 use hellojohn_service::WriteCondition;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::Shown;
 use super::api::ApiProblem;
-use super::visit::{Visit, go_to, with_query};
-use crate::server::extract::PageOf;
+use super::visit::{Visit, go_to};
 
 /// Tenants on a page.
 const PAGE: usize = 50;
 
 /// A tenant of the API's list, with the counts that need no database.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize)]
 pub(super) struct TenantRow {
     slug: Slug,
     name: String,
     status: TenantStatus,
     created_at: Timestamp,
-    #[serde(skip_deserializing)]
     applications: usize,
-    #[serde(skip_deserializing)]
     groups: usize,
-    #[serde(skip_deserializing)]
     managed_by_files: bool,
 }
 
@@ -49,18 +47,23 @@ pub(super) async fn list(visit: Visit) -> Shown {
 
 /// The tenants that the request's `q` and `cursor` select.
 pub(super) async fn find_tenants(visit: &Visit, limit: usize) -> Result<PageOf<TenantRow>, ApiProblem> {
-    let limit = limit.to_string();
-    let query = [("q", visit.value("q")), ("cursor", visit.value("cursor")), ("limit", limit.as_str())];
-    let mut page: PageOf<TenantRow> = visit.read(&with_query("/v1/admin/tenants", &query)).await?;
+    let call = ListTenants::call().query(&TenantFilter { q: visit.given("q") });
+    let page: PageOf<Value> = visit.send(call.cursor(visit.value("cursor")).limit(limit)).await?.parse()?;
     let view = visit.app().control_plane.plane().view();
-    for row in &mut page.items {
-        if let Some(entry) = view.tenant(&row.slug) {
-            row.applications = entry.clients.len();
-            row.groups = entry.tenant.settings.groups.len();
-            row.managed_by_files = entry.tenant.settings.managed_by_files;
-        }
-    }
-    Ok(page)
+    let row = |shown: &Value| {
+        let slug = Slug::parse(field!(Tenant.slug).of(shown).as_str()?).ok()?;
+        let entry = view.tenant(&slug)?;
+        Some(TenantRow {
+            name: entry.tenant.name.clone(),
+            status: entry.tenant.status,
+            created_at: entry.tenant.created_at,
+            applications: entry.clients.len(),
+            groups: entry.tenant.settings.groups.len(),
+            managed_by_files: entry.tenant.settings.managed_by_files,
+            slug,
+        })
+    };
+    Ok(PageOf { items: page.items.iter().filter_map(row).collect(), next_cursor: page.next_cursor })
 }
 
 async fn create(visit: &Visit) -> Shown {
@@ -77,15 +80,15 @@ async fn create(visit: &Visit) -> Shown {
         *page.status_mut() = StatusCode::UNPROCESSABLE_ENTITY;
         return Ok(page);
     };
+    let mut tenant = field!(Tenant.name).patch(json!(visit.given("name")));
     // With an issuer and endpoints of its own, a tenant's applications cannot let in the users of another.
-    let mut settings =
-        json!({"issuerMode": "path", "discoveryEndpoints": "tenant", "selfRegistration": false});
+    field!(Tenant.settings.issuer_mode).set(&mut tenant, json!(IssuerMode::Path));
+    field!(Tenant.settings.discovery_endpoints).set(&mut tenant, json!(DiscoveryEndpoints::Tenant));
+    field!(Tenant.settings.self_registration).set(&mut tenant, json!(false));
     if visit.app().control_plane.plane().view().format() >= ACCESS_FORMAT {
-        settings["passwordPolicy"] = json!({"refusePredictable": true});
+        field!(Tenant.settings.password_policy.refuse_predictable).set(&mut tenant, json!(true));
     }
-    let tenant = json!({"name": Some(name).filter(|name| !name.is_empty()), "settings": settings});
-    match visit.call(Method::PUT, &format!("/v1/admin/tenants/{slug}"), &tenant, WriteCondition::Absent).await
-    {
+    match visit.call(PutTenant::call(&slug).patch(tenant).untyped, WriteCondition::Absent).await {
         Ok(_) => go_to(&format!("/tenants/{slug}/overview?done=tenant_created")),
         Err(problem) => visit.show_again(
             "tenant_new",

@@ -2,24 +2,23 @@
 
 use std::time::Duration;
 
-use axum::http::Method;
+use hellojohn_api::operations::explain::ExplainedValue;
+use hellojohn_api::operations::rbac::{ChangeUserRoles, RoleChange};
+use hellojohn_api::operations::users::{CreateUser, NewUser, SearchUsers};
 use hellojohn_control::documents::{Client, GrantType};
 use hellojohn_crypto::pkce::new_verifier;
 use hellojohn_domain::role::Role;
-use hellojohn_service::explain::{DecodedJwt, ExplainedValue};
+use hellojohn_service::explain::DecodedJwt;
 use hellojohn_service::oauth::{ClientTrial, TrialStart};
 use hellojohn_service::saml::saml_url;
 use hellojohn_service::tokens::TokenSet;
 use hellojohn_service::{AdminTask, Code, Error};
-use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::Shown;
 use super::api::{ApiProblem, segment};
 use super::applications::OpenApplication;
 use super::visit::{Cookie, Visit, go_to};
-use crate::api::admin::users::UserAnswer;
-use crate::server::extract::PageOf;
 
 /// Nobody receives mail in this domain (RFC 2606), so nobody can reset the password. The sweep `test_users` deletes this user.
 const TEST_USER: &str = "test-user@hellojohn.example";
@@ -82,23 +81,26 @@ async fn lacks_user(visit: &Visit, client: &Client) -> Result<bool, ApiProblem> 
     if !needs_user || !visit.value("state").is_empty() || !visit.value("anyway").is_empty() {
         return Ok(false);
     }
-    let users: PageOf<IgnoredAny> = visit.read(&visit.users_api("/users", &[("limit", "1")])).await?;
-    Ok(users.items.is_empty())
+    Ok(visit.read(SearchUsers::call().tenant(&visit.slug).limit(1)).await?.items.is_empty())
 }
 
 /// Makes a user whom the application allows, and shows the password once.
 async fn make_test_user(visit: &Visit, client: &Client) -> Shown {
     // The end has every class of characters that a password policy can require.
     let password = format!("{}-aZ7", new_verifier(visit.app().rng.as_ref()).expose());
-    let user =
-        json!({"tenant_id": visit.slug, "email": TEST_USER, "email_verified": true, "password": password});
-    let made: UserAnswer = visit.write(Method::POST, "/v1/admin/users", &user).await?;
+    let user = NewUser {
+        email_verified: true,
+        password: Some(password.as_str().into()),
+        ..NewUser::new(visit.tenant()?, TEST_USER.to_owned())
+    };
+    let made = visit.read(CreateUser::call().body(&user)).await?;
     let allowed = client.access.as_ref().map(|access| access.allow.as_slice()).unwrap_or_default();
-    let role = allowed.iter().find(|name| Role::parse(name).is_ok_and(|role| !role.is_system()));
+    let role = allowed.iter().filter_map(|name| Role::parse(name).ok()).find(|role| !role.is_system());
     let mut problem = None;
     if let Some(role) = role {
-        let path = visit.users_api(&format!("/rbac/users/{}/roles", made.user.id), &[]);
-        problem = visit.send(Method::POST, &path, &json!({"add": [role]})).await.err();
+        let change = RoleChange { add: vec![role], remove: Vec::new() };
+        problem =
+            visit.send(ChangeUserRoles::call(&made.user.id).tenant(&visit.slug).body(&change)).await.err();
     }
     let values = json!({"email": TEST_USER, "password": password, "user_id": made.user.id});
     visit.show_again("trial_user", values, problem.as_ref())

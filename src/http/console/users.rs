@@ -2,22 +2,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use axum::http::Method;
+use hellojohn_api::PageOf;
+use hellojohn_api::operations::groups::GroupMemberChange;
+use hellojohn_api::operations::users::{
+    DisableUser, EnableUser, GetUser, SearchUsers, UserBody, UserFilter, UserSummary,
+};
 use hellojohn_control::documents::{SourceKind, source_name};
 use hellojohn_domain::user::{UserId, UserStatus};
-use hellojohn_service::users::UserSummary;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::Shown;
-use super::api::{ApiProblem, segment};
+use super::api::ApiProblem;
 use super::groups::{change_members, group_path};
 use super::invite::{MAX_AT_ONCE, invite_selected, shows_links};
 use super::offered_names::OfferedNames;
 use super::visit::{Visit, VisitParts, go_to, with_query};
-use crate::api::admin::users::{UserAnswer, UserBody, UserItem};
-use crate::server::extract::PageOf;
 
 /// The parameters of the search, which the form names as the API does.
 pub(super) const FILTERS: [&str; 7] =
@@ -35,7 +36,8 @@ pub(super) struct UserLine {
 }
 
 impl UserLine {
-    fn of(visit: &Visit, account: UserBody, summary: UserSummary) -> Self {
+    fn of(visit: &Visit, mut account: UserBody) -> Self {
+        let summary = account.summary.take().unwrap_or_default();
         let is_locked_out = account.locked_until.is_some_and(|until| until > visit.app().clock.now());
         let names: Vec<_> =
             account.given_name.iter().chain(&account.family_name).map(String::as_str).collect();
@@ -57,9 +59,7 @@ impl UserLine {
 
     /// Without its summary.
     pub(super) async fn read(visit: &Visit, id: &str) -> Result<Self, ApiProblem> {
-        let answer: UserAnswer =
-            visit.read(&visit.users_api(&format!("/users/{}", segment(id)), &[])).await?;
-        Ok(Self::of(visit, answer.user, UserSummary::default()))
+        Ok(Self::of(visit, visit.read(GetUser::call(id).tenant(&visit.slug)).await?.user))
     }
 }
 
@@ -83,14 +83,15 @@ pub(super) async fn list(visit: Visit) -> Shown {
         }
     }
     let entry = visit.tenant_entry().await?;
-    let found = match visit.read::<PageOf<UserItem>>(&search_path(&visit)).await {
+    let call = SearchUsers::call().tenant(&visit.slug).query(&filter_of(&visit));
+    let found = match visit.read(call.cursor(visit.value("cursor"))).await {
         Err(refusal) if refusal.status == 400 => {
             problem = Some(refusal);
             PageOf { items: Vec::new(), next_cursor: None }
         }
         found => found?,
     };
-    let line = |item: UserItem| UserLine::of(&visit, item.user, item.summary.unwrap_or_default());
+    let line = |user| UserLine::of(&visit, user);
     let filters = FILTERS.map(|name| (name, visit.value(name)));
     let query = with_query("", &filters);
     let kinds = SourceKind::ALL.into_iter().filter(|_| visit.rights().may(AdminTask::Read));
@@ -108,15 +109,22 @@ pub(super) async fn list(visit: Visit) -> Shown {
 }
 
 /// The form has days where the API takes times, and offers "invited" as a status.
-fn search_path(visit: &Visit) -> String {
-    let values = FILTERS.map(|name| match visit.value(name) {
-        day if name.starts_with("last_login") && !day.is_empty() => (name, format!("{day}T00:00:00Z")),
-        "invited" if name == "status" => ("invited", "true".to_owned()),
-        value => (name, value.to_owned()),
-    });
-    let mut query: Vec<_> = values.iter().map(|(name, value)| (*name, value.as_str())).collect();
-    query.extend([("cursor", visit.value("cursor")), ("summary", "true"), ("quick", "true")]);
-    visit.users_api("/users", &query)
+fn filter_of(visit: &Visit) -> UserFilter {
+    let [q, mut status, role, source, mfa, after, before] = FILTERS.map(|name| visit.given(name));
+    let start_of = |day: String| day + "T00:00:00Z";
+    UserFilter {
+        q,
+        invited: status.take_if(|status| status == "invited").map(|_| true.to_string()),
+        status,
+        role,
+        source,
+        mfa,
+        last_login_after: after.map(start_of),
+        last_login_before: before.map(start_of),
+        summary: Some(true.to_string()),
+        quick: Some(true.to_string()),
+        ..UserFilter::default()
+    }
 }
 
 async fn act_on_selected(visit: &Visit) -> Shown {
@@ -141,20 +149,18 @@ async fn act_on_selected(visit: &Visit) -> Shown {
             let own = visit.user.as_ref().and_then(|user| user.login.as_ref()).map(|login| login.user.id);
             for id in ids {
                 if Some(id) != own {
-                    visit
-                        .send(
-                            Method::POST,
-                            &visit.users_api(&format!("/users/{id}/{step}"), &[]),
-                            &Value::Null,
-                        )
-                        .await?;
+                    match step {
+                        "disable" => visit.send(DisableUser::call(&id).tenant(&visit.slug)).await?,
+                        _ => visit.send(EnableUser::call(&id).tenant(&visit.slug)).await?,
+                    };
                 }
             }
             go_to(&back(&format!("users_{step}")))
         }
         _ => {
             let group = visit.value("add_to");
-            change_members(visit, group, &json!({"add": ids})).await?;
+            change_members(visit, group, &GroupMemberChange { add: ids, ..GroupMemberChange::default() })
+                .await?;
             go_to(&visit.tenant_page(&format!("{}?done=saved", group_path(group))))
         }
     }

@@ -297,6 +297,11 @@ impl VisitParts {
         self.values(name).next().unwrap_or_default()
     }
 
+    /// The same for an optional field of a call; `None` if it is empty.
+    pub(super) fn given(&self, name: &str) -> Option<String> {
+        Some(self.value(name)).filter(|value| !value.is_empty()).map(str::to_owned)
+    }
+
     /// Path and query of the request.
     pub(super) fn here(&self) -> &str {
         self.parts.uri.path_and_query().map_or("/", |here| here.as_str())

@@ -1,24 +1,27 @@
 //! The webhooks of a tenant, and the state, messages and settings of one.
 
-use axum::http::Method;
-use hellojohn_control::documents::ShownObject;
+use hellojohn_api::PageOf;
+use hellojohn_api::operations::webhooks::{
+    EnableWebhook, ListWebhookMessages, ListWebhooks, ResendWebhookMessages, TestWebhook,
+    WebhookMessageQuery, WebhookResend, WebhookStatus, WebhookStatusList, complete_secret,
+};
+use hellojohn_control::documents::{ShownObject, Tenant};
+use hellojohn_control::field;
 use hellojohn_domain::event::EventType;
-use hellojohn_service::webhooks::{WebhookStatus, complete_secret};
+use hellojohn_domain::webhook::WebhookDelivery;
 use hellojohn_service::{AdminTask, Code, Error};
-use hellojohn_store::pg::webhooks::WebhookDelivery;
 use hellojohn_texts::{self as texts, Language};
 use serde::Serialize;
 use serde_json::json;
 
 use super::Shown;
-use super::api::{ApiProblem, segment};
+use super::api::{ApiProblem, ApiReply, segment};
 use super::editor::{Editor, FormView};
 use super::fields::WEBHOOK;
-use super::visit::{Visit, go_to, with_query};
-use crate::server::extract::PageOf;
+use super::visit::{Visit, go_to};
 
 /// Messages on a page.
-const PAGE: &str = "20";
+const PAGE: usize = 20;
 
 #[derive(Serialize)]
 struct WebhookPage<'a> {
@@ -34,15 +37,15 @@ struct WebhookSettingsPage {
     name: String,
 }
 
-/// The path of a webhook below its tenant, in the API and in the console.
+/// The path of a webhook's page below its tenant.
 fn webhook_path(name: &str) -> String {
     format!("/webhooks/{}", segment(name))
 }
 
-async fn read_all(visit: &Visit) -> Result<PageOf<WebhookStatus>, ApiProblem> {
+async fn read_all(visit: &Visit) -> Result<WebhookStatusList, ApiProblem> {
     // Only a read of the control plane waits until this node has the visitor's last write.
     visit.read_tenant().await?;
-    visit.read(&visit.tenant_api("/webhooks")).await
+    visit.read(ListWebhooks::call(&visit.slug)).await
 }
 
 pub(super) async fn list(visit: Visit) -> Shown {
@@ -55,19 +58,30 @@ pub(super) async fn messages(visit: Visit) -> Shown {
     let webhook = read_all(&visit).await?.items.into_iter().find(|webhook| webhook.name == visit.id);
     let webhook = webhook.ok_or_else(|| Error::new(Code::RouteNotFound))?;
     let (below, mut problem) = (webhook_path(&visit.id), None);
-    let path = visit.tenant_api(&below);
     if let (true, action @ ("test" | "resend" | "enable")) = (visit.is_post(), visit.value("do")) {
-        let message = Some(visit.value("message")).filter(|id| !id.is_empty());
-        match visit.send(Method::POST, &format!("{path}/{action}"), &json!({"id": message})).await {
+        match send_messages(&visit, action).await {
             Ok(_) => return go_to(&visit.tenant_page(&format!("{below}?done=webhook_{action}"))),
             Err(refusal) => problem = Some(refusal),
         }
     }
     let only = visit.value("only");
-    let filters = [("only", only), ("cursor", visit.value("cursor")), ("limit", PAGE)];
-    let page = visit.read(&with_query(&format!("{path}/messages"), &filters)).await?;
+    let call = ListWebhookMessages::call(&visit.slug, &visit.id)
+        .query(&WebhookMessageQuery { only: only.to_owned() });
+    let page = visit.read(call.cursor(visit.value("cursor")).limit(PAGE)).await?;
     let query = format!("only={}", segment(only));
     visit.show_again("webhook", WebhookPage { webhook, page, only, query }, problem.as_ref())
+}
+
+async fn send_messages(visit: &Visit, action: &str) -> Result<ApiReply, ApiProblem> {
+    let (slug, name) = (&visit.slug, &visit.id);
+    match action {
+        "test" => visit.send(TestWebhook::call(slug, name)).await,
+        "enable" => visit.send(EnableWebhook::call(slug, name)).await,
+        _ => {
+            let id = visit.parse_field("id", &json!(visit.given("message")))?;
+            visit.send(ResendWebhookMessages::call(slug, name).body(&WebhookResend { id })).await
+        }
+    }
 }
 
 /// Changes a webhook. Without a name in the path, the form asks for one and adds the webhook.
@@ -75,7 +89,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     let (is_new, language) = (visit.id.is_empty(), visit.requester.language);
     let name = if is_new { visit.value("name").to_lowercase() } else { visit.id.clone() };
     let mut editor = Editor::new(&visit, &WEBHOOK)
-        .at(&format!("settings.webhooks.{name}"))
+        .at(&field!(Tenant.settings.webhooks[&name]).dotted())
         .section("", &["url", "kind", "events", "authorization"])
         .choices("events", EventType::ALL.iter().map(|of| choice(language, "EventType", of.as_str())))
         .only_if(&["events"], "kind", &["events"])
@@ -113,7 +127,7 @@ async fn save(visit: &Visit, editor: &Editor<'_>, name: &str) -> Shown {
     }
     let (mut patch, here) = (editor.patch(), visit.tenant_page(&webhook_path(name)));
     let secret = complete_secret(&mut patch, &json!(stored), visit.app().rng.as_ref());
-    editor.save(&visit.tenant_api(""), &json!({"settings": {"webhooks": {name: patch}}})).await?;
+    editor.save_tenant(field!(Tenant.settings.webhooks[name]).patch(patch)).await?;
     match secret {
         Some(secret) => visit.show("token", json!({"name": name, "token": secret.expose(), "back": here})),
         None => go_to(&format!("{here}?done=saved")),

@@ -1,8 +1,8 @@
 //! Connects a pod or a pipeline: trusts its issuer, and makes a client that is bound to it.
 
-use axum::http::Method;
-use hellojohn_control::TenantEntry;
-use hellojohn_control::documents::{ClientJwks, Tenant};
+use hellojohn_api::operations::tenants::PutTenant;
+use hellojohn_control::documents::{Client, ClientJwks, Tenant, Workload};
+use hellojohn_control::{TenantEntry, field};
 use hellojohn_service::{AdminTask, Error, WriteCondition};
 use serde_json::{Value, json};
 
@@ -59,11 +59,11 @@ async fn make_client(visit: &Visit, entry: &TenantEntry, mut client: Value) -> R
         NEW_ISSUER => trust_issuer(visit, &entry.tenant).await?,
         name => name.to_owned(),
     };
-    workload["issuer"] = json!(issuer);
-    client["workload"] = workload;
-    client["client_type"] = json!("confidential");
-    client["grant_types"] = json!(["client_credentials"]);
-    client["scopes"] = json!([]);
+    field!(Workload.issuer).set(&mut workload, json!(issuer));
+    field!(Client.workload).set(&mut client, workload);
+    field!(Client.client_type).set(&mut client, json!("confidential"));
+    field!(Client.grant_types).set(&mut client, json!(["client_credentials"]));
+    field!(Client.scopes).set(&mut client, json!([]));
     create(visit, &client).await?;
     Ok(())
 }
@@ -72,7 +72,9 @@ async fn make_client(visit: &Visit, entry: &TenantEntry, mut client: Value) -> R
 fn typed_workload(visit: &Visit) -> Result<Value, Error> {
     if visit.value("platform") == "kubernetes" {
         let (namespace, account) = (required(visit, "namespace")?, required(visit, "service_account")?);
-        return Ok(json!({"subject": format!("system:serviceaccount:{namespace}:{account}")}));
+        return Ok(
+            field!(Workload.subject).patch(format!("system:serviceaccount:{namespace}:{account}").into())
+        );
     }
     let (id, branch) = (visit.value("project_id"), required(visit, "branch")?);
     if id.parse::<u64>().is_err() {
@@ -85,7 +87,7 @@ fn typed_workload(visit: &Visit) -> Result<Value, Error> {
     } else {
         json!({"project_id": id, "ref_type": "branch", "ref": branch, "ref_protected": "true"})
     };
-    Ok(json!({"claims": claims}))
+    Ok(field!(Workload.claims).patch(claims))
 }
 
 /// Adds the typed issuer unless the tenant has it, and returns its name. Many clusters share a URL, so the keys count too.
@@ -105,9 +107,11 @@ async fn trust_issuer(visit: &Visit, tenant: &Tenant) -> Result<String, ApiProbl
         number += 1;
         name = format!("{platform}-{number}");
     }
-    let body = json!({"settings": {"workloadIssuers": {name.as_str(): {"url": url, "jwks": jwks}}}});
+    let mut patch = field!(Tenant.settings.workload_issuers[&name].url).patch(json!(url));
+    field!(Tenant.settings.workload_issuers[&name].jwks).set(&mut patch, json!(jwks));
+    let call = PutTenant::call(&visit.slug).patch(patch);
     // Another administrator may take the name meanwhile.
-    visit.call(Method::PUT, &visit.tenant_api(""), &body, WriteCondition::Revision(tenant.revision)).await?;
+    visit.call(call.untyped, WriteCondition::Revision(tenant.revision)).await?;
     Ok(name)
 }
 

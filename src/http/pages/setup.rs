@@ -6,6 +6,12 @@ use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::http::{Method, StatusCode, header};
 use axum::response::Response;
+use hellojohn_api::UntypedCall;
+use hellojohn_api::json::from_value;
+use hellojohn_api::operations::tenants::{GetTenant, PutTenant};
+use hellojohn_api::problem::Problem;
+use hellojohn_control::documents::{Directory, ScimSource, SocialProvider, Tenant};
+use hellojohn_control::field;
 use hellojohn_crypto::pkce::new_verifier;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::console::{SetupAccess, SetupPart};
@@ -29,8 +35,6 @@ use crate::{ApiResult, Auth, Plane, Surface, Verb};
 
 /// Largest tenant that is read.
 const MAX_ANSWER: usize = 16 * 1024 * 1024;
-/// Members that are never shown, so that an empty field keeps them.
-const UNSHOWN: [&str; 2] = ["bindPassword", "metadata"];
 
 /// A request with a link that works.
 struct SetupVisit<'a> {
@@ -84,7 +88,8 @@ async fn admit(
 
 impl SetupVisit<'_> {
     async fn answer(&self, page: &FormPage, is_post: bool) -> Result<Response> {
-        let mut tenant = self.call(Method::GET, &Value::Null).await?.map_err(Error::internal)?;
+        let mut tenant =
+            self.call(GetTenant::call(&self.access.tenant).untyped).await?.map_err(Error::internal)?;
         let (access, language) = (&self.access, page.request.language);
         let part = SetupPart::ALL.into_iter().find(|part| is_post && self.sent["part"] == part.member());
         let is_new = part.is_some_and(|part| self.stored(&tenant, part).is_null());
@@ -135,8 +140,8 @@ impl SetupVisit<'_> {
             }
             _ => None,
         };
-        if let Some(patch) = &patch {
-            done = self.call(Method::PUT, patch).await?.map(|written| {
+        if let Some(patch) = patch {
+            done = self.call(PutTenant::call(&access.tenant).patch(patch).untyped).await?.map(|written| {
                 tenant = written;
                 text(language, "setup_saved").to_owned()
             });
@@ -151,9 +156,9 @@ impl SetupVisit<'_> {
             token => self.sent["token"].as_str(),
             domains => access.domains.join(", "),
             parts => SetupPart::ALL.map(|of| self.shown(&tenant, of, part == Some(of), done.is_err())).to_vec(),
-            entity_id => self.stored(&tenant, SetupPart::Saml)["clientId"].as_str().unwrap_or(&provider),
+            entity_id => field!(SocialProvider.client_id).of(self.stored(&tenant, SetupPart::Saml)).as_str().unwrap_or(&provider),
             acs_url => format!("{provider}/acs"),
-            metadata_url => tenant["settings"].get("saml").map(|_| provider.as_str()),
+            metadata_url => field!(Tenant.settings.saml).of(&tenant).as_object().map(|_| provider.as_str()),
             scim_url => format!("{public_url}/t/{}/scim/v2", access.tenant),
             scim_token => has_new_token.then(|| new_token.expose()),
         };
@@ -167,14 +172,16 @@ impl SetupVisit<'_> {
     }
 
     fn stored<'t>(&self, tenant: &'t Value, part: SetupPart) -> &'t Value {
-        &tenant["settings"][part.member()][self.access.name_of(part)]
+        &field!(Tenant.settings).of(tenant)[part.member()][self.access.name_of(part)]
     }
 
     /// The value of a field for a patch; `None` keeps the member.
     fn typed(&self, name: &str) -> Option<Value> {
+        // These are never shown, so an empty field keeps them.
+        let is_unshown = is_password(name) || name == field!(SocialProvider.saml.metadata).name();
         match self.sent[name].as_str()?.replace("\r\n", "\n") {
-            empty if empty.trim().is_empty() => (!UNSHOWN.contains(&name)).then_some(Value::Null),
-            typed if name == "bindPassword" => Some(typed.into()),
+            empty if empty.trim().is_empty() => (!is_unshown).then_some(Value::Null),
+            typed if is_password(name) => Some(typed.into()),
             typed => Some(typed.trim().into()),
         }
     }
@@ -185,49 +192,51 @@ impl SetupVisit<'_> {
         let source = if is_open && is_refused && self.sent["do"] == "save" {
             &self.sent
         } else {
-            stored.get("saml").unwrap_or(stored)
+            stored.get(field!(SocialProvider.saml).name()).unwrap_or(stored)
         };
-        let field = |name: &&str| context! { name => *name, value => source[*name].as_str().filter(|_| *name != "bindPassword").unwrap_or_default() };
+        let field = |name: &&str| context! { name => *name, value => source[*name].as_str().filter(|_| !is_password(name)).unwrap_or_default() };
         context! {
             member => part.member(),
             open => is_open,
             exists => !stored.is_null(),
-            on => stored["enabled"] == true,
-            fields => part.open_members().iter().filter(|name| **name != "token").map(field).collect::<Vec<_>>(),
+            on => *field!(SocialProvider.enabled).of(stored) == true,
+            fields => part.open_members().iter().filter(|name| **name != field!(ScimSource.token).name()).map(field).collect::<Vec<_>>(),
         }
     }
 
     /// Reads or writes the tenant through the administrators' API, which takes a write to the leader.
-    async fn call(&self, method: Method, patch: &Value) -> Result<SetupResult<Value>> {
+    async fn call(&self, call: UntypedCall) -> Result<SetupResult<Value>> {
         let api = admin::surface()
             .into_router(&self.state.inner_edge, self.state.clone())
             .map_err(Error::internal)?;
         let request = Request::builder()
-            .method(method)
-            .uri(format!("/v1/admin/tenants/{}", self.access.tenant))
+            .method(call.spec.verb.method())
+            .uri(call.target)
             .extension(Connection { peer: SocketAddr::new(self.requester.ip, 0), tls: true })
             .header(request_id::HEADER, &self.requester.request_id)
             .header(header::AUTHORIZATION, format!("Bearer {}", self.access.api_token.expose()));
-        let request = if patch.is_null() {
+        let request = if call.body.is_null() {
             request.body(Body::empty())
         } else {
             // A part that was removed meanwhile would come back without the members that bind it to the link's domains.
             request
                 .header(header::IF_MATCH, format!("\"{}\"", self.access.revision))
-                .body(Body::from(patch.to_string()))
+                .body(Body::from(call.body.to_string()))
         };
         let Ok(response) = api.oneshot(request.map_err(Error::internal)?).await;
         let is_done = response.status().is_success();
         let bytes = to_bytes(response.into_body(), MAX_ANSWER).await.map_err(Error::internal)?;
         let answer: Value = serde_json::from_slice(&bytes).map_err(Error::internal)?;
-        let of_field = |error: &Value| {
-            Some(format!("{}: {}", error["field"].as_str()?.rsplit('.').next()?, error["message"].as_str()?))
-        };
-        let why = || {
-            of_field(&answer["errors"][0])
-                .or_else(|| Some(answer["title"].as_str()?.to_owned()))
-                .unwrap_or_default()
-        };
-        Ok(if is_done { Ok(answer) } else { Err(why()) })
+        if is_done {
+            return Ok(Ok(answer));
+        }
+        let problem: Problem = from_value(&answer).map_err(Error::internal)?;
+        Ok(Err(problem.errors.first().map_or(problem.title, |error| {
+            format!("{}: {}", error.field.rsplit('.').next().unwrap_or_default(), error.message)
+        })))
     }
+}
+
+fn is_password(name: &str) -> bool {
+    name == field!(Directory.bind_password).name()
 }

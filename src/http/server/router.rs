@@ -24,7 +24,6 @@ use crate::server::error::ApiError;
 use crate::server::middleware::cors::Cors;
 use crate::server::response_cache::ListenerService;
 use crate::server::route::{Auth, Plane, RouteSpec, Verb};
-use hellojohn_api::Credential;
 
 /// A path at the root, and the same one below a tenant.
 macro_rules! tenant_paths {
@@ -84,15 +83,6 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
     {
         let spec = RouteSpec::new(verb, path, plane, auth);
         self.routes.push((spec, BoxedHandler::new(handler)));
-        self
-    }
-
-    /// Declares what the route that was added last gives. Its guard names only what it takes.
-    #[must_use]
-    pub(crate) fn giving(mut self, gives: &'static [Credential]) -> Self {
-        if let Some((spec, _)) = self.routes.last_mut() {
-            spec.credentials.gives = gives;
-        }
         self
     }
 

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use hellojohn_api::operations::health::{FailingCheck, Readiness};
 use hellojohn_cluster::{ControlPlane, Handover, HandoverError, PeerStatus};
-use serde::Deserialize;
 
 use super::forward::ask_readiness;
 
@@ -15,19 +15,6 @@ const ANSWER: Duration = Duration::from_millis(1200);
 const ANSWER_AT_END: Duration = Duration::from_millis(500);
 /// How much clocks may differ.
 const TOLERANCE_MS: u64 = 1000;
-
-/// The parts of an answer to `/readyz` that are needed here. Nodes of all releases send them.
-#[derive(Debug, Deserialize)]
-struct Readiness {
-    #[serde(default)]
-    failing: Vec<ReportedFailure>,
-}
-
-#[derive(Debug, Deserialize)]
-struct ReportedFailure {
-    code: String,
-    detail: String,
-}
 
 /// Why `node` should not lead now: it is not ready, or its clock is wrong. A failing database is no reason if this
 /// leader cannot use it either (`database_fails`).
@@ -43,7 +30,7 @@ pub(crate) async fn obstacle(plane: &ControlPlane, node: &str, database_fails: b
 }
 
 /// The failing checks of a node; `None` when it does not answer.
-async fn unready(plane: &ControlPlane, node: &str, within: Duration) -> Option<Vec<ReportedFailure>> {
+async fn unready(plane: &ControlPlane, node: &str, within: Duration) -> Option<Vec<FailingCheck>> {
     let answer = ask_readiness(plane, node, within).await;
     let answer = answer
         .inspect_err(|error| tracing::info!(node, %error, "a node does not answer whether it is ready"));

@@ -11,7 +11,7 @@ use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_texts::Language;
 use uuid::Uuid;
 
-use crate::AdminRights;
+use crate::{AdminRights, correlation};
 
 /// The origin of a request, for audit records.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -252,6 +252,7 @@ fn row(
     AuditRow {
         outcome: outcome.as_str().to_owned(),
         reason: outcome.reason().map(str::to_owned),
+        correlation_id: correlation::unless_request_id(&requester.request_id),
         ip: Some(requester.ip.to_string()),
         user_agent: requester.user_agent.as_deref().map(|agent| truncate_visible(agent, MAX_AGENT)),
         ..AuditRow::new(tenant.map_or(SYSTEM, Slug::as_str), at, id, action, request_id)

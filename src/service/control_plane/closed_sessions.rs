@@ -6,6 +6,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::documents::{Client, Patch, SocialProvider};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_domain::first_factor::FirstFactor;
@@ -15,7 +16,6 @@ use hellojohn_store::pg::live_logins::{AccountWithLinks, SessionOrigin};
 use uuid::Uuid;
 
 use super::ControlPlaneService;
-use super::tenants::TenantInput;
 use crate::access::{AccountFacts, check_tenant, has_sso_only_provider, without_access};
 use crate::user_store::UserStores;
 use crate::{Error, Result};

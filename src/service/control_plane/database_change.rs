@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Patch;
 use hellojohn_store::maintenance::MaintenanceConnection;
@@ -9,7 +10,6 @@ use hellojohn_store::{Database, Dsn, StoreError, migrate};
 use tokio::time::timeout;
 use uuid::Uuid;
 
-use super::TenantInput;
 use crate::user_store::{UserStores, failed};
 use crate::{Error, Result};
 

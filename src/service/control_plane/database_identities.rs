@@ -1,26 +1,17 @@
 //! Records the identities of the user databases, and takes a replacement when an operator says so.
 
+use hellojohn_api::operations::databases::KnownDatabase;
 use hellojohn_cluster::WriteOrigin;
 use hellojohn_control::databases::IdentityAtAddress;
 use hellojohn_control::format::DATABASES_FORMAT;
 use hellojohn_control::{Command, Slug, View};
 use hellojohn_store::{Database, Outage, StoreError};
-use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 use super::ControlPlaneService;
 use super::sweep::own_databases;
 use crate::database_visits::run_on_each;
 use crate::user_store::{UserStores, failed, missing};
 use crate::{Result, WriteContext};
-
-/// A user database as the control plane knows it.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct KnownDatabase {
-    /// The tenant whose own database it is; `None` for the global one.
-    pub tenant_id: Option<Slug>,
-    pub identity: Option<Uuid>,
-}
 
 impl ControlPlaneService {
     /// The global database, and then the tenants' own. It asks none of them.

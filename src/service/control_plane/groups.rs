@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{ClientPatch, GroupPatch, Patch, SettingsPatch, Tenant, TenantApiPatch};
 use hellojohn_domain::role::Role;
 
+use super::ControlPlaneService;
 use super::login_settings::changed;
-use super::{ControlPlaneService, TenantInput};
 use crate::user_store::UserStores;
 use crate::{Code, Error, Payload, Result, WriteCondition, WriteContext};
 

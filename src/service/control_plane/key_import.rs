@@ -3,12 +3,13 @@
 //! A tenant's administrator may not import. With the key, they could sign tokens of any user of the tenant, without an
 //! audit event and after they have lost their role.
 
+use hellojohn_api::operations::keys::RotationOptions;
 use hellojohn_control::View;
 use hellojohn_control::documents::{KeySet, NewKey};
 use hellojohn_crypto::keys::{KeyImportError, UnsealedKey};
 use hellojohn_crypto::secret::SecretString;
 
-use super::{ControlPlaneService, FinishedRotation, RotationOptions, errors};
+use super::{ControlPlaneService, FinishedRotation, errors};
 use crate::{Error, Result, WriteContext};
 
 impl ControlPlaneService {

@@ -3,41 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_api::operations::keys::{ActivationTime, RotationOptions};
 use hellojohn_cluster::{AppliedWrite, ProposeError, WriteOrigin};
 use hellojohn_control::documents::{Activation, Alg, KeySet, NewKey, SigningKey};
 use hellojohn_control::format::OIDC_FORMAT;
 use hellojohn_control::{Command, KeyRef, Outcome, Reject, Slug, Timestamp, View};
-use serde::Deserialize;
 
 use super::key_import::check_in_no_other_set;
 use super::{ControlPlaneService, errors, origin, unexpected};
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};
-
-/// When a new key starts to sign.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum ActivationTime {
-    /// When every node that answers has the key, and its pre-publication is over.
-    #[default]
-    WhenVisible,
-    /// At once, after a compromise.
-    Now,
-}
-
-/// Options of a rotation.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct RotationOptions {
-    /// Seconds that the replaced key stays published. Unless set, as long as its tokens live; a minute for a key that is
-    /// replaced at once.
-    pub grace_seconds: Option<u32>,
-    /// Seconds that the new key is published before it signs.
-    pub prepublish_seconds: u32,
-    /// When the new key starts to sign.
-    pub activate: ActivationTime,
-    /// Algorithm of the new key. Unless set, the keys of every algorithm are replaced that the set signs with.
-    pub alg: Option<Alg>,
-}
 
 /// The result of a rotation.
 #[derive(Debug)]
@@ -165,12 +140,17 @@ impl ControlPlaneService {
             KeySet::Global => None,
             KeySet::Tenant(slug) => Some(slug),
         };
-        let mut added = Vec::new();
-        for (i, alg) in algs.iter().enumerate() {
-            let key = match imported {
+        // Making a key can fail on a busy node, and must not leave half of the rotation done.
+        let mut keys = Vec::new();
+        for alg in algs {
+            keys.push(match imported {
                 Some(key) => key.clone(),
                 None => self.mint_key(tenant, *alg).await?,
-            };
+            });
+        }
+        let mut added = Vec::new();
+        for (i, key) in keys.into_iter().enumerate() {
+            let alg = key.alg;
             let command = Command::RotateKeys {
                 set: set.clone(),
                 key,

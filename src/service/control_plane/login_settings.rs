@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_connectors::providers::directory::{filter, parse_server, trusted_roots};
 use hellojohn_control::documents::{Patch, SettingsPatch, Tenant};
 use hellojohn_control::{Slug, Timestamp};
@@ -11,7 +12,6 @@ use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::role::Role;
 use url::{Host, Url};
 
-use super::TenantInput;
 use crate::user_store::UserStores;
 use crate::{Error, Result};
 

@@ -50,22 +50,14 @@ use std::time::Duration;
 pub use archive::SavedArchive;
 pub use audit_copy::AuditCopy;
 pub use clients::StoredClient;
-pub use database_identities::KnownDatabase;
-pub use files::ApplyRequest;
 pub use format::ClusterFormat;
 use hellojohn_cluster::{AppliedWrite, ControlPlane, ProposeError, Sealing, WriteOrigin};
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::documents::ClientDefaults;
 use hellojohn_control::{Command, Idempotency, Outcome, Sealed, Slug, TenantEntry};
-pub use keys::{ActivationTime, FinishedRotation, RotationOptions};
+pub use keys::FinishedRotation;
 pub use last_backup::LastBackup;
 pub use members::MemberChange;
-pub use moves::MoveStatus;
-pub use reseal::{OlderBackup, ResealRequest, ResealStep};
-pub use restore_tenant::{RestoredTenant, TenantRestore};
-pub use revert::RevertObstacle;
-pub use scopes::ScopeInput;
-pub use tenants::TenantInput;
 pub use token_revocation::{DeletedDocument, TokenCleanup};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
@@ -242,9 +234,7 @@ fn asked(context: &WriteContext) -> Option<Idempotency> {
 /// Actor and request id for the command.
 fn origin(context: &WriteContext) -> WriteOrigin {
     WriteOrigin {
-        correlation_id: correlation::current()
-            .filter(|id| **id != *context.request_id)
-            .map(|id| id.to_string()),
+        correlation_id: correlation::unless_request_id(&context.request_id),
         actor: context.principal.actor(),
         request_id: context.request_id.clone(),
         ip: Some(context.client_ip),

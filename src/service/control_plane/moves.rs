@@ -1,25 +1,16 @@
 //! Begins, shows and cancels the move of a tenant to another database. The leader's job does the work.
 
+use hellojohn_api::operations::databases::MoveStatus;
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::databases::{MovePhase, MoveStep, TenantMove};
 use hellojohn_control::documents::{Patch, SettingsPatch, UserStorePatch};
 use hellojohn_control::{Command, Sealed, Slug};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_store::{Database, Outage};
-use serde::{Deserialize, Serialize};
 
-use super::{ControlPlaneService, TenantInput, errors};
+use super::{ControlPlaneService, errors};
 use crate::user_store::{UserStores, failed};
 use crate::{Code, Error, Result, WriteContext};
-
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub struct MoveStatus {
-    /// `None` if no move runs, and the last one has not failed.
-    pub phase: Option<MovePhase>,
-    pub reason: Option<String>,
-    /// The rows that were copied, or deleted after the switch.
-    pub rows: u64,
-    pub total_rows: u64,
-}
 
 impl ControlPlaneService {
     /// # Errors

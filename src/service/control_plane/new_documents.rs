@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::documents::{
     Alg, Client, ClientDefaults, ClientPatch, ClientType, GrantType, Patch, SettingsPatch,
 };
@@ -15,7 +16,6 @@ use hellojohn_crypto::secret::SecretString;
 use tokio::time::Instant;
 
 use super::ControlPlaneService;
-use super::tenants::TenantInput;
 
 /// Scopes of a new client that names none, as far as the catalogue has them.
 const USUAL_SCOPES: [&str; 4] = ["openid", "profile", "email", "offline_access"];

@@ -2,11 +2,10 @@
 //!
 //! This happens before the command is made, so that the state machine decides as it did before.
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::documents::{DirectoryPatch, Patch, SmtpPatch, SocialProviderPatch};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::pasted::trim;
-
-use super::tenants::TenantInput;
 
 /// Where an issuer has its document; consoles show this address in place of the issuer.
 const DISCOVERY: &str = "/.well-known/openid-configuration";

@@ -1,12 +1,13 @@
 //! Checks a tenant's own domain against this installation, and adds to the patch what follows from a new one.
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::documents::{DiscoveryEndpoints, IssuerMode, PasskeySettingsPatch, Patch};
 use hellojohn_control::{Slug, View};
 use url::Url;
 
+use super::ControlPlaneService;
 use super::login_settings::is_passkey_domain_of;
-use super::{ControlPlaneService, TenantInput};
 use crate::{Error, Result};
 
 const FIELD: &str = "settings.publicUrl";

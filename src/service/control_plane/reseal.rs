@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hellojohn_control::{Command, ResealedValue, Slug, Timestamp};
+use hellojohn_api::operations::keys::{OlderBackup, ResealRequest, ResealStep};
+use hellojohn_control::{Command, ResealedValue, Slug};
 use hellojohn_domain::user::UserId;
 use hellojohn_store::Database;
 use hellojohn_store::pg::sealed_columns::{SealedColumn, SealedContent};
@@ -30,39 +31,6 @@ const TENANTS_AT_ONCE: usize = 64;
 const PAUSE: Duration = Duration::from_millis(20);
 /// How long to wait until nodes have applied the log.
 const APPLIED_WITHIN: Duration = Duration::from_secs(3);
-
-/// A request for the next step of a reseal.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct ResealRequest {
-    /// From the answer to the previous step.
-    pub cursor: Option<String>,
-    /// Whether to leave values that do not open, instead of stopping at the first one.
-    #[serde(alias = "skipUnreadable")]
-    pub skip_unreadable: bool,
-}
-
-/// What one step did.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub struct ResealStep {
-    /// Number of values that it encrypted again.
-    pub resealed: usize,
-    /// Number of values that it left, because they do not open.
-    pub unreadable: usize,
-    /// Where the next step begins; `None` when the reseal is finished.
-    pub next_cursor: Option<String>,
-    /// In the last step, the recorded backups that need a secondary key.
-    pub backups: Vec<OlderBackup>,
-}
-
-/// A backup that needs a secondary master key.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct OlderBackup {
-    /// When it was made.
-    pub made_at: Timestamp,
-    /// Where it was written.
-    pub place: String,
-}
 
 /// The next batch.
 #[derive(Debug, Serialize, Deserialize)]

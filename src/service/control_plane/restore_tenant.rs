@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use hellojohn_api::operations::databases::{RestoredTenant, TenantRestore};
 use hellojohn_control::audit::AuditRecord;
 use hellojohn_control::image::TenantImage;
-use hellojohn_control::{Command, Outcome, Slug, Timestamp};
+use hellojohn_control::{Command, Outcome, Slug};
 use hellojohn_domain::change_id::ChangeId;
 use hellojohn_store::pg::control_audit::ChangeQuery;
-use serde::{Deserialize, Serialize};
 
 use super::replaced_secrets::LaterChanges;
 use super::{ControlPlaneService, errors, unexpected};
@@ -16,28 +16,6 @@ use crate::{AdminRights, Code, Error, Result, WriteContext};
 
 /// Changes that are read at once.
 const PAGE: usize = 200;
-
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct TenantRestore {
-    /// Its `userStore` is the database that gets the rows.
-    pub image: TenantImage,
-    pub made_at: Timestamp,
-    /// The number of the last change that the backup has.
-    pub last_change: u64,
-    /// The master keys that the rows need.
-    pub key_ids: Vec<String>,
-    /// Allows it although the tenant exists.
-    pub replace: bool,
-    pub dry_run: bool,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct RestoredTenant {
-    pub revision: u64,
-    /// What the operator must do, because a secret does not come back.
-    pub notes: Vec<String>,
-}
 
 impl ControlPlaneService {
     /// Also returns the log index.

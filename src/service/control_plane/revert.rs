@@ -1,56 +1,21 @@
 //! Reverts a change: an ordinary write that puts the touched members back, with all the checks of such a write.
 
-use hellojohn_control::audit::{AuditRecord, ChangedMember, DocumentFate, DocumentMembers};
+use hellojohn_api::operations::changes::RevertObstacle;
+use hellojohn_api::operations::tenants::TenantInput;
+use hellojohn_control::audit::{AuditRecord, ChangedMember, DocumentMembers};
 use hellojohn_control::documents::{Scope, Tenant};
 use hellojohn_control::{ClientId, ScopesMode, Slug};
 use hellojohn_domain::change_id::ChangeId;
 use hellojohn_store::pg::control_audit::ChangeQuery;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{CHECKED_ATTEMPTS, ControlPlaneService, TenantInput, tenant_admin_rules};
+use super::{CHECKED_ATTEMPTS, ControlPlaneService, tenant_admin_rules};
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};
 
 /// Most later changes of the document that are searched for the one in the way.
 const LATER: usize = 200;
-
-/// Why a change has no revert.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-#[serde(rename_all = "snake_case")]
-pub enum RevertObstacle {
-    #[error("its members were not recorded: it is about keys or the cluster, or older than format 5")]
-    NotRecorded,
-    #[error("it made the document; delete that instead")]
-    Created,
-    #[error("deletions have no revert; make the document again from the members that the change shows")]
-    Deleted,
-    #[error("it touched a secret, and former secrets are not kept; set the members again")]
-    Secret,
-    #[error("it changed nothing")]
-    Empty,
-}
-
-impl RevertObstacle {
-    /// The members that a revert puts back.
-    ///
-    /// # Errors
-    /// Why the change has no revert.
-    pub fn check(change: &AuditRecord) -> std::result::Result<&[ChangedMember], Self> {
-        let difference = change.difference.as_ref().ok_or(Self::NotRecorded)?;
-        match (difference.document, difference.members.as_slice()) {
-            (DocumentFate::Created, _) => Err(Self::Created),
-            (DocumentFate::Deleted, _) => Err(Self::Deleted),
-            (DocumentFate::Changed, []) => Err(Self::Empty),
-            // With the other members alone, the new secret could go to the former address.
-            (DocumentFate::Changed, members) if members.iter().any(|member| member.secret) => {
-                Err(Self::Secret)
-            }
-            (DocumentFate::Changed, members) => Ok(members),
-        }
-    }
-}
 
 /// The document of a change, in its tenant.
 enum RevertedDocument {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_connectors::saml::metadata::SamlPeer;
 use hellojohn_control::documents::{
     ClientPatch, Patch, SamlApplication, SamlBinding, SamlKeyPatch, SamlProviderPatch, SamlSettingsPatch,
@@ -12,7 +13,6 @@ use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::x509::{CertifiedKey, PinnedCertificate};
 
-use super::TenantInput;
 use super::login_settings::changed;
 use crate::saml::saml_url;
 use crate::{Error, Result};

@@ -1,13 +1,11 @@
 //! Change a tenant's scope catalogue.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use hellojohn_cluster::{ProposeError, WriteOrigin};
-use hellojohn_control::documents::{ClaimSource, ClientPatch, Patch, Scope, ScopeCatalogue, Tenant};
+use hellojohn_control::documents::{ClientPatch, Patch, Scope, ScopeCatalogue, Tenant};
 use hellojohn_control::{Command, Outcome, Precondition, Reject, ScopeName, ScopesMode, Slug};
-use serde::Deserialize;
 
 use super::new_documents::has_usual_scopes;
 use super::{ControlPlaneService, errors, origin, unexpected};
@@ -18,36 +16,6 @@ use crate::{Code, Error, Result, WriteContext};
 const ATTEMPTS: usize = 5;
 /// Clients that are changed at the same time. Their commands share log entries.
 const AT_ONCE: usize = 64;
-
-/// A scope in which no `claims` differs from an empty list.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ScopeInput {
-    name: ScopeName,
-    #[serde(default)]
-    description: String,
-    #[serde(default, deserialize_with = "list_not_null")]
-    claims: Option<Vec<String>>,
-    #[serde(default)]
-    claim_sources: BTreeMap<String, ClaimSource>,
-}
-
-fn list_not_null<'de, D: serde::Deserializer<'de>>(
-    from: D,
-) -> std::result::Result<Option<Vec<String>>, D::Error> {
-    Vec::deserialize(from).map(Some)
-}
-
-impl From<ScopeInput> for Scope {
-    fn from(ScopeInput { name, description, claims, claim_sources }: ScopeInput) -> Self {
-        Self {
-            claims: claims.unwrap_or_else(|| Scope::standard_claims(&name)),
-            name,
-            description,
-            claim_sources,
-        }
-    }
-}
 
 impl ControlPlaneService {
     /// Replaces the catalogue, or merges scopes into it; answers with the catalogue and the log index. A client that got

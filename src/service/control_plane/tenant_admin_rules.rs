@@ -3,6 +3,7 @@
 //! The rules compare a document before and after, so that the answer of a GET can be sent in a PUT.
 //! A field that always needs `sys:admin` says so in its declaration. The lists here have the rules that depend on a value.
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::documents::{
     Budgets, Client, ClientPatch, Directory, IssuerMode, Patch, SmsSettings, SocialProvider, Tenant,
     TenantSmtp,
@@ -11,7 +12,6 @@ use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{ClientId, TenantEntry, View};
 use hellojohn_domain::consent::ADMIN_SCOPE;
 
-use super::TenantInput;
 use super::webhook_settings::{installation_collectors, moved_webhook_secret};
 use crate::implied_tenant::needs_global_endpoints;
 use crate::{Code, Error, Result};

@@ -3,6 +3,7 @@
 //!
 //! The functions here only check, and name the field that they refuse.
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_config::value::net::{Host, Network};
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::Slug;
@@ -14,7 +15,6 @@ use hellojohn_store::dsn::Dsn;
 use percent_encoding::percent_decode_str;
 
 use super::login_settings::{changed, check_directories, check_group_roles, check_tokens};
-use super::tenants::TenantInput;
 use super::webhook_settings::check_webhooks;
 use crate::pictures::picture_id;
 use crate::{Code, Error, Result};

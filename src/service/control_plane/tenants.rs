@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_cluster::ProposeError;
-use hellojohn_control::documents::{Alg, IssuerMode, NewKey, Patch, Tenant, TenantPatch, TenantStatus};
+use hellojohn_control::documents::{Alg, IssuerMode, NewKey, Patch, Tenant, TenantStatus};
 use hellojohn_control::{Command, Outcome, Reject, Slug, TenantEntry, View};
-use hellojohn_crypto::secret::SecretString;
 
 use super::groups::empty_deleted_groups;
 use super::keys::check_known_to_all;
@@ -19,9 +19,6 @@ use crate::control_plane::closed_sessions::touches_login_methods;
 use crate::long_work::parse_message;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result, WriteContext};
-
-/// A merge patch of a tenant from a caller, with secrets in plaintext.
-pub type TenantInput = TenantPatch<SecretString>;
 
 /// Most attempts of a write, when the tenant changes while its key is being made.
 const KEY_ATTEMPTS: usize = 3;

@@ -2,9 +2,9 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hellojohn_api::operations::explain::ExplainedValue;
 use hellojohn_control::Timestamp;
 use hellojohn_texts::{Language, text};
-use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 /// Claims that are seconds since 1970 (RFC 7519 §2).
@@ -12,22 +12,11 @@ const TIMES: [&str; 5] = ["exp", "iat", "nbf", "auth_time", "updated_at"];
 /// The claims that people look for first.
 const FIRST: [&str; 6] = ["iss", "sub", "aud", "exp", "scope", "email"];
 
-/// A claim, a parameter, or something that the database knows.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ExplainedValue {
-    pub name: String,
-    pub value: String,
-    /// Empty for a name that is not ours.
-    pub meaning: String,
-}
-
-impl ExplainedValue {
-    pub(super) fn new(language: Language, name: &str, value: impl Into<String>) -> Self {
-        Self {
-            name: name.to_owned(),
-            value: value.into(),
-            meaning: text(language, &format!("claim_{name}")).to_owned(),
-        }
+pub(super) fn explain_value(language: Language, name: &str, value: impl Into<String>) -> ExplainedValue {
+    ExplainedValue {
+        name: name.to_owned(),
+        value: value.into(),
+        meaning: text(language, &format!("claim_{name}")).to_owned(),
     }
 }
 
@@ -58,7 +47,7 @@ impl DecodedJwt {
                 (None, Value::String(text)) => text.clone(),
                 (None, other) => other.to_string(),
             };
-            ExplainedValue::new(language, name, shown)
+            explain_value(language, name, shown)
         });
         explained.collect()
     }

@@ -9,13 +9,14 @@ mod tokens;
 
 use std::sync::Arc;
 
-pub use claims::{DecodedJwt, ExplainedValue};
+pub use claims::DecodedJwt;
+use hellojohn_api::operations::explain::{ExplainedState, Explanation, NodeRefusal, RefusedRequest};
 use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_texts::{Language, text};
-pub use recent_refusals::{RecentRefusals, RefusedRequest};
-use serde::{Deserialize, Serialize};
+pub use recent_refusals::RecentRefusals;
 
+use self::claims::explain_value;
 use self::pasted::{MAX_PASTED, Pasted};
 use super::authenticator::Authenticator;
 use super::oauth::{OAuthService, Params};
@@ -25,62 +26,23 @@ use super::{AdminRights, Code, Error, Result};
 /// Parameters whose values are credentials.
 const NOT_REPEATED: [&str; 4] = ["code", "id_token_hint", "client_secret", "token"];
 
-/// Whether the pasted thing would be accepted now.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum ExplainedState {
-    Valid,
-    Refused,
-    /// This server cannot tell.
-    Unknown,
-}
-
-/// What there is to say about a pasted text.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Explanation {
-    /// What it is, by a stable name.
-    pub kind: String,
-    /// The same for people.
-    pub summary: String,
-    pub verdict: ExplainedState,
-    /// Why it is refused, in English.
-    pub reason: Option<String>,
-    /// What to do, unless the reason says it.
-    pub remedy: Option<String>,
-    pub values: Vec<ExplainedValue>,
-    /// For a request id: what the nodes remember, the newest first.
-    pub refusals: Vec<NodeRefusal>,
-    /// For a request id: the nodes that could not be asked.
-    pub silent_nodes: Vec<String>,
-}
-
-/// A refusal, and the node that made it.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct NodeRefusal {
-    pub node: String,
-    #[serde(flatten)]
-    pub refused: RefusedRequest,
-}
-
-impl Explanation {
-    fn new(language: Language, kind: &'static str, verdict: ExplainedState) -> Self {
-        Self {
-            kind: kind.to_owned(),
-            summary: text(language, &format!("explain_{kind}")).to_owned(),
-            verdict,
-            reason: None,
-            remedy: None,
-            values: Vec::new(),
-            refusals: Vec::new(),
-            silent_nodes: Vec::new(),
-        }
+fn new_explanation(language: Language, kind: &'static str, verdict: ExplainedState) -> Explanation {
+    Explanation {
+        kind: kind.to_owned(),
+        summary: text(language, &format!("explain_{kind}")).to_owned(),
+        verdict,
+        reason: None,
+        remedy: None,
+        values: Vec::new(),
+        refusals: Vec::new(),
+        silent_nodes: Vec::new(),
     }
+}
 
-    /// Valid, or refused for this reason.
-    fn judged(language: Language, kind: &'static str, reason: Option<String>) -> Self {
-        let verdict = if reason.is_some() { ExplainedState::Refused } else { ExplainedState::Valid };
-        Self { reason, ..Self::new(language, kind, verdict) }
-    }
+/// Valid, or refused for this reason.
+fn explain_verdict(language: Language, kind: &'static str, reason: Option<String>) -> Explanation {
+    let verdict = if reason.is_some() { ExplainedState::Refused } else { ExplainedState::Valid };
+    Explanation { reason, ..new_explanation(language, kind, verdict) }
 }
 
 /// The refusals with one id by node; `None` for a node that does not answer.
@@ -138,15 +100,12 @@ impl ExplainService {
         parameters: Vec<(String, String)>,
     ) -> Result<Explanation> {
         let shown = parameters.iter().filter(|(name, _)| !NOT_REPEATED.contains(&name.as_str()));
-        let values = shown.map(|(name, value)| ExplainedValue::new(language, name, value)).collect();
+        let values = shown.map(|(name, value)| explain_value(language, name, value)).collect();
         let given =
             |name: &str| parameters.iter().find(|(key, _)| key == name).map(|(_, value)| value.clone());
         if let Some(error) = given("error") {
             let reason = Some(given("error_description").unwrap_or(error));
-            return Ok(Explanation {
-                values,
-                ..Explanation::judged(language, "authorization_response", reason)
-            });
+            return Ok(Explanation { values, ..explain_verdict(language, "authorization_response", reason) });
         }
         let before = path.strip_suffix("/oauth2/authorize").ok_or_else(not_recognised)?;
         let below = before.rsplit_once("/t/").map(|(_, slug)| Slug::parse(slug)).transpose();
@@ -161,12 +120,12 @@ impl ExplainService {
             Some(cause) => format!("{} ({cause})", error.public_text()),
             None => error.public_text().to_owned(),
         });
-        Ok(Explanation { values, ..Explanation::judged(language, "authorization_request", reason) })
+        Ok(Explanation { values, ..explain_verdict(language, "authorization_request", reason) })
     }
 }
 
 fn request_id(rights: &AdminRights, language: Language, by_node: RefusalsByNode) -> Explanation {
-    let mut told = Explanation::new(language, "request_id", ExplainedState::Unknown);
+    let mut told = new_explanation(language, "request_id", ExplainedState::Unknown);
     for (node, refusals) in by_node {
         let Some(refusals) = refusals else {
             told.silent_nodes.push(node);

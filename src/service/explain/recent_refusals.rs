@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use hellojohn_control::{ClientId, Slug, Timestamp};
+use hellojohn_api::operations::explain::RefusedRequest;
+use hellojohn_control::{ClientId, Slug};
 use hellojohn_domain::audit::truncate_visible;
 use hellojohn_domain::clock::Clock;
-use serde::{Deserialize, Serialize};
 
 use crate::{Error, Payload};
 
@@ -16,24 +16,6 @@ const KEPT: usize = 10_000;
 const TEXT: usize = 400;
 /// Most refusals that are told for one id. Callers may choose their ids, and repeat them.
 const TOLD: usize = 10;
-
-/// A request that was answered with an error. Nodes send it to each other, so members are only added.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RefusedRequest {
-    pub at: Timestamp,
-    pub request_id: String,
-    /// The method and the pattern of the path. Path and query may hold tokens.
-    pub route: String,
-    pub tenant_id: Option<Slug>,
-    pub client_id: Option<ClientId>,
-    /// The status of its code outside the OAuth endpoints.
-    pub status: u16,
-    pub code: String,
-    /// What the caller was told.
-    pub detail: String,
-    /// What only the log was told.
-    pub cause: Option<String>,
-}
 
 /// The last refusals, the oldest first.
 #[derive(Debug)]

@@ -1,5 +1,6 @@
 //! Explains JWTs and opaque tokens.
 
+use hellojohn_api::operations::explain::{ExplainedState, ExplainedValue, Explanation};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::jwt::{TokenType, UnverifiedToken};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
@@ -8,7 +9,7 @@ use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_texts::{Language, text};
 use serde_json::Value;
 
-use super::{DecodedJwt, ExplainService, ExplainedState, ExplainedValue, Explanation, not_recognised};
+use super::{DecodedJwt, ExplainService, explain_value, explain_verdict, new_explanation, not_recognised};
 use crate::authenticator::token_refused;
 use crate::tokens::join_scopes;
 use crate::{AdminRights, Code, Result, break_glass};
@@ -43,7 +44,7 @@ fn judged_token(
     values: Vec<ExplainedValue>,
 ) -> Explanation {
     let remedy = reason.as_deref().map(|reason| remedy(language, reason).to_owned());
-    Explanation { remedy, values, ..Explanation::judged(language, kind, reason) }
+    Explanation { remedy, values, ..explain_verdict(language, kind, reason) }
 }
 
 impl ExplainService {
@@ -70,7 +71,7 @@ impl ExplainService {
                 return Ok(Explanation {
                     values,
                     remedy,
-                    ..Explanation::new(language, "jwt", ExplainedState::Unknown)
+                    ..new_explanation(language, "jwt", ExplainedState::Unknown)
                 });
             }
             (Some(entry), Some(typ)) if typ == TokenType::Id.as_str() => {
@@ -100,7 +101,7 @@ impl ExplainService {
             let remedy = Some(text(language, "remedy_other_token").to_owned());
             return Ok(Explanation {
                 remedy,
-                ..Explanation::new(language, "other_token", ExplainedState::Unknown)
+                ..new_explanation(language, "other_token", ExplainedState::Unknown)
             });
         };
         let entry = rights.tenant(&self.stores.view(), token.tenant())?.clone();
@@ -120,7 +121,7 @@ impl ExplainService {
             language,
             kind,
             reason,
-            facts.map(|(name, value)| ExplainedValue::new(language, name, value)).collect(),
+            facts.map(|(name, value)| explain_value(language, name, value)).collect(),
         ))
     }
 

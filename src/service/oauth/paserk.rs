@@ -1,11 +1,11 @@
 //! Publishes the keys that verify PASETO tokens. Uses no database.
 
+use hellojohn_api::operations::discovery::PaserkSet;
 use hellojohn_control::documents::IssuerMode;
 use hellojohn_control::{TenantEntry, View};
 
 use super::OAuthService;
 use crate::Result;
-use crate::tokens::paseto::PaserkSet;
 
 impl OAuthService {
     /// The keys of the tenant's issuer, or of the global issuer.

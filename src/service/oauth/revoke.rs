@@ -42,11 +42,36 @@ impl OAuthService {
     /// # Errors
     /// `storage_unavailable`.
     pub async fn revoke_of_public_client(&self, requester: &Requester, token: &str) -> Result<bool> {
+        match self.client_of_token(token).await? {
+            Some(owner) if owner.client.client_type == ClientType::Public => {
+                self.revoke_own(requester, &owner, token).await?;
+                Ok(true)
+            }
+            _ => Ok(false),
+        }
+    }
+
+    /// Revokes an access token or a refresh token that authenticates the request itself. No client secret is needed,
+    /// because the holder of either token can also log out with it.
+    ///
+    /// # Errors
+    /// `invalid_token`, `storage_unavailable`.
+    pub async fn revoke_bearer(&self, requester: &Requester, bearer: &str) -> Result<()> {
+        match self.client_of_token(bearer).await? {
+            Some(owner) => self.revoke_own(requester, &owner, bearer).await,
+            // The authenticator's error says what is wrong with the token.
+            None => {
+                Err(self.0.authenticator.verify(bearer).err().unwrap_or_else(|| Code::InvalidToken.into()))
+            }
+        }
+    }
+
+    async fn client_of_token(&self, token: &str) -> Result<Option<TenantClient>> {
         let (view, opaque) = (self.0.plane.view(), OpaqueToken::parse(token).ok());
         let claims = opaque.is_none().then(|| self.0.authenticator.verify(token).ok()).flatten();
         let of_claims = claims.as_ref().and_then(|claims| hellojohn_control::Slug::parse(&claims.tid).ok());
         let tenant = opaque.as_ref().map(OpaqueToken::tenant).or(of_claims.as_ref());
-        let Some(entry) = tenant.and_then(|slug| view.tenant(slug)).cloned() else { return Ok(false) };
+        let Some(entry) = tenant.and_then(|slug| view.tenant(slug)).cloned() else { return Ok(None) };
         let client = match (&opaque, claims) {
             (Some(opaque), _) => {
                 let mut work = self.0.stores.read(&entry.tenant).await?;
@@ -55,28 +80,14 @@ impl OAuthService {
             }
             (None, claims) => claims.and_then(|claims| entry.clients.get(claims.client_id.as_str()).cloned()),
         };
-        let Some(client) = client.filter(|client| client.client_type == ClientType::Public) else {
-            return Ok(false);
-        };
-        let tenant_client = TenantClient { view, entry, client };
-        match opaque {
-            Some(opaque) => self.revoke_refresh(requester, &tenant_client, &opaque).await?,
-            None => self.revoke_access(requester, &tenant_client, token).await?,
-        }
-        Ok(true)
+        Ok(client.map(|client| TenantClient { view, entry, client }))
     }
 
-    /// Revokes an access token that authenticates the request itself.
-    ///
-    /// # Errors
-    /// `invalid_token`, `storage_unavailable`.
-    pub async fn revoke_bearer(&self, requester: &Requester, bearer: &str) -> Result<()> {
-        let claims = self.0.authenticator.verify(bearer)?;
-        let view = self.0.plane.view();
-        let tenant = hellojohn_control::Slug::parse(&claims.tid).map_err(|_| Code::InvalidToken)?;
-        let entry = view.tenant(&tenant).cloned().ok_or(Code::InvalidToken)?;
-        let client = entry.clients.get(claims.client_id.as_str()).cloned().ok_or(Code::InvalidToken)?;
-        self.revoke_access(requester, &TenantClient { view, entry, client }, bearer).await
+    async fn revoke_own(&self, requester: &Requester, owner: &TenantClient, token: &str) -> Result<()> {
+        match OpaqueToken::parse(token) {
+            Ok(opaque) => self.revoke_refresh(requester, owner, &opaque).await,
+            Err(_) => self.revoke_access(requester, owner, token).await,
+        }
     }
 
     async fn revoke_refresh(

@@ -1,10 +1,11 @@
 //! Upload and remove one's own picture.
 
 use bytes::Bytes;
+use hellojohn_api::operations::me::ProfilePatch;
 use hellojohn_control::documents::Patch;
 use hellojohn_domain::user::User;
 
-use super::{OwnAccountService, ProfilePatch, event, update_account};
+use super::{OwnAccountService, event, update_account};
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::person_of;
 use crate::pictures::PictureShape;

@@ -1,5 +1,6 @@
 //! Read and edit one's own account.
 
+use hellojohn_api::operations::me::ProfilePatch;
 use hellojohn_control::documents::{Patch, Tenant};
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::user::{User, UserId};
@@ -20,19 +21,6 @@ use crate::{Code, Error, Principal, Result};
 const PROFILE_SCOPE: &str = "profile:read";
 /// Attempts of an edit when others change the account at the same time.
 const ATTEMPTS: usize = 3;
-
-/// A merge patch for the fields that the owner may edit.
-#[derive(Debug, Clone, Default)]
-pub struct ProfilePatch {
-    /// OpenID Connect Core §5.1.
-    pub given_name: Patch<String>,
-    /// OpenID Connect Core §5.1.
-    pub family_name: Patch<String>,
-    /// URL of a picture, https.
-    pub picture: Patch<String>,
-    /// BCP 47 language tag.
-    pub locale: Patch<String>,
-}
 
 impl OwnAccountService {
     /// The account of a token, for its owner or for an application with the right scope.
@@ -79,7 +67,7 @@ impl OwnAccountService {
         patch: ProfilePatch,
     ) -> Result<User> {
         let mut findings = FieldErrors::default();
-        let patch = patch.checked(&mut findings);
+        let patch = check_profile(patch, &mut findings);
         findings.into_result()?;
         let person = person_of(principal)?;
         let view = self.0.plane.view();
@@ -125,28 +113,13 @@ pub(crate) async fn update_account(
     Err(Error::busy(BUSY_RETRY).context("the account keeps being changed"))
 }
 
-impl ProfilePatch {
-    /// Checks the values and normalises them.
-    pub(crate) fn checked(self, findings: &mut FieldErrors) -> Self {
-        Self {
-            given_name: check_patch(self.given_name, |text| findings.name("given_name", Some(text))),
-            family_name: check_patch(self.family_name, |text| findings.name("family_name", Some(text))),
-            picture: check_patch(self.picture, |text| findings.picture(text)),
-            locale: check_patch(self.locale, |text| findings.locale(text)),
-        }
-    }
-
-    /// Applies the patch.
-    pub(crate) fn apply(&self, user: &mut User) {
-        let fields = [
-            (&mut user.given_name, &self.given_name),
-            (&mut user.family_name, &self.family_name),
-            (&mut user.picture, &self.picture),
-            (&mut user.locale, &self.locale),
-        ];
-        for (field, patch) in fields {
-            patch.clone().apply_option(field);
-        }
+/// Checks the values and normalises them.
+pub(crate) fn check_profile(patch: ProfilePatch, findings: &mut FieldErrors) -> ProfilePatch {
+    ProfilePatch {
+        given_name: check_patch(patch.given_name, |text| findings.name("given_name", Some(text))),
+        family_name: check_patch(patch.family_name, |text| findings.name("family_name", Some(text))),
+        picture: check_patch(patch.picture, |text| findings.picture(text)),
+        locale: check_patch(patch.locale, |text| findings.locale(text)),
     }
 }
 

@@ -28,8 +28,6 @@ pub(crate) use self::reencode::PictureShape;
 use crate::user_store::UserStores;
 use crate::{Code, Error, RateLimit, Result};
 
-/// The largest upload.
-pub const MAX_PICTURE_BYTES: usize = 10 << 20;
 /// Uploads of one user, or logos of one tenant, within [`WINDOW`] at all nodes together.
 const UPLOADS: u32 = 20;
 const WINDOW: Duration = Duration::from_secs(60 * 60);

@@ -1,24 +1,12 @@
 //! Which access tokens are PASETO, and the keys that verify them.
 
+use hellojohn_api::operations::discovery::{PaserkEntry, PaserkSet};
 use hellojohn_control::documents::{Alg, Client, KeyState, SigningKey, TokenFormat};
-use hellojohn_control::{KeyRing, Kid, Slug};
+use hellojohn_control::{KeyRing, Slug};
 use hellojohn_crypto::jwt::AccessClaims;
-use serde::Serialize;
 
 use super::TokenIssuer;
 use crate::{Code, Error, Result};
-
-/// The published PASETO keys of an issuer.
-#[derive(Debug, Serialize)]
-pub struct PaserkSet {
-    keys: Vec<PaserkEntry>,
-}
-
-#[derive(Debug, Serialize)]
-struct PaserkEntry {
-    kid: Kid,
-    paserk: String,
-}
 
 impl TokenIssuer {
     /// The PASETO keys of the key set of `owner` (`None`: the global set).

@@ -1,5 +1,6 @@
 //! Answers whether a user may open an application, and if not, why.
 
+use hellojohn_api::operations::rbac::UserAccess;
 use hellojohn_control::documents::{Client, source_name};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_domain::first_factor::FirstFactor;
@@ -7,7 +8,6 @@ use hellojohn_domain::mfa::{AMR_MFA, RECENT_LOGIN};
 use hellojohn_domain::refresh_token::Authentication;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
-use serde::{Deserialize, Serialize};
 
 use super::{UserService, find_user};
 use crate::access::{
@@ -15,18 +15,6 @@ use crate::access::{
 };
 use crate::audit::Administrator;
 use crate::{Code, Result};
-
-/// Whether a user may open an application.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct UserAccess {
-    pub allowed: bool,
-    /// The login methods that lead into it.
-    pub login_methods: Vec<String>,
-    /// The reason of a refusal, as the audit log names it.
-    pub reason: Option<String>,
-    /// The same as a sentence.
-    pub detail: Option<String>,
-}
 
 impl UserService {
     /// What a user who shows a second factor would meet at the client, for each login method of the tenant and each linked provider.

@@ -1,11 +1,10 @@
 //! Create an account.
 
-use hellojohn_control::Slug;
+use hellojohn_api::operations::users::NewUser;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::rng;
 use hellojohn_domain::user::{PasswordHash, User, UserId, UserStatus};
-use serde_json::{Map, Value};
 
 use super::UserService;
 use crate::account_fields::{FieldErrors, password_policy_of};
@@ -15,42 +14,19 @@ use crate::new_accounts::{AccountOrigin, create_account};
 use crate::usernames::reserve_preferred_username;
 use crate::{Error, Result};
 
-/// A new account. No field makes an administrator.
-#[derive(Debug, Clone, Default)]
-pub struct NewUser {
-    /// The address.
-    pub email: String,
-    /// Whether the address counts as verified.
-    pub email_verified: bool,
-    /// The password as typed. Without one, the owner has to set a password.
-    pub password: Option<SecretString>,
-    /// OpenID Connect Core §5.1.
-    pub given_name: Option<String>,
-    /// OpenID Connect Core §5.1.
-    pub family_name: Option<String>,
-    /// URL of a picture, https.
-    pub picture: Option<String>,
-    /// BCP 47 language tag.
-    pub locale: Option<String>,
-    /// Custom attributes.
-    pub custom: Map<String, Value>,
-    /// Whether the account is created disabled.
-    pub disabled: bool,
-}
-
 impl UserService {
     /// Creates an account.
     ///
     /// # Errors
     /// `tenant_not_found`; `invalid_parameter` for a password over 1,024 bytes; `validation_failed` with all errors; `email_taken`;
     /// `busy`; `storage_unavailable`.
-    pub async fn create_user(&self, by: &Administrator, tenant: &Slug, input: &NewUser) -> Result<User> {
-        let event = AdminEvent::of_tenant(by, AdminAction::CreateUser, tenant);
-        self.0.stores.audit_refusal(&event, self.try_create_user(&event, tenant, input).await).await
+    pub async fn create_user(&self, by: &Administrator, input: &NewUser) -> Result<User> {
+        let event = AdminEvent::of_tenant(by, AdminAction::CreateUser, &input.tenant_id);
+        self.0.stores.audit_refusal(&event, self.try_create_user(&event, input).await).await
     }
 
-    async fn try_create_user(&self, event: &AdminEvent<'_>, tenant: &Slug, input: &NewUser) -> Result<User> {
-        let entry = self.entry(event.by, tenant)?;
+    async fn try_create_user(&self, event: &AdminEvent<'_>, input: &NewUser) -> Result<User> {
+        let entry = self.entry(event.by, &input.tenant_id)?;
         let mut findings = FieldErrors::default();
         let email = findings.email(&input.email);
         let given_name = findings.name("given_name", input.given_name.as_deref());

@@ -1,8 +1,9 @@
 //! Edit an account.
 
+use hellojohn_api::operations::me::ProfilePatch;
+use hellojohn_api::operations::users::UserPatch;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Patch;
-use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::event::{EventType, NewEvent};
 use hellojohn_domain::mail::MailKind;
@@ -15,25 +16,10 @@ use super::{UserService, find_user, lock_user};
 use crate::account_fields::FieldErrors;
 use crate::account_linker::unlink_directory;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::own_account::{ProfilePatch, update_account};
+use crate::own_account::{check_profile, update_account};
 use crate::sessions::drop_pending_logins_and_trust;
 use crate::usernames::reserve_preferred_username;
 use crate::{Code, Result};
-
-/// A merge patch for an account.
-#[derive(Debug, Clone, Default)]
-pub struct UserPatch {
-    /// Another address. It counts as unverified, unless `email_verified` is set.
-    pub email: Patch<String>,
-    /// Whether the address counts as verified; `Clear` means no.
-    pub email_verified: Patch<bool>,
-    /// Another password as typed. Every session ends, and all devices lose their trust.
-    pub password: Patch<SecretString>,
-    /// The fields that the owner can edit, too.
-    pub profile: ProfilePatch,
-    /// A merge patch (RFC 7396) for the custom attributes.
-    pub custom: Patch<Map<String, Value>>,
-}
 
 /// The part of a patch that changes the account's row.
 struct UserFields {
@@ -73,7 +59,8 @@ impl UserService {
         // merged attributes. The limit is checked again when the change is written.
         let present = self.read_user(event.by, tenant, id).await?;
         let mut findings = FieldErrors::default();
-        let profile = patch.profile.checked(&mut findings);
+        let UserPatch { given_name, family_name, picture, locale, .. } = patch;
+        let profile = check_profile(ProfilePatch { given_name, family_name, picture, locale }, &mut findings);
         let email = match &patch.email {
             Patch::Keep => None,
             Patch::Clear => {

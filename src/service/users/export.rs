@@ -1,37 +1,15 @@
 //! Lists the users of a tenant in the form that an import reads, without secrets.
 
+use hellojohn_api::operations::import::ExportedUser;
+use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
-use hellojohn_control::{Slug, Timestamp};
-use hellojohn_domain::user::{UserId, UserStatus};
+use hellojohn_domain::user::UserId;
 use hellojohn_domain::username::UsernameStem;
 use hellojohn_store::pg::bulk_export::UserWithRoles;
-use serde::Serialize;
-use serde_json::{Map, Value};
 
 use super::UserService;
 use crate::Result;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-
-/// A line of an import.
-#[derive(Debug, Serialize)]
-pub struct ExportedUser {
-    pub id: String,
-    email: Option<String>,
-    email_verified: bool,
-    must_confirm_email: bool,
-    self_registered: bool,
-    username: String,
-    given_name: Option<String>,
-    family_name: Option<String>,
-    picture: Option<String>,
-    locale: Option<String>,
-    custom: Map<String, Value>,
-    status: UserStatus,
-    created_at: Timestamp,
-    roles: Vec<String>,
-    groups: Vec<String>,
-    skip_default_groups: bool,
-}
 
 impl UserService {
     /// The next users by id.
@@ -63,36 +41,38 @@ impl UserService {
         for found in page {
             let self_registered =
                 found.is_unproven && self.0.linker.may_be_a_strangers(&mut work, &found.user).await?;
-            users.push(ExportedUser::new(&entry.tenant, found, self_registered));
+            users.push(export_user(&entry.tenant, found, self_registered));
         }
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(users)
     }
 }
 
-impl ExportedUser {
-    fn new(tenant: &Tenant, UserWithRoles { user, roles, .. }: UserWithRoles, self_registered: bool) -> Self {
-        let present = roles.into_iter().filter(|role| !tenant.deleted_groups.contains(role.as_str()));
-        let (groups, roles) = present.partition(|role| tenant.settings.groups.contains_key(role.as_str()));
-        Self {
-            id: user.id.to_string(),
-            email: (!user.email.is_placeholder()).then(|| user.email.as_str().to_owned()),
-            email_verified: user.email_verified,
-            must_confirm_email: user.is_registration_unconfirmed(),
-            self_registered,
-            // Without one, an import would give the plain name to a stranger who has only registered.
-            username: user.username.unwrap_or_else(|| UsernameStem::of(&user.email).with_id(user.id)),
-            given_name: user.given_name,
-            family_name: user.family_name,
-            // An import refuses the URL of an upload to an installation without https.
-            picture: user.picture.filter(|url| url.starts_with("https://")),
-            locale: user.locale,
-            custom: user.custom,
-            status: user.status,
-            created_at: user.created_at,
-            roles,
-            groups,
-            skip_default_groups: true,
-        }
+fn export_user(
+    tenant: &Tenant,
+    UserWithRoles { user, roles, .. }: UserWithRoles,
+    self_registered: bool,
+) -> ExportedUser {
+    let present = roles.into_iter().filter(|role| !tenant.deleted_groups.contains(role.as_str()));
+    let (groups, roles) = present.partition(|role| tenant.settings.groups.contains_key(role.as_str()));
+    ExportedUser {
+        id: user.id.to_string(),
+        email: (!user.email.is_placeholder()).then(|| user.email.as_str().to_owned()),
+        email_verified: user.email_verified,
+        must_confirm_email: user.is_registration_unconfirmed(),
+        self_registered,
+        // Without one, an import would give the plain name to a stranger who has only registered.
+        username: user.username.unwrap_or_else(|| UsernameStem::of(&user.email).with_id(user.id)),
+        given_name: user.given_name,
+        family_name: user.family_name,
+        // An import refuses the URL of an upload to an installation without https.
+        picture: user.picture.filter(|url| url.starts_with("https://")),
+        locale: user.locale,
+        custom: user.custom,
+        status: user.status,
+        created_at: user.created_at,
+        roles,
+        groups,
+        skip_default_groups: true,
     }
 }

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hellojohn_api::operations::rbac::CountedRole;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::pg::role_holders::RoleHolder;
-use serde::{Deserialize, Serialize};
 
 use super::{NameChanges, UserService, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
@@ -15,14 +15,6 @@ use crate::{Code, Result};
 
 /// Most users that one request adds, and most that it removes. Their logins wait for it.
 const MAX_CHANGED_MEMBERS: usize = 200;
-
-/// A role or group, with the number of users for whom it is stored.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct CountedRole {
-    pub name: String,
-    pub is_group: bool,
-    pub holders: i64,
-}
 
 impl UserService {
     /// The next roles and groups by name.
@@ -111,7 +103,7 @@ impl UserService {
         for id in &users {
             let user = lock_user(&mut work, event.by, *id).await.map_err(|error| match error.code() {
                 Code::UserNotFound => {
-                    error.detail(format!("the tenant has no user {id}; nothing was changed"))
+                    error.detail(format!("the tenant {tenant} has no user {id}; nothing was changed"))
                 }
                 _ => error,
             })?;

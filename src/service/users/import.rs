@@ -6,6 +6,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use hellojohn_api::operations::import::MAX_IMPORT;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{Slug, Timestamp};
@@ -27,9 +28,6 @@ use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::new_accounts::create_imported_accounts;
 use crate::usernames::USERNAME_TAKEN;
 use crate::{Error, FieldError, Result};
-
-/// Most accounts of one batch.
-pub const MAX_IMPORT: usize = 500;
 
 /// An account of the old system. No field makes an administrator.
 #[derive(Debug, Clone)]

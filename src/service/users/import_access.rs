@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use hellojohn_api::operations::import::ImportedLink;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_crypto::secret::SecretString;
@@ -15,8 +16,8 @@ use hellojohn_store::pg::import::ImportDigest;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
+use super::UserService;
 use super::roles::MAX_ROLES;
-use super::{ImportedLink, UserService};
 use crate::account_fields::FieldErrors;
 use crate::audit::Administrator;
 use crate::{Error, Result};

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use hellojohn_api::operations::import::ImportedLink;
 use hellojohn_connectors::providers::defaults_of;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SocialKind, SourceKind, Tenant};
@@ -9,7 +10,6 @@ use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::{NewIdentity, ProviderProfile};
 use hellojohn_store::pg::import::{ImportDigest, ImportedAccount};
-use serde::{Deserialize, Serialize};
 
 use crate::account_fields::FieldErrors;
 use crate::audit::Administrator;
@@ -17,15 +17,6 @@ use crate::{Error, Result};
 
 const MAX_LINKS: usize = 8;
 const MAX_SUBJECT: usize = 255;
-
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ImportedLink {
-    /// The name of an identity provider or a directory of the tenant.
-    pub source: String,
-    /// The user's permanent id there.
-    pub subject: String,
-}
 
 /// A link in the form in which a login looks it up.
 pub(super) struct ResolvedLink {

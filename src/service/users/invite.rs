@@ -1,14 +1,13 @@
 //! Mail a person the link with which they choose a password.
 
+use hellojohn_api::operations::users::Invitation;
 use hellojohn_control::documents::Client;
 use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{ClientId, Reject, Slug, TenantEntry};
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::role::Role;
 use hellojohn_domain::start_url::invitation_url;
 use hellojohn_domain::user::{UserId, UserStatus};
-use serde::Deserialize;
 
 use super::{UserService, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
@@ -17,18 +16,6 @@ use crate::{AdminTask, Code, Error, Result};
 
 /// Invitations to one email address within the pause. An account's pause ends when its address changes or its link is used.
 const INVITATIONS_AT_ONCE: i64 = 3;
-
-/// What a user is invited to.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct Invitation {
-    /// The groups that the user joins at once.
-    pub groups: Vec<Role>,
-    /// The application that the link leads to.
-    pub client_id: Option<ClientId>,
-    /// Returns the link in place of mailing it.
-    pub show_link: bool,
-}
 
 impl UserService {
     /// Mails an invitation; to somebody who has a password, the link for a new one. With `show_link` it returns the link.

@@ -1,5 +1,6 @@
 //! List and remove the links of an account to providers, directories and SCIM sources.
 
+use hellojohn_api::operations::users::AccountLink;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{SourceKind, Tenant, source_name};
 use hellojohn_domain::audit::AdminAction;
@@ -7,7 +8,6 @@ use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::ProviderLink;
-use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
@@ -19,22 +19,8 @@ use crate::sessions::drop_pending_logins_and_trust;
 use crate::users::{AdminEvent, Administrator};
 
 /// Names one link of an account. It is derived from the link, because links have no id of their own.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LinkId(pub Uuid);
-
-/// A link, as administrators see it.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct AccountLink {
-    id: LinkId,
-    /// `provider`, `ldap` or `scim`.
-    kind: String,
-    /// The name of the source; `None` for a link from format 4 that was not used since.
-    source: Option<String>,
-    /// Who the user is there.
-    subject: String,
-    /// `active`, `ended`, `blocked` or `source_removed`.
-    state: String,
-}
 
 #[derive(Debug, Clone)]
 enum StoredLink {
@@ -43,29 +29,27 @@ enum StoredLink {
     Scim,
 }
 
-impl AccountLink {
-    fn with_stored(
-        stored: StoredLink,
-        source: Option<&str>,
-        subject: String,
-        state: &str,
-    ) -> (Self, StoredLink) {
-        let (kind, scope) = match &stored {
-            StoredLink::Provider(link) => (SourceKind::Provider, link.issuer.as_str()),
-            StoredLink::Directory => (SourceKind::Directory, source.unwrap_or_default()),
-            StoredLink::Scim => (SourceKind::Scim, source.unwrap_or_default()),
-        };
-        let digest: [u8; 32] = Sha256::digest([kind.as_str(), scope, &subject].join("\0")).into();
-        let id = LinkId(Uuid::from_bytes(digest.first_chunk().copied().unwrap_or_default()));
-        let link = Self {
-            id,
-            kind: kind.as_str().to_owned(),
-            source: source.map(|id| source_name(id).to_owned()),
-            subject,
-            state: state.to_owned(),
-        };
-        (link, stored)
-    }
+fn describe_link(
+    stored: StoredLink,
+    source: Option<&str>,
+    subject: String,
+    state: &str,
+) -> (AccountLink, StoredLink) {
+    let (kind, scope) = match &stored {
+        StoredLink::Provider(link) => (SourceKind::Provider, link.issuer.as_str()),
+        StoredLink::Directory => (SourceKind::Directory, source.unwrap_or_default()),
+        StoredLink::Scim => (SourceKind::Scim, source.unwrap_or_default()),
+    };
+    let digest: [u8; 32] = Sha256::digest([kind.as_str(), scope, &subject].join("\0")).into();
+    let id = Uuid::from_bytes(digest.first_chunk().copied().unwrap_or_default());
+    let link = AccountLink {
+        id,
+        kind: kind.as_str().to_owned(),
+        source: source.map(|id| source_name(id).to_owned()),
+        subject,
+        state: state.to_owned(),
+    };
+    (link, stored)
 }
 
 impl UserService {
@@ -112,7 +96,9 @@ impl UserService {
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         let mut user = lock_user(&mut work, event.by, id).await?;
         let links = read_links(&mut work, &entry.tenant, id).await?;
-        let Some((_, stored)) = links.into_iter().find(|(link, _)| link.id == wanted) else { return Ok(()) };
+        let Some((_, stored)) = links.into_iter().find(|(link, _)| link.id == wanted.0) else {
+            return Ok(());
+        };
         let was_login_method = match &stored {
             StoredLink::Provider(link) => {
                 unlink_provider(&mut work, link, now).await.map(|()| !link.is_ended)?
@@ -142,7 +128,7 @@ async fn read_links(
             Some(id) if link.issuer.starts_with("saml:") => state(SourceKind::Provider, id),
             _ => "active",
         };
-        links.push(AccountLink::with_stored(
+        links.push(describe_link(
             StoredLink::Provider(link.clone()),
             link.provider.as_deref(),
             link.subject,
@@ -150,7 +136,7 @@ async fn read_links(
         ));
     }
     if let Some((id, entry_id)) = work.directory_entries().of_user(user).await? {
-        links.push(AccountLink::with_stored(
+        links.push(describe_link(
             StoredLink::Directory,
             Some(&id),
             entry_id,
@@ -165,7 +151,7 @@ async fn read_links(
         } else {
             state(SourceKind::Scim, &owner.source)
         };
-        links.push(AccountLink::with_stored(StoredLink::Scim, Some(&owner.source), owner.name_key, state));
+        links.push(describe_link(StoredLink::Scim, Some(&owner.source), owner.name_key, state));
     }
     Ok(links)
 }

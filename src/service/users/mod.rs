@@ -12,7 +12,6 @@ mod export;
 mod group_members;
 mod import;
 mod import_access;
-pub mod import_file;
 mod import_links;
 mod import_names;
 mod invite;
@@ -28,12 +27,7 @@ mod status;
 
 use std::sync::Arc;
 
-pub use client_access::UserAccess;
 pub use consents::{ConsentKey, ConsentSearch};
-pub use create::NewUser;
-pub use edit::UserPatch;
-pub use export::ExportedUser;
-pub use group_members::CountedRole;
 use hellojohn_cluster::{ControlPlane, Sealing};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::hash_pool::HashPool;
@@ -44,16 +38,13 @@ use hellojohn_domain::rng::Rng;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
-pub use import::{ImportLine, ImportedLine, MAX_IMPORT, SubmittedLine, UserImport};
+pub use import::{ImportLine, ImportedLine, SubmittedLine, UserImport};
 pub use import_access::ImportedAccess;
-pub use import_links::ImportedLink;
-pub use invite::Invitation;
-pub use links::{AccountLink, LinkId};
-pub use passkeys::{PasskeyId, UserPasskey};
+pub use links::LinkId;
+pub use passkeys::PasskeyId;
 pub use roles::NameChanges;
 pub(crate) use roles::{check_permissions, write_permissions};
 pub use scim::{ScimCaller, ScimChange, ScimResource};
-pub use search::UserSummary;
 
 use crate::access::AccessPolicy;
 use crate::account_linker::AccountLinker;
@@ -182,7 +173,7 @@ impl UserService {
 /// # Errors
 /// `user_not_found`; `forbidden` if the account has rights that the administrator lacks.
 async fn lock_user(work: &mut UnitOfWork, by: &Administrator, id: UserId) -> Result<User> {
-    let user = work.users().find_for_update(id).await?.ok_or(Code::UserNotFound)?;
+    let user = work.users().find_for_update(id).await?.ok_or_else(|| user_not_found(work, id))?;
     if let Some(tenant) = by.rights.own_tenant() {
         let roles = work.roles().of_user(id).await?;
         // These have no effect here, until the tenant is put into `ADMIN_TENANTS`.
@@ -199,5 +190,11 @@ async fn lock_user(work: &mut UnitOfWork, by: &Administrator, id: UserId) -> Res
 /// Reads an account.
 async fn find_user(work: &mut UnitOfWork, id: UserId) -> Result<User> {
     let user = work.users().find_by_id(id).await?;
-    user.ok_or_else(|| Code::UserNotFound.into())
+    user.ok_or_else(|| user_not_found(work, id))
+}
+
+/// Names the tenant, because a request without `tenant_id` searches that of its token.
+fn user_not_found(work: &UnitOfWork, id: UserId) -> Error {
+    let tenant = work.tenant().map_or("", Slug::as_str);
+    Error::new(Code::UserNotFound).detail(format!("the tenant {tenant} has no user {id}"))
 }

@@ -1,11 +1,11 @@
 //! List the passkeys of an account, and remove one that was lost.
 
-use hellojohn_control::{Slug, Timestamp};
+use hellojohn_api::operations::users::UserPasskey;
+use hellojohn_control::Slug;
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::pg::passkeys::Passkey;
-use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
@@ -15,7 +15,7 @@ use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::sessions::drop_pending_logins_and_trust;
 
 /// Names a passkey in a URL. It is derived from the credential id, which can have 1,023 bytes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PasskeyId(pub Uuid);
 
 impl PasskeyId {
@@ -23,15 +23,6 @@ impl PasskeyId {
         let digest: [u8; 32] = Sha256::digest(&passkey.credential.id).into();
         Self(Uuid::from_bytes(digest.first_chunk().copied().unwrap_or_default()))
     }
-}
-
-/// A passkey, as administrators see it.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct UserPasskey {
-    id: PasskeyId,
-    name: String,
-    created_at: Timestamp,
-    last_used_at: Option<Timestamp>,
 }
 
 impl UserService {
@@ -50,7 +41,7 @@ impl UserService {
         find_user(&mut work, id).await?;
         let passkeys = work.passkeys().of_user(id).await?;
         let shown = |passkey: Passkey| UserPasskey {
-            id: PasskeyId::of(&passkey),
+            id: PasskeyId::of(&passkey).0,
             name: passkey.name,
             created_at: passkey.created_at,
             last_used_at: passkey.last_used_at,

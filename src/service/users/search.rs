@@ -2,28 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use hellojohn_api::operations::users::UserSummary;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::source_name;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::pg::scan::ScanResult;
 use hellojohn_store::pg::user_search::{FoundUser, UserCursor, UserQuery};
 use hellojohn_store::pg::user_summaries::UserSummaryRow;
-use serde::{Deserialize, Serialize};
 
 use super::UserService;
 use crate::audit::Administrator;
 use crate::{AdminRights, Result};
-
-/// What a list shows of a user beyond the account's own fields.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub struct UserSummary {
-    /// The groups and roles that the user holds directly.
-    pub roles: Vec<String>,
-    /// As the filter `source` names them.
-    pub sources: Vec<String>,
-    pub mfa: bool,
-    pub invited: bool,
-}
 
 impl UserService {
     /// The addresses of those of these accounts that exist.

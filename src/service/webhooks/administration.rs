@@ -1,30 +1,16 @@
 //! What administrators see of a webhook, and what they do with its messages.
 
+use hellojohn_api::operations::webhooks::WebhookStatus;
 use hellojohn_control::documents::{Tenant, Webhook, WebhookKind};
 use hellojohn_control::{Slug, View};
-use hellojohn_crypto::secret::SecretString;
-use hellojohn_crypto::webhook_signature::new_webhook_secret;
 use hellojohn_domain::event::TenantEvent;
-use hellojohn_domain::rng::Rng;
-use hellojohn_store::pg::webhooks::{WebhookDelivery, WebhookHealth};
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use hellojohn_domain::webhook::WebhookDelivery;
+use serde_json::json;
 use uuid::Uuid;
 
 use super::{WebhookService, message_of, queue_messages};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::{AdminRights, Code, Result, correlation};
-
-/// A webhook and how it is doing.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct WebhookStatus {
-    pub name: String,
-    url: String,
-    kind: WebhookKind,
-    state: String,
-    #[serde(flatten)]
-    health: WebhookHealth,
-}
 
 /// What an administrator asks of a webhook.
 #[derive(Debug, Clone, Copy)]
@@ -148,16 +134,6 @@ impl WebhookService {
             data: json!({"webhook": name}),
         }
     }
-}
-
-/// Adds a new secret to the patch of a webhook that would need one, and returns it. `stored` is what the API shows.
-pub fn complete_secret(patch: &mut Value, stored: &Value, rng: &dyn Rng) -> Option<SecretString> {
-    let is_for_events =
-        patch.get("kind").unwrap_or(&stored["kind"]).as_str().is_none_or(|kind| kind == "events");
-    let lacks_secret = patch.get("secret").map_or(stored["secretSet"] != true, Value::is_null);
-    let secret = (is_for_events && lacks_secret).then(|| new_webhook_secret(rng))?;
-    patch["secret"] = json!(secret.expose());
-    Some(secret)
 }
 
 fn find_permitted<'a>(

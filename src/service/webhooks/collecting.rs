@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use hellojohn_api::operations::audit::AuditItem;
 use hellojohn_control::documents::{Tenant, WebhookKind};
 use hellojohn_control::{Slug, View};
 use hellojohn_domain::event::NewEvent;
@@ -20,7 +21,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::{OWN_DATABASES, WebhookService, find_webhook, queue_messages, queue_of, tenants_with_webhooks};
 use crate::Result;
-use crate::audit::AuditItem;
+use crate::audit::audit_item;
 use crate::database_visits::visit_database;
 use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;
@@ -79,7 +80,7 @@ impl UserStores {
         if let Some(tenant) = tenant.filter(|tenant| tenant.settings.user_store.is_some()) {
             lock(&self.webhook_signals().audited).insert(tenant.slug.clone(), Instant::now() + WATCH);
         }
-        let item = json!(AuditItem::from(row()));
+        let item = json!(audit_item(row()));
         collectors.into_iter().map(|queue| queue.audit_copy(&item, self.now())).collect()
     }
 
@@ -222,7 +223,7 @@ mod tests {
         let acme = Slug::parse("acme").unwrap();
         let line = |action: &str| {
             let row = AuditRow::new("other", Timestamp::default(), Uuid::nil(), action, String::new());
-            line_of(json!(AuditItem::from(AuditRow { chain_seq: Some(7), ..row })), Some(&acme))
+            line_of(json!(audit_item(AuditRow { chain_seq: Some(7), ..row })), Some(&acme))
         };
         let body = line("two\nlines").unwrap().body;
         let item: Value = serde_json::from_str(&body).unwrap();

@@ -23,7 +23,7 @@ use hellojohn_store::{Database, UnitOfWork};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-pub use self::administration::{WebhookAction, WebhookStatus, complete_secret};
+pub use self::administration::WebhookAction;
 use self::collecting::CollectingTasks;
 use self::sender::WebhookSender;
 use crate::database_visits::run_on_each;

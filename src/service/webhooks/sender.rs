@@ -8,9 +8,10 @@ use hellojohn_connectors::outbound::{OutboundCall, OutboundClient, OutboundError
 use hellojohn_control::documents::{SecretField, Webhook, source_name};
 use hellojohn_control::{Sealed, Timestamp, View};
 use hellojohn_crypto::webhook_signature::WebhookSigner;
+use hellojohn_domain::webhook::WebhookAttempt;
 use hellojohn_store::Database;
 use hellojohn_store::pg::outbox::Taken;
-use hellojohn_store::pg::webhook_outbox::{WebhookAttempt, WebhookMessage, WebhookQueue};
+use hellojohn_store::pg::webhook_outbox::{WebhookMessage, WebhookQueue};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{count_messages, find_webhook, queue_of};

@@ -4,13 +4,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use hellojohn_control::Slug;
+use hellojohn_domain::database_servers::DatabaseServers;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::queue::{FailoverQueue, FailoverSettings};
 use crate::circuit_breaker::OPEN_FOR;
 use crate::error::Outage;
-use crate::pg::replication::DatabaseServers;
 
 /// The status of one database, and the requests that wait for it.
 #[derive(Debug)]

@@ -19,7 +19,7 @@ use crate::error::{Outage, StoreError};
 use crate::identity::other_database;
 use crate::pg::commit_probes::{PROBE_EVERY, commit_probe, prune_probes};
 use crate::pg::database_marks::DatabaseMarks;
-use crate::pg::replication::DatabaseServers;
+use crate::pg::replication::read_servers;
 use crate::readiness::WORKED;
 use crate::statement_guard::within;
 
@@ -218,8 +218,7 @@ impl DatabaseWatcher {
 
     async fn read_servers(&self, primary: &mut ProbedPrimary) {
         // If the server has just failed, the next probe finds out.
-        if let Ok(servers) =
-            self.watch.between_probes(DatabaseServers::read(&self.dsn, &mut primary.connection)).await
+        if let Ok(servers) = self.watch.between_probes(read_servers(&self.dsn, &mut primary.connection)).await
         {
             self.watch.change_quietly(|status| status.servers = Some(servers));
         }

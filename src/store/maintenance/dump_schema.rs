@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use hellojohn_config::value::dsn_parts::{SSL_ROOT_CERT, SslMode};
 use hellojohn_control::Slug;
 use sqlx::Row as _;
 use uuid::Uuid;
 
 use super::{CONNECT, MaintenanceConnection, NAME, RestoreMark, all_tables, within};
-use crate::dsn_parts::{SSL_ROOT_CERT, SslMode};
 use crate::identity::other_database;
 use crate::migrate::Migrations;
 use crate::{Dsn, StoreError};

@@ -1,5 +1,6 @@
 //! Tests whether a database can be used, without changing it.
 
+use hellojohn_domain::database_servers::DatabaseServers;
 use sqlx::postgres::PgConnection;
 use sqlx::{Executor as _, Row as _};
 use tokio::time::timeout;
@@ -8,7 +9,7 @@ use super::{MigrationState, Migrations};
 use crate::database::dial;
 use crate::dsn::Dsn;
 use crate::error::{Outage, StoreError};
-use crate::pg::replication::DatabaseServers;
+use crate::pg::replication::read_servers;
 use crate::requirements::{TEST, UnsuitableDatabase, unsuitable};
 
 /// Shows whether tables can be made, and leaves none.
@@ -46,7 +47,7 @@ async fn look_at(dsn: &Dsn, connection: &mut PgConnection) -> sqlx::Result<Teste
     let server_version = connection.fetch_one("SHOW server_version").await?.try_get(0)?;
     let migrations = embedded.state(connection).await?;
     let (unsuitable, is_new) = (unsuitable(connection).await?, embedded.is_new(connection).await?);
-    let servers = DatabaseServers::read(dsn, connection).await.ok();
+    let servers = read_servers(dsn, connection).await.ok();
     let cannot_migrate = match migrations {
         MigrationState::Pending(_) => match connection.execute(TRY_A_TABLE).await {
             Err(sqlx::Error::Database(refusal)) => Some(refusal.message().to_owned()),

@@ -48,6 +48,9 @@ pub struct AuditRow {
     /// The client that was used.
     pub client_id: Option<String>,
     pub request_id: String,
+    /// The caller's `X-Correlation-ID`. `None` stands for the request id.
+    #[sqlx(default)]
+    pub correlation_id: Option<String>,
     /// The client's address.
     pub ip: Option<String>,
     /// The client's user agent.
@@ -72,6 +75,7 @@ impl AuditRow {
             target: None,
             client_id: None,
             request_id,
+            correlation_id: None,
             ip: None,
             user_agent: None,
             chain_seq: None,
@@ -182,7 +186,8 @@ impl FromStr for AuditCursor {
 /// The columns of `audit_events`, in the order of [`bind_events`].
 macro_rules! event_columns {
     () => {
-        "tenant, at, id, action, outcome, reason, actor, target, client_id, request_id, ip, user_agent, chain_seq, chain_hash"
+        "tenant, at, id, action, outcome, reason, actor, target, client_id, request_id, ip, user_agent, chain_seq, \
+         chain_hash, correlation_id"
     };
 }
 
@@ -190,7 +195,7 @@ macro_rules! event_columns {
 macro_rules! event_arrays {
     () => {
         "$1::text[], $2::timestamptz[], $3::uuid[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[], $9::text[], \
-        $10::text[], $11::text[], $12::text[], $13::bigint[], $14::bytea[]"
+        $10::text[], $11::text[], $12::text[], $13::bigint[], $14::bytea[], $15::text[]"
     };
 }
 
@@ -283,7 +288,8 @@ fn add_events<'q, 'e>(
         .bind(all(rows(), |event| event.ip.as_deref()))
         .bind(all(rows(), |event| event.user_agent.as_deref()))
         .bind(all(rows(), |event| event.chain_seq))
-        .bind(all(events, |event| event.chain_hash.as_deref()))
+        .bind(all(rows(), |event| event.chain_hash.as_deref()))
+        .bind(all(events, |event| event.correlation_id.as_deref()))
 }
 
 impl AuditEvents<'_> {

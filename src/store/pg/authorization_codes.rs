@@ -45,12 +45,12 @@ const INSERT: &str =
 const INSERT_IF_CONSENTED: &str = concat!(
     "WITH made AS (",
     insert_code!(),
-    "SELECT $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26, $27, $28, $29 \
-        FROM (SELECT id FROM users WHERE tenant = $15 AND id = $17 AND status = 'active' AND updated_at = $30 \
-            AND email_verified = $31 AND directory IS NOT DISTINCT FROM $32 OFFSET 0 FOR NO KEY UPDATE) AS u \
-        CROSS JOIN LATERAL (SELECT FROM consents WHERE tenant = $15 AND user_id = u.id AND client_uuid = $20 \
-            AND (revoked_at IS NULL AND scopes @> $24) IS TRUE FOR SHARE) AS consent \
-        WHERE $33::jsonb IS NULL OR held_roles($15, u.id) = $33 RETURNING 1) ",
+    "SELECT $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26, $27, $28, $29, $30 \
+        FROM (SELECT id FROM users WHERE tenant = $16 AND id = $18 AND status = 'active' AND updated_at = $31 \
+            AND email_verified = $32 AND directory IS NOT DISTINCT FROM $33 OFFSET 0 FOR NO KEY UPDATE) AS u \
+        CROSS JOIN LATERAL (SELECT FROM consents WHERE tenant = $16 AND user_id = u.id AND client_uuid = $21 \
+            AND (revoked_at IS NULL AND scopes @> $25) IS TRUE FOR SHARE) AS consent \
+        WHERE $34::jsonb IS NULL OR held_roles($16, u.id) = $34 RETURNING 1) ",
     insert_events!(concat!(bound_events!(), ", made"))
 );
 

@@ -18,11 +18,9 @@ use super::rows::to_db;
 use crate::database::Database;
 use crate::error::StoreError;
 
-const AFTER: &str = concat!(
-    "SELECT ",
-    event_columns!(),
-    " FROM audit_events WHERE chain_seq > $1 AND chain_seq <= $1 + $2 ORDER BY chain_seq"
-);
+// It names no columns, because a recovery also reads a database that is not migrated yet.
+const AFTER: &str =
+    "SELECT * FROM audit_events WHERE chain_seq > $1 AND chain_seq <= $1 + $2 ORDER BY chain_seq";
 
 // The records may have been copied before.
 const INSERT: &str = concat!(
@@ -30,7 +28,7 @@ const INSERT: &str = concat!(
     event_columns!(),
     ", difference) SELECT * FROM unnest(",
     event_arrays!(),
-    ", $15::text[]) ON CONFLICT DO NOTHING RETURNING id"
+    ", $16::text[]) ON CONFLICT DO NOTHING RETURNING id"
 );
 
 const CHANGES: &str = concat!(
@@ -88,6 +86,7 @@ impl From<&AuditRecord> for AuditRow {
             reason: record.reason.clone(),
             actor: Some(record.actor.clone()),
             target: record.target.clone(),
+            correlation_id: record.correlation_id.clone(),
             ip: record.ip.map(|ip| ip.to_string()),
             chain_seq: Some(i64::try_from(record.seq).unwrap_or(i64::MAX)),
             chain_hash: Some(record.hash.as_bytes().to_vec()),
@@ -104,7 +103,7 @@ fn record(row: AuditRow) -> Option<AuditRecord> {
         tenant: (row.tenant != SYSTEM).then(|| Slug::parse(&row.tenant)).transpose().ok()?,
         actor: row.actor?,
         request_id: row.request_id,
-        correlation_id: None,
+        correlation_id: row.correlation_id,
         action: row.action,
         target: row.target,
         reason: row.reason,

@@ -81,8 +81,8 @@ macro_rules! rotate {
         concat!(
             "WITH asked AS (SELECT * FROM unnest(",
             event_arrays!(),
-            ", $15::uuid[], $16::uuid[], $17::uuid[], $18::bytea[], $19::timestamptz[], $20::bytea[], $21::text[], $22::timestamptz[], \
-                $23::timestamptz[]) WITH ORDINALITY AS q (",
+            ", $16::uuid[], $17::uuid[], $18::uuid[], $19::bytea[], $20::timestamptz[], $21::bytea[], $22::text[], $23::timestamptz[], \
+                $24::timestamptz[]) WITH ORDINALITY AS q (",
             event_columns!(),
             ", family, used, successor, sealed, until, hash, scope, created_at, expires_at, n) LIMIT cardinality($1)), \
             locked AS (SELECT asked.*, token.place FROM asked CROSS JOIN LATERAL (SELECT revoked_at FROM token_families f \

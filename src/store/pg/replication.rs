@@ -1,6 +1,6 @@
 //! The standbys of a primary, as the primary sees them.
 
-use serde::{Deserialize, Serialize};
+use hellojohn_domain::database_servers::{DatabaseServers, Standby};
 use sqlx::postgres::PgConnection;
 use sqlx::{Executor as _, Row as _};
 
@@ -18,48 +18,15 @@ const STANDBYS: &str = "SELECT r.application_name, \
     WHERE NOT pg_is_in_recovery() AND a.datid IS NULL AND r.state IS DISTINCT FROM 'backup' \
         AND r.application_name NOT IN ('pg_basebackup', 'pg_receivewal') ORDER BY 1 LIMIT 32";
 
-/// A primary and its standbys. It names a host, so it is for administrators only.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DatabaseServers {
-    /// Host and port, as in the DSN.
-    pub primary: String,
-    /// The number of hosts in the DSN.
-    pub hosts: usize,
-    /// The standbys that are connected to the primary.
-    pub standbys: Vec<Standby>,
-}
-
-/// PostgreSQL hides the optional fields from a role without `pg_read_all_stats`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Standby {
-    /// Its `application_name`.
-    pub name: String,
-    /// Whether our commits wait for it, alone or as one of a quorum.
-    pub synchronous: Option<bool>,
-    /// The WAL that it has not replayed yet.
-    pub lag_bytes: Option<u64>,
-}
-
-impl DatabaseServers {
-    /// What to tell the operator if [`Self::lacks_synchronous_standby`].
-    pub const ASYNCHRONOUS: &str = "PostgreSQL has standbys, but commits wait for none of them, so a failover can lose \
-        registrations and undo logouts; set synchronous_standby_names, and keep synchronous_commit on";
-
-    pub(crate) async fn read(dsn: &Dsn, connection: &mut PgConnection) -> sqlx::Result<Self> {
-        let mut standbys = Vec::new();
-        let has_any = connection.fetch_optional(ANY_STANDBY).await?.is_some();
-        let rows = if has_any { connection.fetch_all(STANDBYS).await? } else { Vec::new() };
-        for row in rows {
-            let lag: Option<i64> = row.try_get(2)?;
-            let lag_bytes = lag.map(|lag| u64::try_from(lag).unwrap_or(0));
-            standbys.push(Standby { name: row.try_get(0)?, synchronous: row.try_get(1)?, lag_bytes });
-        }
-        let primary = dsn.last_host().map(|(host, port)| format!("{host}:{port}")).unwrap_or_default();
-        Ok(Self { primary, hosts: dsn.parts().hosts.len(), standbys })
+pub(crate) async fn read_servers(dsn: &Dsn, connection: &mut PgConnection) -> sqlx::Result<DatabaseServers> {
+    let mut standbys = Vec::new();
+    let has_any = connection.fetch_optional(ANY_STANDBY).await?.is_some();
+    let rows = if has_any { connection.fetch_all(STANDBYS).await? } else { Vec::new() };
+    for row in rows {
+        let lag: Option<i64> = row.try_get(2)?;
+        let lag_bytes = lag.map(|lag| u64::try_from(lag).unwrap_or(0));
+        standbys.push(Standby { name: row.try_get(0)?, synchronous: row.try_get(1)?, lag_bytes });
     }
-
-    /// Whether standbys exist and none is synchronous.
-    pub fn lacks_synchronous_standby(&self) -> bool {
-        !self.standbys.is_empty() && self.standbys.iter().all(|standby| standby.synchronous == Some(false))
-    }
+    let primary = dsn.last_host().map(|(host, port)| format!("{host}:{port}")).unwrap_or_default();
+    Ok(DatabaseServers { primary, hosts: dsn.parts().hosts.len(), standbys })
 }

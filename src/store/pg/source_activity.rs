@@ -3,8 +3,8 @@
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SourceKind, Tenant};
 use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::source_activity::{ProvisionedGroup, ProvisionedUser, SourceActivity};
 use hellojohn_domain::user::UserId;
-use serde::{Deserialize, Serialize};
 use sqlx::{query, query_as};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -22,37 +22,6 @@ pub const MAX_COUNTED_MEMBERS: i64 = 1_000;
 /// The identity sources of the unit of work's tenant.
 #[derive(Debug)]
 pub struct SourceActivities<'a>(pub(crate) &'a mut UnitOfWork);
-
-/// What one source has done lately.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub struct SourceActivity {
-    /// See [`SourceKind::as_str`].
-    pub kind: String,
-    pub users: i64,
-    pub last_login_at: Option<Timestamp>,
-    /// When a SCIM source last changed a user or a group.
-    pub last_sync_at: Option<Timestamp>,
-    pub recent_users: Vec<ProvisionedUser>,
-    pub recent_groups: Vec<ProvisionedGroup>,
-}
-
-/// A user that a SCIM source has sent.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct ProvisionedUser {
-    pub id: Uuid,
-    pub name: String,
-    /// False if the source has disabled or deleted the user.
-    pub active: bool,
-    pub updated_at: Timestamp,
-}
-
-/// A group that a SCIM source has sent.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct ProvisionedGroup {
-    pub name: String,
-    pub members: i64,
-    pub updated_at: Timestamp,
-}
 
 // With `=` the planner could choose the index of the source, and read all of its links.
 const NOTE_PROVIDER: &str = "UPDATE identities SET last_used_at = $4 WHERE tenant = $1 AND user_id = $2 AND provider IS NOT DISTINCT FROM $3";

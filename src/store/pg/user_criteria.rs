@@ -5,6 +5,7 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SourceKind, Tenant};
+use hellojohn_domain::email::Email;
 use hellojohn_domain::held_roles::roles_that_give;
 use hellojohn_domain::role::Role;
 use sqlx::postgres::{PgArguments, PgRow};
@@ -18,6 +19,14 @@ use super::user_reach::{QUICK_ROWS, SearchReach};
 /// A condition that an account must meet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum UserCriterion {
+    Email(Email),
+    /// In lower case.
+    Username(String),
+    /// The custom attribute has this value. Numbers and booleans are compared as texts.
+    Custom {
+        name: String,
+        value: String,
+    },
     /// It holds the role, directly or through a group.
     Role(Role),
     /// The same, and the role is a group.
@@ -70,6 +79,10 @@ macro_rules! has_factor {
 impl UserCriterion {
     pub(super) fn condition(&self) -> &'static str {
         match self {
+            // The collation is that of the indexes.
+            Self::Email(_) => "u.email_key COLLATE \"C\" = ?",
+            Self::Username(_) => "u.username COLLATE \"C\" = ?",
+            Self::Custom { .. } => "u.custom ->> (?)[1] = (?)[2]",
             Self::Role(_) | Self::Group(_) => HOLDS,
             Self::Local => LOCAL,
             Self::Source(SourceKind::Provider, _) => OF_PROVIDER,
@@ -134,6 +147,9 @@ impl<'a> SearchFilters<'a> {
     pub(super) fn bind_to<Row>(self, query: SearchStatement<'a, Row>) -> SearchStatement<'a, Row> {
         let Self { tenant, criteria, reach } = self;
         let query = criteria.iter().fold(query, |query, criterion| match criterion {
+            UserCriterion::Email(email) => query.bind(email.key()),
+            UserCriterion::Username(name) => query.bind(name.as_str()),
+            UserCriterion::Custom { name, value } => query.bind(vec![name.as_str(), value.as_str()]),
             UserCriterion::Group(name) if !tenant.settings.groups.contains_key(name.as_str()) => {
                 query.bind(Vec::<String>::new())
             }

@@ -1,9 +1,7 @@
 //! Reads everything that is stored of one user, without secrets and hashes.
 
-use std::collections::BTreeMap;
-
 use hellojohn_domain::user::UserId;
-use serde::Serialize;
+use hellojohn_domain::user_export::UserExport;
 use serde_json::Value;
 use sqlx::{AssertSqlSafe, Postgres, query_scalar};
 
@@ -82,22 +80,6 @@ const TABLES: &[(&str, &str, &str)] = &[
     ("events", "at, type, client_id, session_id, data", OF_USER),
     ("audit_events", AUDIT_COLUMNS, "(actor = $1 || '/' || $2::text OR target = $2::text)"),
 ];
-
-/// The stored data of a user.
-#[derive(Debug, Default, Serialize)]
-pub struct UserExport {
-    /// The rows by table, newest first.
-    data: BTreeMap<&'static str, Vec<Value>>,
-    /// The tables that have more rows.
-    truncated: Vec<&'static str>,
-}
-
-impl UserExport {
-    /// The row of the uploaded picture. It lacks the content, which may be in a bucket.
-    pub fn picture_mut(&mut self) -> Option<&mut Value> {
-        self.data.get_mut("pictures")?.first_mut()
-    }
-}
 
 impl UnitOfWork {
     /// Needs a transaction, because a pooler keeps unnamed statements only within one.

@@ -38,7 +38,12 @@ impl UserSearch<'_> {
         tenant: &Tenant,
         query: &UserQuery,
     ) -> Result<SearchReach, StoreError> {
-        if !query.is_quick {
+        // These find their one account in an index.
+        let is_unique = query
+            .criteria
+            .iter()
+            .any(|one| matches!(one, UserCriterion::Email(_) | UserCriterion::Username(_)));
+        if is_unique || !query.is_quick {
             return Ok(SearchReach::All);
         }
         for criterion in &query.criteria {

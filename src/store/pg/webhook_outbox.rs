@@ -1,7 +1,7 @@
 //! The messages of webhooks, as their sender sees them. See `outbox` for how they are taken.
 
 use hellojohn_control::{Slug, Timestamp};
-use serde::Serialize;
+use hellojohn_domain::webhook::WebhookAttempt;
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
@@ -43,16 +43,6 @@ pub struct StoredWebhook {
     /// Its last attempt had no answer.
     pub is_silent: bool,
     pub is_disabled: bool,
-}
-
-/// The result of one request to a receiver.
-#[derive(Debug, Serialize)]
-pub struct WebhookAttempt {
-    pub at: Timestamp,
-    /// `None` if there was no answer.
-    pub status: Option<u16>,
-    /// `None` if the receiver accepted the message.
-    pub error: Option<String>,
 }
 
 // Only the oldest row of a collector can be taken. At its first attempt it takes in the lines behind it.

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use hellojohn_domain::webhook::{WebhookDelivery, WebhookHealth};
+use serde::Serialize;
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
@@ -32,32 +32,9 @@ pub struct NewWebhookMessage {
     pub correlation_id: Option<String>,
 }
 
-/// How a webhook is doing.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub struct WebhookHealth {
-    pub backlog: i64,
-    pub oldest_waiting_at: Option<Timestamp>,
-    /// What has left a full backlog without being delivered.
-    pub dropped: i64,
-    pub failing_since: Option<Timestamp>,
-    pub disabled_reason: Option<String>,
-}
+struct WebhookHealthRow(WebhookHealth);
 
-/// A message and its attempts. The body is left out, because a collector's can have rows of other tenants.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct WebhookDelivery {
-    /// Its number, which is the cursor of lists.
-    #[serde(skip)]
-    pub place: String,
-    id: Uuid,
-    #[serde(rename = "type")]
-    type_name: String,
-    size: i32,
-    state: String,
-    created_at: Timestamp,
-    next_attempt_at: Option<Timestamp>,
-    attempts: Value,
-}
+struct WebhookDeliveryRow(WebhookDelivery);
 
 const LOCK: &str = "INSERT INTO webhook_states AS s (tenant, webhook) VALUES ($1, $2) \
     ON CONFLICT (tenant, webhook) DO UPDATE SET last_seq = s.last_seq RETURNING last_seq";
@@ -117,9 +94,9 @@ impl WebhookRows<'_> {
 
     /// A webhook without messages is healthy.
     pub async fn health(&mut self, webhook: &str) -> Result<WebhookHealth, StoreError> {
-        let health: Option<WebhookHealth> =
+        let health: Option<WebhookHealthRow> =
             statement!(self.0, "webhooks.health", query_as(HEALTH), [webhook], fetch_optional)?;
-        Ok(health.unwrap_or_default())
+        Ok(health.map(|row| row.0).unwrap_or_default())
     }
 
     /// Messages, newest first. `only_failing` leaves those that were tried and are not delivered.
@@ -131,13 +108,14 @@ impl WebhookRows<'_> {
         limit: usize,
     ) -> Result<Vec<WebhookDelivery>, StoreError> {
         let [before, limit] = [before, i64::try_from(limit).ok()].map(|number| number.unwrap_or(i64::MAX));
-        statement!(
+        let rows: Vec<WebhookDeliveryRow> = statement!(
             self.0,
             "webhooks.deliveries",
             query_as(DELIVERIES),
             [webhook, before, only_failing, limit],
             fetch_all
-        )
+        )?;
+        Ok(rows.into_iter().map(|row| row.0).collect())
     }
 
     /// Makes a message due, or else those that have failed or wait for a retry. Returns their number.
@@ -163,21 +141,21 @@ impl WebhookRows<'_> {
     }
 }
 
-impl FromRow<'_, PgRow> for WebhookHealth {
+impl FromRow<'_, PgRow> for WebhookHealthRow {
     fn from_row(row: &PgRow) -> sqlx::Result<Self> {
-        Ok(Self {
+        Ok(Self(WebhookHealth {
             backlog: row.try_get("backlog")?,
             oldest_waiting_at: optional_moment(row, "oldest_waiting_at")?,
             dropped: row.try_get("dropped")?,
             failing_since: optional_moment(row, "failing_since")?,
             disabled_reason: row.try_get("disabled_reason")?,
-        })
+        }))
     }
 }
 
-impl FromRow<'_, PgRow> for WebhookDelivery {
+impl FromRow<'_, PgRow> for WebhookDeliveryRow {
     fn from_row(row: &PgRow) -> sqlx::Result<Self> {
-        Ok(Self {
+        Ok(Self(WebhookDelivery {
             place: row.try_get("place")?,
             id: row.try_get("id")?,
             type_name: row.try_get("type")?,
@@ -185,7 +163,7 @@ impl FromRow<'_, PgRow> for WebhookDelivery {
             state: row.try_get("state")?,
             created_at: moment(row, "created_at")?,
             next_attempt_at: optional_moment(row, "next_attempt_at")?,
-            attempts: row.try_get("history")?,
-        })
+            attempts: row.try_get::<Json<_>, _>("history")?.0,
+        }))
     }
 }

@@ -5,7 +5,7 @@
 use hellojohn_fuzz::spliced;
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../../src/cli/backup/manifest.rs"]
+#[path = "../../../src/host/backup/manifest.rs"]
 #[expect(dead_code, reason = "the target only reads manifests")]
 mod manifest;
 

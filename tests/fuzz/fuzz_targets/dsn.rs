@@ -5,7 +5,7 @@
 use hellojohn_domain::host_list;
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../../src/store/dsn_parts.rs"]
+#[path = "../../../src/config/value/dsn_parts.rs"]
 mod dsn_parts;
 
 fuzz_target!(|text: &str| {

@@ -5,11 +5,11 @@
 
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../../src/service/users/import_file/csv_header.rs"]
+#[path = "../../../src/import/user_file/csv_header.rs"]
 mod csv_header;
-#[path = "../../../src/service/users/import_file/json_records.rs"]
+#[path = "../../../src/import/user_file/json_records.rs"]
 mod json_records;
-#[path = "../../../src/service/users/import_file/lines.rs"]
+#[path = "../../../src/import/user_file/lines.rs"]
 mod lines;
 
 fuzz_target!(|file: &[u8]| {

@@ -4,11 +4,11 @@
 
 use hellojohn_control::Slug;
 use hellojohn_fuzz::spliced;
-use hellojohn_service::keycloak::{convert_realm, find_signing_key};
+use hellojohn_import::keycloak::{convert_realm, find_signing_key};
 use libfuzzer_sys::fuzz_target;
 use serde_json::Value;
 
-const EXPORT: &[u8] = include_bytes!("../../../src/service/keycloak/testdata/realm-26.json");
+const EXPORT: &[u8] = include_bytes!("../../../src/import/keycloak/testdata/realm-26.json");
 
 fuzz_target!(|input: (u16, u8, &[u8])| {
     let (at, cut, new) = input;

@@ -78,3 +78,51 @@ async fn filters_combine_with_text_status_and_pages() {
     assert_eq!(find(&world, recent).await, "ann");
     world.end().await;
 }
+
+#[tokio::test]
+async fn exact_filters_match_whole_values_and_never_list_all_users() {
+    let world = World::new().await;
+    world.wait_for_newest_format().await;
+    for (name, team, floor) in [("ann", "blue", 3), ("anna", "blue", 4), ("bob", "blues", 3)] {
+        let custom = json!({"team": team, "floor": floor});
+        let user = json!({"tenant_id": "acme", "email": format!("{name}@example.com"), "custom": custom});
+        assert_eq!(world.ask("POST", "/v1/admin/users", &world.root(), user).await.status, 201);
+    }
+    for (filters, names) in [
+        ("email=ANN@example.com", "ann"),
+        ("email=ann@example.co", ""),
+        ("username=Ann", "ann"),
+        ("username=ann&status=disabled", ""),
+        ("custom.team=blue", "ann anna"),
+        ("custom.team=Blue", ""),
+        ("custom.team=blue&custom.floor=3", "ann"),
+        ("q=ann&custom.floor=4", "anna"),
+    ] {
+        assert_eq!(find(&world, filters).await, names, "{filters}");
+        assert_eq!(find(&world, &format!("quick=true&{filters}")).await, names, "quick {filters}");
+    }
+    for filters in [
+        "email=",
+        "email=ann",
+        "username=",
+        "username=%00",
+        "custom.team=",
+        "custom.=blue",
+        "custom.team=a&custom.team=b",
+        "custom_team=blue",
+        "staus=disabled",
+    ] {
+        let response = world.get(&format!("/v1/admin/users?tenant_id=acme&{filters}"), &world.root()).await;
+        assert_eq!(response.json()["code"], "invalid_parameter", "{filters}");
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_error_for_an_unknown_user_names_the_tenant() {
+    let world = World::new().await;
+    let id = "6f1c2a54-0000-4000-8000-000000000001";
+    let response = world.get(&format!("/v1/admin/rbac/users/{id}/roles?tenant_id=acme"), &world.root()).await;
+    assert_eq!(response.json()["detail"], format!("the tenant acme has no user {id}"));
+    world.end().await;
+}

@@ -76,7 +76,7 @@ pub(crate) async fn ran_with(url: &str, directory: &Path, args: &str, env: &[(&s
     let args: Vec<OsString> = args.split(' ').map(OsString::from).collect();
     let run = move || {
         let (mut out, mut err) = (Vec::new(), Vec::new());
-        let code = hellojohn::cli::run(args, env, directory, &mut out, &mut err);
+        let code = hellojohn::commands::run(args, env, directory, &mut out, &mut err);
         CommandRun { code, out: String::from_utf8(out).unwrap(), err: String::from_utf8(err).unwrap() }
     };
     tokio::task::spawn_blocking(run).await.unwrap()

@@ -39,6 +39,10 @@ async fn a_preset_leaves_the_password_api_only_to_a_proxy_or_an_existing_client(
         assert_eq!(run.code, 0, "{}", run.err);
         // A response leaves out the default, which is on.
         assert_eq!(run.json()["password_api"].as_bool().unwrap_or(true), is_on, "{client}");
+        let command = format!("hellojohn admin clients get --tenant acme {client}");
+        let run = ran_with(&url, scratch.path(), &command, &[("HELLOJOHN_BEARER", admin.as_str())]).await;
+        let shown = run.out.lines().find_map(|line| line.strip_prefix("password API")).map(str::trim);
+        assert_eq!((run.code, shown), (0, (!is_on).then_some("false")), "{}", run.out);
     }
     world.end().await;
 }

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use hellojohn::cli::certs;
 use hellojohn_control::Timestamp;
 use hellojohn_domain::clock::{Clock as _, ManualClock, SystemClock};
+use hellojohn_host::certs;
 
 use crate::harness::api::NodeAnswer;
 use crate::harness::cluster::{NAMES, PATIENCE, ProcessCluster};

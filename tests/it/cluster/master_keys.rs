@@ -26,7 +26,7 @@ fn only_known_files_read_a_master_key_or_seal_with_one() {
     let rules: [(&[&str], &[&str]); 3] = [
         (
             &[".signing_master_key", ".secretbox_master_key"],
-            &["config/", "boot/assemble.rs", "boot/derived_key.rs"],
+            &["config/", "host/node.rs", "host/derived_key.rs"],
         ),
         (&["Aad {"], &["crypto/", "cluster/"]),
         (

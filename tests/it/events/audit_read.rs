@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::harness::postgres::TestDb;
-use crate::world::{PASSWORD, World, text_of};
+use crate::world::{PASSWORD, World, call, text_of};
 
 const AUDIT: &str = "/v1/admin/audit";
 
@@ -235,6 +235,22 @@ async fn filters_take_an_email_address_or_an_id() {
             actions.sort();
             assert_eq!(actions.join(" "), expected, "{filters}");
         }
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn rows_carry_the_correlation_id_or_else_the_request_id() {
+    let world = World::new().await;
+    let admin = world.admin().await;
+    let ann = text_of(&world.register("acme", "ann@example.com").await.json()["user"], "id");
+    let mut disable =
+        call("POST", &format!("/v1/admin/users/{ann}/disable?tenant_id=acme"), Some(&admin), "");
+    disable.headers_mut().insert("x-correlation-id", "ticket-4711".parse().unwrap());
+    assert!(world.send(disable).await.status.is_success());
+    for (action, id) in [("user.disable", "ticket-4711"), ("user.register", "req-1")] {
+        let rows = world.events(&admin, &format!("&tenant_id=acme&action={action}"), 10).await;
+        assert_eq!(rows[0]["correlation_id"], id, "{action}");
     }
     world.end().await;
 }

@@ -12,6 +12,7 @@ use sqlx::Executor as _;
 use crate::cli::import::{ran, serve};
 use crate::harness::postgres::TestDb;
 use crate::login::session::{cookie_of, credentials};
+use crate::openapi::description::DESCRIBED;
 use crate::world::answer::{TestAnswer, TokenPair, call, send, text_of};
 use crate::world::{Choice, PASSWORD, World, context, slug};
 
@@ -130,9 +131,7 @@ async fn the_life_of_an_account_gives_every_type_as_it_is_described() {
 
     let all: BTreeSet<_> = EventType::ALL.iter().map(|known| known.as_str()).collect();
     assert_eq!(BTreeSet::from_iter(types(&events)), all);
-    let described: serde_yaml::Value =
-        serde_yaml::from_str(include_str!("../../../src/http/api/openapi/events.yaml")).unwrap();
-    let schemas = described["components"]["schemas"].as_mapping().unwrap();
+    let schemas = DESCRIBED.document["components"]["schemas"].as_object().unwrap();
     for (event, name) in events.iter().zip(types(&events)) {
         let mut schema = json!(schemas.values().find(|schema| schema["title"] == name).unwrap());
         schema["additionalProperties"] = false.into();

@@ -39,15 +39,15 @@ fn planted_violations_are_found() {
 
 #[test]
 fn siblings_may_name_each_other_in_one_direction_only() {
-    let there = ("src/cli/serve.rs", "use crate::boot::assemble;");
+    let there = ("src/commands/serve.rs", "use crate::boot::assemble;");
     assert!(found(&[there]).is_empty());
     // Every way in which a path can be written.
     for back in [
-        "use crate::cli::Args;",
-        "use crate::{jobs::Timer, cli::{Args, Tree}};",
-        "fn f() -> Vec<crate::cli::Args> { vec![] }",
-        "use super::super::cli::Args;",
-        "pub(crate) use crate::cli as c;",
+        "use crate::commands::Args;",
+        "use crate::{jobs::Timer, commands::{Args, Tree}};",
+        "fn f() -> Vec<crate::commands::Args> { vec![] }",
+        "use super::super::commands::Args;",
+        "pub(crate) use crate::commands as c;",
     ] {
         assert_eq!(found(&[there, ("src/boot/assemble.rs", back)]).len(), 2, "{back}");
     }

@@ -32,7 +32,7 @@ impl SourceFile {
         Self { path: path.to_owned(), names: names(production), literals, types: types(production) }
     }
 
-    /// The module path below `src/` or `src/connectors/`: `src/cli/api/error.rs` → `cli`, `api`, `error`.
+    /// The module path below `src/` or `src/connectors/`: `src/boot/check/tests.rs` → `boot`, `check`, `tests`.
     pub(super) fn module(&self) -> Vec<&str> {
         let inside = self.path.rsplit_once("src/").map_or("", |(_, rest)| rest);
         let inside = inside.trim_start_matches("connectors/");

@@ -178,3 +178,17 @@ async fn the_place_is_told_when_it_is_wrong() {
     assert_eq!(world.count("SELECT count(*) FROM users").await, 0);
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_registration_finds_its_tenant_by_the_client() {
+    let world = World::new().await;
+    world.put_client("local", "web", json!({})).await;
+    world.put_client("acme", "only-here", json!({})).await;
+    let request =
+        |client: &str| json!({"client_id": client, "email": "ann@example.com", "password": PASSWORD});
+    let ambiguous = world.post("/v1/auth/register", &request("web")).await;
+    assert_eq!(ambiguous.errors(), ["tenant_id: required"]);
+    assert_eq!(world.post("/v1/auth/register", &request("only-here")).await.status, 201);
+    assert_eq!(world.login("acme", "ann@example.com").await.claims().tid, "acme");
+    world.end().await;
+}

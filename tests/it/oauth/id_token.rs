@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use hellojohn_api::operations::keys::RotationOptions;
 use hellojohn_control::documents::{Alg, KeySet};
-use hellojohn_service::control_plane::RotationOptions;
 use jsonwebtoken::jwk::JwkSet;
 use jsonwebtoken::{DecodingKey, Validation};
 use serde_json::{Value, json};

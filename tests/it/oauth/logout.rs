@@ -5,8 +5,8 @@ mod suite;
 use std::time::Duration;
 
 use axum::http::HeaderValue;
+use hellojohn_api::operations::keys::RotationOptions;
 use hellojohn_control::documents::KeySet;
-use hellojohn_service::control_plane::RotationOptions;
 use serde_json::json;
 
 use super::{ASK, CALLBACK, encoded, with};

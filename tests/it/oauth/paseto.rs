@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use hellojohn_api::operations::keys::RotationOptions;
 use hellojohn_control::documents::{Alg, KeySet};
 use hellojohn_crypto::paseto::{UnverifiedPaseto, is_paseto};
 use hellojohn_crypto::signer::KeyOpener;
-use hellojohn_service::control_plane::RotationOptions;
 use serde_json::{Value, json};
 
 use super::{ASK, basic, oauth_error, with};

@@ -64,7 +64,7 @@ async fn a_rotated_key_verifies_until_its_grace_ends() {
     let old = world.session("acme", "ann@example.com").await;
     let catalogue = &world.state.control_plane;
     let rotation =
-        hellojohn_service::control_plane::RotationOptions { grace_seconds: Some(60), ..Default::default() };
+        hellojohn_api::operations::keys::RotationOptions { grace_seconds: Some(60), ..Default::default() };
     catalogue.rotate_keys(&crate::world::context(), KeySet::Global, rotation).await.unwrap();
     let new = world.login("acme", "ann@example.com").await;
     assert_ne!(part(&old.access, 0)["kid"], part(&new.access, 0)["kid"]);

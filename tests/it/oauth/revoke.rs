@@ -53,3 +53,17 @@ async fn a_client_cannot_revoke_tokens_of_others() {
     assert_eq!(oauth_error(&nothing), (400, "invalid_request".to_owned()));
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_refresh_token_as_the_bearer_token_ends_its_session() {
+    let world = World::with_apps().await;
+    let cookie = world.log_in_browser("ann@example.com").await;
+    let (tokens, others) = (world.tokens_for_app(&cookie).await, world.tokens_for_app(&cookie).await);
+    assert_eq!(world.send(call("POST", REVOKE, Some(&tokens.refresh), "")).await.status, 200);
+    assert_eq!(world.refresh(&tokens.refresh).await.status, 401);
+    assert_eq!(world.get("/v1/me", &tokens.access).await.status, 401);
+    assert_eq!(world.refresh(&others.refresh).await.status, 200);
+    let unknown = format!("hjr_acme.{}", "A".repeat(43));
+    assert_eq!(world.send(call("POST", REVOKE, Some(&unknown), "")).await.status, 401);
+    world.end().await;
+}

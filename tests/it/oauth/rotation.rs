@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hellojohn_api::operations::keys::RotationOptions;
 use hellojohn_control::documents::{Alg, KeySet};
-use hellojohn_service::control_plane::RotationOptions;
 use serde_json::json;
 
 use crate::harness::relying_party::RelyingParty;

@@ -1,8 +1,13 @@
 //! RSA keys that the leader makes ahead.
 
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use hellojohn_control::documents::Alg;
+use hellojohn_api::operations::keys::RotationOptions;
+use hellojohn_cluster::ControlPlane;
+use hellojohn_control::documents::{Alg, KeySet};
+use hellojohn_domain::rng::{OsRng, Rng};
 use serde_json::json;
 
 use crate::world::{Choice, World, context, slug};
@@ -28,5 +33,33 @@ async fn a_new_tenant_takes_an_rsa_key_that_was_made_ahead() {
     world.lose_the_leader().await;
     catalogue.tend_keys(world.plane.now()).await.unwrap();
     assert_eq!(catalogue.spare_key_count(), 0);
+    world.end().await;
+}
+
+/// Notes the number of global keys whenever random bytes are drawn, as they are for each new key.
+#[derive(Debug)]
+struct KeyCountingRng(ControlPlane, Mutex<BTreeSet<usize>>);
+
+impl Rng for KeyCountingRng {
+    fn fill(&self, out: &mut [u8]) {
+        self.1.lock().unwrap().insert(self.0.view().global_keys().keys().len());
+        OsRng.fill(out);
+    }
+}
+
+#[tokio::test]
+async fn a_rotation_makes_all_keys_before_it_writes_one() {
+    let world = World::with_keys().await;
+    world.wait_for_newest_format().await;
+    let second = RotationOptions { alg: Some(Alg::Es256), ..RotationOptions::default() };
+    world.state.control_plane.rotate_keys(&context(), KeySet::Global, second).await.unwrap();
+    let before = world.plane.view().global_keys().keys().len();
+
+    let rng = Arc::new(KeyCountingRng(world.plane.clone(), Mutex::default()));
+    let (services, _) = world.twin(&Choice { rng: Some(rng.clone()), ..Choice::default() });
+    let all = RotationOptions::default();
+    services.state.control_plane.rotate_keys(&context(), KeySet::Global, all).await.unwrap();
+    assert!(world.plane.view().global_keys().keys().len() >= before + 2);
+    assert_eq!(*rng.1.lock().unwrap(), BTreeSet::from([before]));
     world.end().await;
 }

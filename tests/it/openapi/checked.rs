@@ -123,8 +123,8 @@ impl Exchange<'_> {
             form_urlencoded::parse(self.uri.query().unwrap_or_default().as_bytes()).into_owned().collect();
         let parameters = DESCRIBED.parameters(operation);
         for (name, _) in &query {
-            let spelt =
-                |p: &&&Value| p["in"] == "query" && (p["name"] == **name || p["name"] == *snake(name));
+            let name = if name.starts_with("custom.") { "custom.NAME" } else { name };
+            let spelt = |p: &&&Value| p["in"] == "query" && (p["name"] == name || p["name"] == *snake(name));
             if !parameters.iter().any(|parameter| spelt(&parameter)) {
                 faults.push(format!("the parameter {name} is not described"));
             }

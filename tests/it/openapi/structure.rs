@@ -38,7 +38,7 @@ fn the_routes_and_the_operations_are_the_same() {
     let mut faults = Vec::new();
     for (name, route) in &routes {
         let Some(operation) = described.get(name) else {
-            faults.push(format!("{name} is not described: add it to a file of src/http/api/openapi"));
+            faults.push(format!("{name} is not described: declare it in src/api/operations"));
             continue;
         };
         let declared = match route.auth {
@@ -197,7 +197,10 @@ fn every_operation_is_in_a_described_group() {
     let tags = DESCRIBED.document["tags"].as_array().unwrap();
     for operation in DESCRIBED.operations() {
         let tag = &operation.fields["tags"][0];
-        assert!(tags.iter().any(|known| known["name"] == *tag), "{operation}: {tag} is not in tags.yaml");
+        assert!(
+            tags.iter().any(|known| known["name"] == *tag),
+            "{operation}: {tag} is not in introduction.yaml"
+        );
     }
 }
 
@@ -212,7 +215,7 @@ fn walk_schema<'a>(schema: &'a Value, see: &mut impl FnMut(&'a Value)) {
     inner.chain(alternatives).for_each(|schema| walk_schema(schema, see));
 }
 
-/// A description with a comma that is not quoted in YAML makes a member of its second half.
+/// Generators of clients know only some keywords, and `extend` accepts a misspelt one.
 #[test]
 fn schemas_have_known_words_only() {
     const WORDS: &[&str] = &[

@@ -15,6 +15,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::Request;
 use hellojohn::boot::{ServiceInputs, Services, surface};
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_cluster::{AppliedWrite, ControlPlane, Sealing, WriteOrigin};
 use hellojohn_config::{Config, Inputs};
 use hellojohn_connectors::mail::Templates;
@@ -27,10 +28,9 @@ use hellojohn_crypto::sealed::Sealer;
 use hellojohn_crypto::signer::KeyOpener;
 use hellojohn_domain::clock::{Clock, ManualClock};
 use hellojohn_domain::password_policy::Blacklist;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::rng::{OsRng, Rng};
 use hellojohn_http::server::state::AppState;
 use hellojohn_raft::{KeyFingerprints, Node, NodeMode, NodeSettings, NowFn, RaftTimers};
-use hellojohn_service::control_plane::TenantInput;
 use hellojohn_service::oauth::OAuthService;
 use hellojohn_service::{Principal, WriteCondition, WriteContext};
 use hellojohn_store::{Dsn, PoolSettings, Pools};
@@ -54,6 +54,8 @@ pub(crate) struct Choice {
     pub(crate) blacklist: &'static str,
     /// Argon2 passes; 1 unless set.
     pub(crate) iterations: Option<u32>,
+    /// The operating system's, unless set.
+    pub(crate) rng: Option<Arc<dyn Rng>>,
 }
 
 /// The routes and everything behind them.
@@ -299,7 +301,7 @@ fn build_services(
         // The forms that the first release has left behind were signed with this key.
         marker: OAuthService::marker(&[7; 32]).unwrap(),
         clock: clock.clone(),
-        rng: Arc::new(OsRng),
+        rng: choice.rng.clone().unwrap_or_else(|| Arc::new(OsRng)),
         process: &process_handles(),
     })
     .unwrap();

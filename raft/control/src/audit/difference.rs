@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
@@ -59,17 +60,19 @@ pub struct Difference {
     pub members: Vec<ChangedMember>,
 }
 
-/// A member before and after a write. `null` is a member that is not set.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// A field before and after a write.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(rename = "PlannedField")]
 pub struct ChangedMember {
-    /// The names from the document down to the member.
+    /// The names from the document down to the field.
     pub path: Vec<String>,
     /// Its former value.
+    #[schemars(description = "The present value; `null` if it is not set.")]
     pub before: Value,
-    /// Its new value.
+    /// The new value; `null` if it is not set.
     pub after: Value,
-    /// Whether a value is or holds a secret, which is then the text `changed`.
+    /// Whether a value is or contains a secret. The text `changed` replaces the secret.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub secret: bool,
 }

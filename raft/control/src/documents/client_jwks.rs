@@ -4,6 +4,9 @@
 //! never reach the log or an error message. Logs and snapshots are parsed by the same rules, so a rule may be loosened,
 //! never tightened.
 
+use std::borrow::Cow;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::{Map, Value, json};
 
@@ -23,11 +26,16 @@ const KEPT: [&str; 8] = ["kty", "kid", "alg", "crv", "x", "y", "n", "e"];
 /// that dropped it would have a different state.
 const DROPPED: [&str; 7] = ["use", "key_ops", "ext", "x5u", "x5c", "x5t", "x5t#S256"];
 
-/// A JWK set (RFC 7517 §5).
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// The public key of RFC 8037 §A.2.
+const EXAMPLE_X: &str = "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo";
+
+/// Public keys (RFC 7517) of a client that authenticates with `private_key_jwt`, or of a workload issuer. A client with
+/// that method requires them. Other methods do not allow them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(extend("example" = {"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "key-1", "x": EXAMPLE_X}]}))]
 pub struct ClientJwks {
-    /// 1 to [`limits::CLIENT_KEYS`] keys.
+    #[schemars(length(min = 1, max = limits::CLIENT_KEYS))]
     pub keys: Vec<ClientJwk>,
 }
 
@@ -110,6 +118,34 @@ impl ClientJwk {
 impl<'de> Deserialize<'de> for ClientJwk {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Self::read(&Map::deserialize(deserializer)?).map_err(de::Error::custom)
+    }
+}
+
+impl JsonSchema for ClientJwk {
+    fn schema_name() -> Cow<'static, str> {
+        "ClientJwk".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "type": "object",
+            "description": "A public key. A validation error names the whole key, such as `jwks.keys[0]`. Private key \
+                fields are refused. Unknown fields are dropped.",
+            "x-judged-together": true,
+            "required": ["kty"],
+            "additionalProperties": true,
+            "properties": {
+                "kty": {"enum": ["RSA", "EC", "OKP"]},
+                "kid": {"type": "string", "minLength": 1, "maxLength": limits::TEXT, "example": "key-1"},
+                "alg": generator.subschema_for::<Alg>(),
+                "use": {"enum": ["sig"], "description": "Accepted in a request, and left out of answers."},
+                "crv": {"enum": ["P-256", "Ed25519"]},
+                "x": {"type": "string", "example": EXAMPLE_X},
+                "y": {"type": "string"},
+                "n": {"type": "string", "description": "2048 to 4096 bits."},
+                "e": {"type": "string", "example": "AQAB"},
+            },
+        })
     }
 }
 

@@ -2,31 +2,48 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::ClaimSource;
 use super::claim_source::{GROUPS, check_claims};
 use super::value::MemberValue as _;
+use super::{ClaimSource, SchemaSide, Schemas};
 use crate::format::FIRST_FORMAT;
 use crate::validate::{DocumentError, DocumentErrors};
-use crate::{ScopeName, limits};
+use crate::{ScopeName, limits, named_schema};
 
 /// A scope that clients of the tenant may have.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(inline)]
 pub struct Scope {
     /// Name, as in the `scope` parameter.
     pub name: ScopeName,
     /// What the scope allows, as the consent page shows it.
     #[serde(default)]
+    #[schemars(length(max = limits::TEXT))]
     pub description: String,
     /// Claims that it adds to ID tokens and to the userinfo response.
     #[serde(default)]
+    #[schemars(length(max = limits::LIST), extend("uniqueItems" = true))]
     pub claims: Vec<String>,
     /// Further claims, for ID tokens, access tokens and the userinfo response, each with what it tells.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "ClaimSourcesSchema")]
     pub claim_sources: BTreeMap<String, ClaimSource>,
 }
+
+#[derive(Debug)]
+pub struct ClaimSourcesSchema;
+named_schema!(ClaimSourcesSchema, "ClaimSources", {
+    "type": "object",
+    "maxProperties": ClaimSource::MOST_IN_MAP,
+    "description": "Claims that the scope adds to ID tokens, access tokens and userinfo, under names that applications \
+        expect. Each contains the user's `roles`, `groups`, `permissions`, or an attribute: `custom.NAME`. Claims with a \
+        fixed meaning, such as `sub` and `email`, cannot be among them.",
+    "additionalProperties": ClaimSource::schema((), SchemaSide::Answer, &mut Schemas::default()),
+    "example": {"groups": "roles"},
+});
 
 impl Scope {
     /// The claims that a new tenant's scope of this name has; none for any other name.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::value::choices;
@@ -81,13 +82,15 @@ impl Alg {
 }
 
 /// The public half of a key, as RFC 7517 and RFC 8037 name its members. All values are base64url.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "kty", deny_unknown_fields)]
+#[schemars(rename = "PublicKey", description = "The public key (RFC 7517).")]
 pub enum PublicJwk {
     /// Octet key pair: Ed25519.
     #[serde(rename = "OKP")]
     Okp {
         /// Curve, `Ed25519`.
+        #[schemars(extend("const" = "Ed25519"))]
         crv: String,
         /// Public key.
         x: String,
@@ -96,6 +99,7 @@ pub enum PublicJwk {
     #[serde(rename = "EC")]
     Ec {
         /// Curve, `P-256`.
+        #[schemars(extend("const" = "P-256"))]
         crv: String,
         /// X coordinate.
         x: String,
@@ -112,8 +116,8 @@ pub enum PublicJwk {
     },
 }
 
-/// The state of a key. Only `Active` signs; all but `Retired` are in the JWKS.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+/// `next`: published, not yet used for signing. `retiring`: still published. `retired`: no longer published.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum KeyState {
     /// Published, not signing yet.

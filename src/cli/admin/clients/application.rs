@@ -1,13 +1,17 @@
 //! What `--for` needs of the command line and of the API.
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use hellojohn_control::Slug;
+use hellojohn_api::operations::discovery::{GetOpenidConfiguration, GetTenantOpenidConfiguration};
+use hellojohn_api::operations::tenants::GetTenant;
+use hellojohn_client::ApiClient;
+use hellojohn_control::documents::{IssuerMode, Tenant};
+use hellojohn_control::{Slug, field};
 use hellojohn_domain::applications::{
     APPLICATIONS, Application, PROXY_PRESETS, ProviderMetadata, ProxyPreset, SAML_PRESETS, SamlPreset,
 };
+use serde_json::json;
 
-use crate::cli::api::ApiClient;
-use crate::cli::error::CommandError;
+use crate::error::CommandError;
 
 /// The value of `--for`.
 #[derive(Debug, Clone, Copy)]
@@ -33,9 +37,13 @@ pub(super) fn known_application() -> impl TypedValueParser<Value = ClientPreset>
 }
 
 /// Where applications find the tenant.
-pub(super) async fn fetch_metadata(api: &ApiClient, tenant: &Slug) -> Result<ProviderMetadata, CommandError> {
-    let tenant = api.get(&format!("/v1/admin/tenants/{tenant}")).await?.body;
-    let discovery = api.get(&ProviderMetadata::discovery_path(&tenant)).await?.body;
+pub(super) async fn fetch_metadata(api: &ApiClient, slug: &Slug) -> Result<ProviderMetadata, CommandError> {
+    let tenant = api.send(GetTenant::call(slug)).await?.json;
+    let discovery = if *field!(Tenant.settings.issuer_mode).of(&tenant) == json!(IssuerMode::Path) {
+        api.send(GetTenantOpenidConfiguration::call(slug)).await?.json
+    } else {
+        api.send(GetOpenidConfiguration::call()).await?.json
+    };
     ProviderMetadata::new(&tenant, &discovery)
         .ok_or_else(|| CommandError::failed("the discovery document lacks issuer or userinfo_endpoint"))
 }

@@ -5,10 +5,8 @@ use std::sync::LazyLock;
 use clap::builder::{BoolValueParser, PossibleValuesParser, TypedValueParser as _, ValueParser};
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use hellojohn_control::documents::{Client, SchemaSide, Schemas};
+use hellojohn_control::field;
 use serde_json::{Map, Value, json};
-
-/// Options that are not called as their member.
-const OTHER_NAMES: [(&str, &str); 1] = [("client_type", "type")];
 
 static OPTIONS: LazyLock<Vec<MemberOption>> = LazyLock::new(|| {
     let mut schemas = Schemas::default();
@@ -50,9 +48,12 @@ enum OptionKind {
 impl MemberOption {
     fn of(member: &str, schema: &Value, schemas: &Schemas) -> Self {
         let repeatable = schema.get("items").is_some();
-        let other = OTHER_NAMES.iter().find(|(of, _)| *of == member);
         let one = if repeatable { member.strip_suffix('s').unwrap_or(member) } else { member };
-        let name = other.map_or(one, |(_, name)| name).replace('_', "-");
+        let name = if member == field!(Client.client_type).name() {
+            "type".to_owned()
+        } else {
+            one.replace('_', "-")
+        };
         let description = schema.get("description").and_then(Value::as_str).unwrap_or_default();
         let description = description.replace('`', "");
         let first = description.split(". ").next().unwrap_or_default().trim_end_matches('.').to_owned();

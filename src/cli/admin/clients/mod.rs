@@ -8,28 +8,35 @@ mod saml_preset;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use hellojohn_api::json::is_spelling_of;
+use hellojohn_api::operations::clients::{
+    DeleteClient, DeleteClientQuery, GetClient, ListClients, NewSecret, PutClient, RotateClientSecret,
+    ShownClient,
+};
+use hellojohn_api::operations::tenants::GetTenant;
+use hellojohn_client::{ApiAnswer, ApiClient, CallError, Condition};
 use hellojohn_config::value::url::BaseUrl;
-use hellojohn_control::{ClientId, Slug};
+use hellojohn_control::documents::{Client, ClientAccess};
+use hellojohn_control::{ClientId, Slug, field};
 use hellojohn_domain::applications::{ApplicationValues, SECRET};
 use hellojohn_domain::role::Role;
 use serde_json::{Map, Value, json};
 
 use self::application::{ClientPreset, fetch_metadata};
 use self::members::ClientMembers;
-use super::{report_removal, report_warnings, scopes};
-use crate::cli::api::{ApiAnswer, ApiClient, CallError, Condition};
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::document;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::{cell, pairs, table};
+use super::{document_table, report_removal, report_warnings, scopes};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::document;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, pairs};
 
 #[derive(Debug, Subcommand)]
 pub enum ClientsCommand {
     /// List the clients of a tenant
     #[command(after_long_help = "Examples:
   hellojohn admin clients list --tenant acme")]
-    List(ListClients),
+    List(ListClientsArgs),
     /// Show a client
     #[command(after_long_help = "Examples:
   hellojohn admin clients get --tenant acme web --output json")]
@@ -53,7 +60,7 @@ pub enum ClientsCommand {
     #[command(after_long_help = "Examples:
   hellojohn admin clients delete --tenant acme web
   hellojohn admin clients delete --tenant acme web --soft     # only revoke its sessions")]
-    Delete(DeleteClient),
+    Delete(DeleteClientArgs),
     /// Give a confidential client a new secret, and show it once
     #[command(after_long_help = "Examples:
   hellojohn admin clients rotate-secret --tenant acme backend --overlap-seconds 3600")]
@@ -61,7 +68,7 @@ pub enum ClientsCommand {
 }
 
 #[derive(Debug, Args)]
-pub struct ListClients {
+pub struct ListClientsArgs {
     /// Tenant of the clients
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
@@ -107,7 +114,7 @@ pub struct PutClientArgs {
 }
 
 #[derive(Debug, Args)]
-pub struct DeleteClient {
+pub struct DeleteClientArgs {
     /// Keep the client, and only revoke its sessions
     #[arg(long)]
     soft: bool,
@@ -127,42 +134,40 @@ pub struct RotateSecret {
 impl ClientsCommand {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         match self {
-            ClientsCommand::List(ListClients { tenant, connection }) => {
-                let path = format!("/v1/admin/tenants/{tenant}/clients");
-                let items = connection.authorised(context).await?.list(&path).await?;
-                context.terminal.show(&json!({ "items": items }), || {
-                    let columns = ["/client_id", "/name", "/client_type", "/enabled", "/scopes", "/revision"];
-                    let row = |item: &Value| columns.iter().map(|column| cell(item, column)).collect();
-                    let rows: Vec<Vec<String>> = items.iter().map(row).collect();
-                    table(&["CLIENT", "NAME", "TYPE", "ENABLED", "SCOPES", "REVISION"], &rows, "no clients")
-                })?;
+            ClientsCommand::List(ListClientsArgs { tenant, connection }) => {
+                let items = connection.authorised(context).await?.list(ListClients::call(tenant)).await?.json;
+                let columns = [
+                    ("CLIENT", field!(Client.client_id)),
+                    ("NAME", field!(Client.name)),
+                    ("TYPE", field!(Client.client_type)),
+                    ("ENABLED", field!(Client.enabled)),
+                    ("SCOPES", field!(Client.scopes)),
+                    ("REVISION", field!(Client.revision)),
+                ];
+                context
+                    .terminal
+                    .show(&json!({ "items": items }), || document_table(&items, &columns, "no clients"))?;
             }
-            ClientsCommand::Get(client) => {
-                let answer = client.connection.authorised(context).await?.get(&client.path()).await?;
-                show(&answer, context)?;
+            ClientsCommand::Get(ClientArgs { tenant, client_id, connection }) => {
+                let api = connection.authorised(context).await?;
+                show(&api.send(GetClient::call(tenant, client_id)).await?, context)?;
             }
             ClientsCommand::Put(put) => put.run(context).await?,
-            ClientsCommand::Delete(DeleteClient { client, soft }) => {
+            ClientsCommand::Delete(DeleteClientArgs { client, soft }) => {
                 let api = client.connection.authorised(context).await?;
-                let path = if *soft { format!("{}?soft=true", client.path()) } else { client.path() };
-                let answer = api.delete(&path).await?;
+                let call = DeleteClient::call(&client.tenant, &client.client_id);
+                let answer = api.send(call.query(&DeleteClientQuery { soft: *soft })).await?;
                 let what = if *soft { "sessions of client" } else { "client" };
-                report_removal(&format!("{what} {}", client.client_id), &answer, context)?;
+                report_removal(&format!("{what} {}", client.client_id), &answer.json, context)?;
             }
             ClientsCommand::RotateSecret(RotateSecret { client, overlap_seconds }) => {
                 let api = client.connection.authorised(context).await?;
-                let body = json!({ "overlap_seconds": overlap_seconds });
-                let answer = api.post(&format!("{}/secret", client.path()), &body).await?;
-                show(&answer, context)?;
+                let body = NewSecret { overlap_seconds: *overlap_seconds, client_secret: None };
+                let call = RotateClientSecret::call(&client.tenant, &client.client_id).optional_body(&body);
+                show(&api.send(call).await?, context)?;
             }
         }
         Ok(ExitKind::Ok)
-    }
-}
-
-impl ClientArgs {
-    fn path(&self) -> String {
-        format!("/v1/admin/tenants/{}/clients/{}", self.tenant, self.client_id)
     }
 }
 
@@ -170,12 +175,12 @@ impl PutClientArgs {
     async fn run(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
         let mut given = document::object(self.file.as_deref())?;
         given.extend(self.members.0.clone());
+        let access = field!(Client.access);
         if self.allow_everybody {
-            given.insert("access".to_owned(), Value::Null);
+            given.insert(access.name().to_owned(), Value::Null);
         } else if !self.allow.is_empty() {
-            let mut access = given.remove("access").filter(Value::is_object).unwrap_or_default();
-            access["allow"] = json!(self.allow);
-            given.insert("access".to_owned(), access);
+            field!(ClientAccess.allow)
+                .set(given.entry(access.name()).or_insert(Value::Null), json!(self.allow));
         }
         let application = match self.application {
             Some(ClientPreset::Oidc(application)) => application,
@@ -201,7 +206,7 @@ impl PutClientArgs {
         client.extend(given);
         let api = connection.authorised(context).await?;
         let wanted: Vec<&str> = client
-            .get("scopes")
+            .get(field!(Client.scopes).name())
             .and_then(Value::as_array)
             .into_iter()
             .flatten()
@@ -210,7 +215,7 @@ impl PutClientArgs {
         scopes::add_missing(&api, &self.client.tenant, &wanted).await?;
         let provider = fetch_metadata(&api, &self.client.tenant).await?;
         let answer = self.put(&api, &client, context).await?;
-        let secret = answer.body.get("client_secret").and_then(Value::as_str);
+        let secret = field!(ShownClient.client_secret).of(&answer.json).as_str();
         if secret.is_none() && !application.public {
             let remedy = format!(
                 "{SECRET} stands for the client's secret, which was shown when it was made; \
@@ -240,19 +245,21 @@ impl PutClientArgs {
             scopes: wanted,
             provider: &provider,
         };
-        let mut body = answer.body.clone();
+        let mut body = answer.json.clone();
         body["application"] = application.to_json(&values);
         context.terminal.show(&body, || format!("{}{}", describe(&answer), application.instructions(&values)))
     }
 
     /// The new client of a preset gets no password API, if the cluster knows that field. Programs need it at a proxy.
-    async fn write(&self, api: &ApiClient, body: Value) -> Result<ApiAnswer, CallError> {
-        let path = self.client.path();
-        let is_chosen = ["password_api", "passwordApi"].iter().any(|name| body.get(name).is_some());
+    async fn write(&self, api: &ApiClient, body: Value) -> Result<ApiAnswer<ShownClient>, CallError> {
+        let call = PutClient::call(&self.client.tenant, &self.client.client_id);
+        let password_api = field!(Client.password_api);
+        let is_chosen =
+            body.as_object().into_iter().flatten().any(|(key, _)| is_spelling_of(key, password_api.name()));
         if matches!(self.application, Some(ClientPreset::Oidc(_) | ClientPreset::Saml(_))) && !is_chosen {
             let mut closed = body.clone();
-            closed["password_api"] = json!(false);
-            match api.put(&path, &closed, Condition::Absent).await {
+            password_api.set(&mut closed, json!(false));
+            match api.send_if(call.clone().patch(closed), Condition::Absent).await {
                 Err(CallError::Refused(refusal))
                     if matches!(
                         refusal.code.as_str(),
@@ -261,7 +268,7 @@ impl PutClientArgs {
                 written => return written,
             }
         }
-        api.put(&path, &body, Condition::Always).await
+        api.send(call.patch(body)).await
     }
 
     async fn put(
@@ -269,46 +276,48 @@ impl PutClientArgs {
         api: &ApiClient,
         members: &Map<String, Value>,
         context: &mut CommandContext<'_>,
-    ) -> Result<ApiAnswer, CommandError> {
+    ) -> Result<ApiAnswer<ShownClient>, CommandError> {
         let answer = self.write(api, Value::Object(members.clone())).await.map_err(|error| {
             CommandError::from(error).while_doing(format!("cannot put the client {}", self.client.client_id))
         })?;
         // A failure here must not hide a secret that is shown only once.
-        if let Ok(tenant) = api.get(&format!("/v1/admin/tenants/{}", self.client.tenant)).await {
-            report_warnings(&tenant.body, Some(&answer.body), context);
+        if let Ok(tenant) = api.send(GetTenant::call(&self.client.tenant)).await {
+            report_warnings(&tenant.json, Some(&answer.json), context);
         }
         Ok(answer)
     }
 }
 
-fn show(answer: &ApiAnswer, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
-    context.terminal.show(&answer.body, || describe(answer))
+fn show(answer: &ApiAnswer<ShownClient>, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
+    context.terminal.show(&answer.json, || describe(answer))
 }
 
 /// A client for people.
-fn describe(answer: &ApiAnswer) -> String {
-    let body = &answer.body;
+fn describe(answer: &ApiAnswer<ShownClient>) -> String {
+    let body = &answer.json;
+    let secret = field!(ShownClient.client_secret).of(body);
     let done = if answer.is_created() { "created\n" } else { "" };
-    let allowed = match cell(body, "/access/allow") {
-        names if names.is_empty() && body["access"].is_object() => "(nobody)".to_owned(),
+    let allowed = match cell(field!(Client.access.allow).of(body)) {
+        names if names.is_empty() && field!(Client.access).of(body).is_object() => "(nobody)".to_owned(),
         names => names,
     };
     let shown = pairs(&[
-        ("client", cell(body, "/client_id")),
-        ("name", cell(body, "/name")),
-        ("type", cell(body, "/client_type")),
-        ("enabled", cell(body, "/enabled")),
-        ("redirect URIs", cell(body, "/redirect_uris")),
-        ("after a logout", cell(body, "/post_logout_redirect_uris")),
-        ("scopes", cell(body, "/scopes")),
-        ("grants", cell(body, "/grant_types")),
-        ("providers", cell(body, "/providers")),
+        ("client", cell(field!(Client.client_id).of(body))),
+        ("name", cell(field!(Client.name).of(body))),
+        ("type", cell(field!(Client.client_type).of(body))),
+        ("enabled", cell(field!(Client.enabled).of(body))),
+        ("redirect URIs", cell(field!(Client.redirect_uris).of(body))),
+        ("after a logout", cell(field!(Client.post_logout_redirect_uris).of(body))),
+        ("scopes", cell(field!(Client.scopes).of(body))),
+        ("grants", cell(field!(Client.grant_types).of(body))),
+        ("providers", cell(field!(Client.providers).of(body))),
+        ("password API", cell(field!(Client.password_api).of(body))),
         ("allows only", allowed),
-        ("origins", cell(body, "/allowed_origins")),
-        ("protects", cell(body, "/proxy/origins")),
-        ("revision", cell(body, "/revision")),
-        ("secret", cell(body, "/client_secret")),
+        ("origins", cell(field!(Client.allowed_origins).of(body))),
+        ("protects", cell(field!(Client.proxy.origins).of(body))),
+        ("revision", cell(field!(Client.revision).of(body))),
+        ("secret", cell(secret)),
     ]);
-    let once = if body.get("client_secret").is_some() { "the secret is shown this once\n" } else { "" };
+    let once = if secret.is_string() { "the secret is shown this once\n" } else { "" };
     format!("{done}{shown}{once}")
 }

@@ -1,12 +1,15 @@
 //! `clients put --for` with a reverse proxy.
 
+use hellojohn_api::operations::clients::GetClient;
+use hellojohn_control::documents::{Client, ClientProxy};
+use hellojohn_control::field;
 use hellojohn_domain::applications::{PROXY_SCOPES, ProxyPreset, proxy_client};
 use serde_json::{Map, Value, json};
 
 use super::application::fetch_metadata;
 use super::{PutClientArgs, describe, scopes};
-use crate::cli::context::CommandContext;
-use crate::cli::error::CommandError;
+use crate::context::CommandContext;
+use crate::error::CommandError;
 
 impl PutClientArgs {
     pub(super) async fn put_proxy_preset(
@@ -24,14 +27,16 @@ impl PutClientArgs {
         let origin = url.url().origin().ascii_serialization();
         let api = connection.authorised(context).await?;
         let provider = fetch_metadata(&api, &self.client.tenant).await?;
-        let mut client = match api.find(&self.client.path()).await? {
+        let mut client = match api.find(GetClient::call(&self.client.tenant, &self.client.client_id)).await? {
             // Its other sites and uses must go on working.
             Some(stored) => {
-                let mut origins = stored.body["proxy"]["origins"].as_array().cloned().unwrap_or_default();
+                let mut origins =
+                    field!(Client.proxy.origins).of(&stored.json).as_array().cloned().unwrap_or_default();
                 if !origins.contains(&json!(origin)) {
                     origins.push(json!(origin));
                 }
-                Map::from_iter([("proxy".to_owned(), json!({"origins": origins}))])
+                let proxy = field!(ClientProxy.origins).patch(origins.into());
+                Map::from_iter([(field!(Client.proxy).name().to_owned(), proxy)])
             }
             None => {
                 scopes::add_missing(&api, &self.client.tenant, &PROXY_SCOPES).await?;
@@ -41,7 +46,7 @@ impl PutClientArgs {
         client.extend(given);
         let answer = self.put(&api, &client, context).await?;
         let steps = preset.steps(&origin, self.client.client_id.as_str(), &provider);
-        let mut body = answer.body.clone();
+        let mut body = answer.json.clone();
         body["application"]["steps"] =
             steps.iter().map(|(place, lines)| json!({"place": place, "lines": lines})).collect();
         context.terminal.show(&body, || {

@@ -5,14 +5,15 @@ use std::io::Read as _;
 use std::path::PathBuf;
 
 use clap::Args;
-use hellojohn_control::Slug;
-use hellojohn_service::pictures::MAX_PICTURE_BYTES;
+use hellojohn_api::operations::pictures::{MAX_PICTURE_BYTES, UploadLogo};
+use hellojohn_api::operations::tenants::PutTenant;
+use hellojohn_control::documents::Tenant;
+use hellojohn_control::{Slug, field};
 use serde_json::json;
 
-use crate::cli::api::Condition;
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::CommandError;
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::CommandError;
 
 #[derive(Debug, Args)]
 pub struct SetLogo {
@@ -31,12 +32,18 @@ pub struct SetLogo {
 
 impl SetLogo {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
-        let (file, tenant) = (self.read_file()?, super::path(&self.slug));
+        let file = self.read_file()?;
         let api = self.connection.authorised(context).await?;
-        let logo = api.post_file(&format!("{tenant}/user-store/logos"), &file).await?;
-        let field = if self.icon { "iconUrl" } else { "logoUrl" };
-        let patch = json!({"settings": {"branding": {field: logo.body["url"]}}});
-        super::show(&api.put(&tenant, &patch, Condition::Always).await?, context)
+        let logo = api.upload(UploadLogo::call(&self.slug), &file).await?.body()?;
+        let field = if self.icon {
+            field!(Tenant.settings.branding.icon_url)
+        } else {
+            field!(Tenant.settings.branding.logo_url)
+        };
+        super::show(
+            &api.send(PutTenant::call(&self.slug).patch(field.patch(json!(logo.url)))).await?,
+            context,
+        )
     }
 
     fn read_file(&self) -> Result<Vec<u8>, CommandError> {

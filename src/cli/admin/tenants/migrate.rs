@@ -1,15 +1,16 @@
 //! `hellojohn admin tenants migrate`: asks for the migration of one tenant's database after the other.
 
 use clap::Args;
-use hellojohn_control::Slug;
-use serde_json::{Value, json};
+use hellojohn_api::operations::tenants::{ListTenants, MigrateUserStore};
+use hellojohn_client::CallError;
+use hellojohn_control::documents::Tenant;
+use hellojohn_control::{Slug, field};
+use serde_json::json;
 
-use super::path;
-use crate::cli::api::CallError;
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::error::{CommandError, ExitKind};
-use crate::cli::terminal::{cell, table};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::error::{CommandError, ExitKind};
+use crate::terminal::{cell, table};
 
 #[derive(Debug, Args)]
 pub struct MigrateTenants {
@@ -25,35 +26,33 @@ impl MigrateTenants {
         let api = self.connection.authorised(context).await?;
         let mut slugs = self.slugs.clone();
         if slugs.is_empty() {
-            let tenants = api.list("/v1/admin/tenants").await?;
-            let own = tenants
-                .iter()
-                .filter(|tenant| tenant.pointer("/settings/userStore/dsnSet") == Some(&json!(true)));
-            for tenant in own {
-                let slug = tenant.get("slug").and_then(Value::as_str).unwrap_or_default();
+            let tenants = api.list(ListTenants::call()).await?.json;
+            let dsn = field!(Tenant.settings.user_store.dsn);
+            for tenant in tenants.as_array().into_iter().flatten().filter(|tenant| dsn.is_set_in(tenant)) {
+                let slug = field!(Tenant.slug).of(tenant).as_str().unwrap_or_default();
                 let slug =
                     Slug::parse(slug).map_err(|_| CallError::Strange("a tenant has no slug".to_owned()))?;
                 slugs.push(slug);
             }
         }
-        let (mut items, mut failed) = (Vec::new(), 0_usize);
+        let (mut items, mut rows, mut failed) = (Vec::new(), Vec::new(), 0_usize);
         for (number, slug) in slugs.iter().enumerate() {
             context.terminal.note(&format!("{slug} ({} of {})", number + 1, slugs.len()));
-            match api.post(&format!("{}/user-store/migrate", path(slug)), &json!({})).await {
-                Ok(answer) => {
-                    items.push(json!({ "slug": slug, "applied": answer.body.get("applied"), "error": null }));
+            match api.read(MigrateUserStore::call(slug)).await.map_err(CommandError::from) {
+                Ok(migration) => {
+                    items.push(json!({ "slug": slug, "applied": migration.applied, "error": null }));
+                    rows.push(vec![cell(slug), cell(&migration.applied), String::new()]);
                 }
                 Err(error) => {
                     failed += 1;
-                    let told = CommandError::from(error).to_json();
-                    items.push(json!({ "slug": slug, "applied": null, "error": told.get("error") }));
+                    items.push(
+                        json!({ "slug": slug, "applied": null, "error": error.to_json().get("error") }),
+                    );
+                    rows.push(vec![cell(slug), String::new(), error.what]);
                 }
             }
         }
         context.terminal.show(&json!({ "items": items }), || {
-            let row =
-                |item: &Value| ["/slug", "/applied", "/error/what"].map(|member| cell(item, member)).to_vec();
-            let rows: Vec<Vec<String>> = items.iter().map(row).collect();
             table(&["TENANT", "MIGRATIONS", "ERROR"], &rows, "no tenant has a database of its own")
         })?;
         if failed == 0 {

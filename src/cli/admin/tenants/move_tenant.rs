@@ -4,17 +4,16 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
+use hellojohn_api::operations::databases::{
+    CancelMoveQuery, CancelTenantMove, GetTenantMove, MoveStatus, MoveTarget, MoveTenant,
+};
 use hellojohn_control::Slug;
 use hellojohn_control::databases::MovePhase;
-use hellojohn_service::control_plane::MoveStatus;
-use hellojohn_store::Dsn;
-use serde_json::json;
 
-use super::path;
-use crate::cli::connection::ApiConnection;
-use crate::cli::context::CommandContext;
-use crate::cli::document;
-use crate::cli::error::{CommandError, ExitKind};
+use crate::connection::ApiConnection;
+use crate::context::CommandContext;
+use crate::document;
+use crate::error::{CommandError, ExitKind};
 
 const PAUSE: Duration = Duration::from_millis(500);
 /// Failed looks in a row after which the command ends, so that it outlasts the restart of a node.
@@ -33,7 +32,7 @@ const MOST_IDLE: u32 = 3600;
   hellojohn tenants move acme --to-dsn-file acme.dsn
   hellojohn tenants move acme --to-global
   hellojohn tenants move acme --cancel")]
-pub struct MoveTenant {
+pub struct MoveTenantArgs {
     /// Slug of the tenant
     #[arg(value_parser = Slug::parse)]
     slug: Slug,
@@ -53,21 +52,21 @@ pub struct MoveTenant {
     connection: ApiConnection,
 }
 
-impl MoveTenant {
+impl MoveTenantArgs {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
-        let (slug, dsn) = (&self.slug, self.to_dsn_file.as_deref().map(document::dsn).transpose()?);
-        let (api, path) = (self.connection.authorised(context).await?, format!("{}/move", path(slug)));
-        let mut answer = match (self.cancel, self.force) {
-            (false, _) => api.post(&path, &json!({"dsn": dsn.as_ref().map(Dsn::expose)})).await?,
-            (true, false) => api.delete(&path).await?,
-            (true, true) => api.delete(&format!("{path}?force=1")).await?,
+        let (slug, dsn) = (&self.slug, self.to_dsn_file.as_deref().map(document::dsn_text).transpose()?);
+        let api = self.connection.authorised(context).await?;
+        let mut answer = if self.cancel {
+            let query = CancelMoveQuery { force: self.force.then(|| "1".to_owned()) };
+            api.send(CancelTenantMove::call(slug).query(&query)).await?
+        } else {
+            api.send(MoveTenant::call(slug).body(&MoveTarget { dsn })).await?
         };
         let (mut shown, mut failures, mut idle) = (String::new(), 0, 0);
         let goes_on =
             |error: CommandError| error.because("the leader goes on; run this again to follow the move");
         loop {
-            let MoveStatus { phase, reason, rows, total_rows } = serde_json::from_value(answer.body.clone())
-                .map_err(|error| CommandError::failed(error.to_string()))?;
+            let MoveStatus { phase, reason, rows, total_rows } = answer.body()?;
             let line = match phase {
                 Some(MovePhase::Copying) if total_rows == 0 => "preparing both databases".to_owned(),
                 Some(MovePhase::Copying) if rows < total_rows => {
@@ -96,7 +95,7 @@ impl MoveTenant {
                 return Err(goes_on(stuck.remedy("look for the job `moves` in the leader's log")));
             }
             tokio::time::sleep(PAUSE).await;
-            match api.get(&path).await.map_err(CommandError::from) {
+            match api.send(GetTenantMove::call(slug)).await.map_err(CommandError::from) {
                 Ok(next) => (answer, failures) = (next, 0),
                 Err(error) if error.exit == ExitKind::Unavailable && failures < MOST_FAILURES => {
                     failures += 1;
@@ -104,7 +103,7 @@ impl MoveTenant {
                 Err(error) => return Err(goes_on(error)),
             }
         }
-        context.terminal.show(&answer.body, || match (self.cancel, self.to_global) {
+        context.terminal.show(&answer.json, || match (self.cancel, self.to_global) {
             (true, _) => format!("{slug} is not moving\n"),
             (false, true) => format!("{slug} uses the global database\n"),
             (false, false) => format!("{slug} uses its own database\n"),

@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use hellojohn_api::operations::tenants::CleanupPending;
 use hellojohn_service::control_plane::{DeletedDocument, TokenCleanup};
 use serde::Serialize;
 
@@ -54,16 +55,11 @@ impl<T: Serialize> IntoResponse for AdminAnswer<T> {
     }
 }
 
-#[derive(Serialize)]
-struct CleanupPending {
-    cleanup: &'static str,
-}
-
 /// 204, or 200 `{"cleanup":"pending"}` when rows in the user database are still to be deleted.
 pub(super) fn deletion_answer(deleted: &DeletedDocument) -> Response {
     let mut response = match deleted.cleanup {
         TokenCleanup::Done => StatusCode::NO_CONTENT.into_response(),
-        TokenCleanup::Pending => Json(CleanupPending { cleanup: "pending" }).into_response(),
+        TokenCleanup::Pending => Json(CleanupPending { cleanup: "pending".to_owned() }).into_response(),
     };
     set_applied(response.headers_mut(), deleted.index);
     response

@@ -1,78 +1,84 @@
 //! GET /v1/admin/audit: security events, newest first. User plane: every node answers.
 
 use axum::Json;
-use axum::extract::State;
-use axum::response::{IntoResponse as _, Response};
+use axum::extract::{RawQuery, State};
+use hellojohn_api::json;
+use hellojohn_api::operations::audit::{AuditItem, AuditListQuery, ListAuditEvents};
+use hellojohn_api::parameter::{CURSOR, LIMIT};
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::audit::SYSTEM;
-use hellojohn_service::audit::{AuditItem, AuditSearch, TenantName};
+use hellojohn_service::audit::{AuditSearch, TenantName, audit_item};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, Error};
 use hellojohn_store::pg::audit::AuditQuery;
 use serde::Deserialize as _;
 use serde::de::IntoDeserializer as _;
+use url::form_urlencoded;
 
-use super::READ;
-use crate::server::extract::{Caller, Page, PathParam as _, Query};
+use crate::server::extract::{Caller, Page, PageOf, PathParam as _};
 use crate::server::state::AppState;
-use crate::{ApiResult, Plane, Surface, Verb};
+use crate::{ApiResult, Surface};
 
 /// Longest text to look for, in bytes: as long as an actor.
 const MAX_TEXT: usize = 512;
 /// Most characters of an unknown parameter's name that are repeated.
 const MAX_NAME: usize = 64;
 
-/// The route.
-pub fn surface() -> Surface<AppState> {
-    Surface::new().route(Verb::Get, "/v1/admin/audit", Plane::User, READ, list)
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new().serve(ListAuditEvents, list)
 }
 
 async fn list(
     State(state): State<AppState>,
     State(stores): State<UserStores>,
     Caller(caller): Caller,
-    Query(parameters): Query<Vec<(String, String)>>,
+    RawQuery(query): RawQuery,
     page: Page,
-) -> ApiResult<Response> {
+) -> ApiResult<Json<PageOf<AuditItem>>> {
     let after = page.after(str::parse)?;
-    let search = AuditSearch { admin_tenants: state.settings.admin.tenants.clone(), ..search(&parameters)? };
+    let query = read_query(&query.unwrap_or_default())?;
+    let search = AuditSearch { admin_tenants: state.settings.admin.tenants.clone(), ..search(&query)? };
     let events = stores.events(&caller.rights, search, after, page.limit + 1).await?;
-    let items = events.found.into_iter().map(AuditItem::from).collect();
-    Ok(Json(page.answer_until(items, |item: &AuditItem| &item.place, events.stopped_at)).into_response())
+    let items = events.found.into_iter().map(audit_item).collect();
+    Ok(Json(page.answer_until(items, |item: &AuditItem| &item.place, events.stopped_at)))
 }
 
-/// An empty value counts as absent.
-fn search(parameters: &[(String, String)]) -> Result<AuditSearch, Error> {
-    let mut search = AuditSearch::default();
-    let AuditQuery { actor, action, target, outcome, from, to, client_id, reason, hides_routine, is_quick } =
-        &mut search.query;
-    for (name, value) in parameters.iter().filter(|(_, value)| !value.is_empty()) {
-        match name.as_str() {
-            // `Page` reads these.
-            "limit" | "cursor" => {}
-            "tenant_id" | "tenantId" => once(name, &mut search.tenant, tenant(value)?)?,
-            "actor" => once(name, actor, text(name, value)?)?,
-            "action" => once(name, action, text(name, value)?)?,
-            "target" => once(name, target, text(name, value)?)?,
-            "user" => once(name, &mut search.user, text(name, value)?)?,
-            "client_id" => once(name, client_id, text(name, value)?)?,
-            "reason" => once(name, reason, text(name, value)?)?,
-            "routine" => *hides_routine = !flag(name, value)?,
-            "quick" => *is_quick = flag(name, value)?,
-            "outcome" => once(name, outcome, ended(value)?)?,
-            "from" => once(name, from, moment(name, value)?)?,
-            "to" => once(name, to, moment(name, value)?)?,
-            unknown => return Err(bad(format!("{} is not a parameter of this list", shown(unknown)))),
-        }
-    }
-    Ok(search)
+/// An empty value counts as absent. `Page` reads `limit` and `cursor`.
+fn read_query(query: &str) -> Result<AuditListQuery, Error> {
+    let filters = form_urlencoded::parse(query.as_bytes())
+        .filter(|(name, value)| !value.is_empty() && name != LIMIT.name && name != CURSOR.name);
+    let filters = form_urlencoded::Serializer::new(String::new()).extend_pairs(filters).finish();
+    json::from_query(&filters).map_err(|error| {
+        let why = match &*error.code {
+            "unknown_field" => "is not a parameter of this list",
+            "duplicate_field" => "is given twice",
+            // All other fields take any text.
+            _ => "must be true or false",
+        };
+        bad(format!("{} {why}", shown(&error.field)))
+    })
 }
 
-fn once<T>(name: &str, field: &mut Option<T>, value: T) -> Result<(), Error> {
-    match field.replace(value) {
-        None => Ok(()),
-        Some(_) => Err(bad(format!("{name} is given twice"))),
-    }
+fn search(query: &AuditListQuery) -> Result<AuditSearch, Error> {
+    let text = |name, value: &Option<String>| value.as_deref().map(|value| text(name, value)).transpose();
+    let moment = |name, value: &Option<String>| value.as_deref().map(|value| moment(name, value)).transpose();
+    Ok(AuditSearch {
+        tenant: query.tenant_id.as_deref().map(tenant).transpose()?,
+        user: text("user", &query.user)?,
+        query: AuditQuery {
+            actor: text("actor", &query.actor)?,
+            action: text("action", &query.action)?,
+            target: text("target", &query.target)?,
+            client_id: text("client_id", &query.client_id)?,
+            reason: text("reason", &query.reason)?,
+            outcome: query.outcome.as_deref().map(ended).transpose()?,
+            from: moment("from", &query.from)?,
+            to: moment("to", &query.to)?,
+            hides_routine: query.routine == Some(false),
+            is_quick: query.quick == Some(true),
+        },
+        ..AuditSearch::default()
+    })
 }
 
 fn tenant(value: &str) -> Result<TenantName, Error> {
@@ -87,10 +93,6 @@ pub(super) fn text(name: &str, value: &str) -> Result<String, Error> {
         return Err(bad(format!("{name} must be at most {MAX_TEXT} bytes without control characters")));
     }
     Ok(value.to_owned())
-}
-
-fn flag(name: &str, value: &str) -> Result<bool, Error> {
-    value.parse().map_err(|_| bad(format!("{name} must be true or false")))
 }
 
 fn ended(value: &str) -> Result<&'static str, Error> {

@@ -4,12 +4,12 @@
 //! (`dsnSet`, …) are ignored, a name must be the one in the path, anything else is refused by name.
 
 use hellojohn_api::json;
+use hellojohn_api::operations::clients::BroughtSecret;
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::documents::{ClientPatch, GroupPatch};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_service::control_plane::TenantInput;
 use hellojohn_service::{Error, Result};
-use serde::Deserialize;
 use serde_json::{Map, Value};
 
 /// A JSON object, member by member.
@@ -53,12 +53,6 @@ pub(super) fn tenant(mut body: Object, slug: &Slug) -> Result<TenantInput> {
         }
     }
     Ok(json::from_value(&Value::Object(body))?)
-}
-
-/// The member of a client that is no part of its document.
-#[derive(Debug, Deserialize)]
-struct BroughtSecret {
-    client_secret: Option<SecretString>,
 }
 
 /// A client's patch, and the secret that it is to have.

@@ -5,29 +5,33 @@ use std::ops::Bound;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_api::operations::clients::{
+    ClientFilter, DeleteClient, DeleteClientQuery, GetClient, ListClients, NewSecret, PutClient,
+    RevokeClientTokens, RotateClientSecret, ShownClient,
+};
+use hellojohn_api::operations::tenants::MAX_SEARCH;
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::{ControlPlaneService, StoredClient};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, Error, WriteCondition, WriteContext};
-use serde::Deserialize;
 
 use super::answer::{AdminAnswer, deletion_answer};
 use super::body::{self, Object};
-use super::shown::ShownClient;
-use crate::ApiResult;
 use crate::server::extract::{Caller, Extracted, JsonBody, OptionalJsonBody, Page, PageOf, Query, Segment};
 use crate::server::read_view::{ReadView, set_applied};
+use crate::server::state::AppState;
+use crate::{ApiResult, Surface};
 
-/// Longest search text in characters.
-const MAX_SEARCH: usize = 200;
-
-#[derive(Debug, Deserialize)]
-pub(super) struct ClientFilter {
-    /// Part of the client_id or the name, in any case.
-    q: Option<String>,
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new()
+        .serve(ListClients, list)
+        .serve(GetClient, get)
+        .serve(PutClient, put)
+        .serve(DeleteClient, delete)
+        .serve(RevokeClientTokens, revoke)
+        .serve(RotateClientSecret, rotate_secret)
 }
 
 /// The parameter `q` in lower case.
@@ -42,7 +46,7 @@ pub(super) fn search_text(q: Option<String>) -> Result<String, Error> {
     Ok(q.to_lowercase())
 }
 
-pub(super) async fn list(
+async fn list(
     ReadView(view): ReadView,
     Caller(caller): Caller,
     Segment(slug): Segment<Slug>,
@@ -66,7 +70,7 @@ pub(super) async fn list(
     Ok(AdminAnswer::list(view.applied_index(), page.answer(items, |shown| shown.client.client_id.as_str())))
 }
 
-pub(super) async fn get(
+async fn get(
     ReadView(view): ReadView,
     Caller(caller): Caller,
     Segment(slug): Segment<Slug>,
@@ -77,7 +81,7 @@ pub(super) async fn get(
     Ok(AdminAnswer::at(view.applied_index(), client.revision, client.into()))
 }
 
-pub(super) async fn put(
+async fn put(
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
@@ -89,14 +93,7 @@ pub(super) async fn put(
     Ok(shown(Box::pin(control_plane.put_client(&context, &slug, &client_id, patch, secret, &stores)).await?))
 }
 
-#[derive(Debug, Deserialize)]
-pub(super) struct DeleteClientQuery {
-    /// Keep the client, and only revoke its tokens.
-    #[serde(default)]
-    soft: bool,
-}
-
-pub(super) async fn delete(
+async fn delete(
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
@@ -116,7 +113,7 @@ pub(super) async fn delete(
     Ok(deletion_answer(&control_plane.delete_client(&context, &slug, &client_id, &stores).await?))
 }
 
-pub(super) async fn revoke(
+async fn revoke(
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
@@ -133,18 +130,7 @@ fn revoked(control_plane: &ControlPlaneService) -> Response {
     response
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct NewSecret {
-    /// Seconds for which the old secrets still work.
-    #[serde(default, alias = "overlapSeconds")]
-    overlap_seconds: u32,
-    /// A secret that is brought along.
-    #[serde(default, alias = "clientSecret")]
-    client_secret: Option<SecretString>,
-}
-
-pub(super) async fn rotate_secret(
+async fn rotate_secret(
     State(control_plane): State<ControlPlaneService>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
@@ -160,8 +146,7 @@ pub(super) async fn rotate_secret(
 }
 
 fn shown(put: StoredClient) -> AdminAnswer<ShownClient> {
-    let new_secret = put.secret.map(|secret| secret.expose().to_owned());
     let revision = put.client.revision;
-    let body = ShownClient { client: put.client, new_secret };
+    let body = ShownClient { client: put.client, client_secret: put.secret };
     AdminAnswer::at(put.index, revision, body).created(put.created)
 }

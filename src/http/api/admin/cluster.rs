@@ -4,49 +4,41 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
+use hellojohn_api::operations::cluster::{
+    AddMember, ClusterMember, ClusterResponse, GetCluster, NewMember, PromoteMember, RaiseFormat,
+    RaisedFormat, RemoveMember, StepDown, StepDownRequest, StepDownResponse,
+};
 use hellojohn_cluster::{Handover, MemberStatus};
 use hellojohn_config::cluster::NodeName;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, Error, WriteContext};
-use hellojohn_store::DatabaseServers;
 use hellojohn_store::failover::DatabaseWatch;
-use serde::{Deserialize, Serialize};
 
 use super::answer::AdminAnswer;
-use crate::ApiResult;
 use crate::server::extract::{Extracted, JsonBody, OptionalJsonBody, PathParam, Segment};
 use crate::server::read_view::{ReadView, set_applied};
+use crate::server::router::TypedResponse;
+use crate::server::state::AppState;
 use crate::server::successor;
+use crate::{ApiResult, Surface};
 
-/// The cluster, as this node knows it.
-#[derive(Debug, Serialize)]
-pub(super) struct ClusterBody {
-    cluster_id: Option<String>,
-    node_id: String,
-    leader_id: Option<String>,
-    term: u64,
-    /// The entry that `state_hash` belongs to.
-    applied_index: u64,
-    /// SHA-256 of the whole state: equal on all nodes at the same index.
-    state_hash: String,
-    /// The format that the cluster writes.
-    format: u16,
-    /// The newest format that this node knows: once all members know it, it is written.
-    format_known: u16,
-    members: Vec<MemberStatus>,
-    /// The servers of the global database, while it has a primary.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    database: Option<DatabaseServers>,
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new()
+        .serve(GetCluster, get)
+        .serve(AddMember, add)
+        .serve(PromoteMember, promote)
+        .serve(RemoveMember, remove)
+        .serve(RaiseFormat, raise_format)
+        .serve(StepDown, step_down)
 }
 
-pub(super) async fn get(
+async fn get(
     ReadView(_): ReadView,
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
-) -> ApiResult<AdminAnswer<ClusterBody>> {
+) -> ApiResult<AdminAnswer<ClusterResponse>> {
     let plane = control_plane.plane().clone();
     let status = plane.node().status().await;
     let hashed = {
@@ -55,7 +47,7 @@ pub(super) async fn get(
         tokio::task::spawn_blocking(move || plane.node().state_hash()).await.map_err(Error::internal)?
     };
     let (applied_index, state_hash) = hashed.map_err(Error::internal)?;
-    let cluster = ClusterBody {
+    let cluster = ClusterResponse {
         cluster_id: status.cluster_id,
         node_id: status.node_id,
         leader_id: status.leader_id,
@@ -64,7 +56,7 @@ pub(super) async fn get(
         state_hash,
         format: plane.view().format(),
         format_known: hellojohn_control::FORMAT,
-        members: plane.node().members(),
+        members: plane.node().members().into_iter().map(describe_member).collect(),
         database: stores
             .pools()
             .global_watch()
@@ -82,78 +74,63 @@ impl PathParam for NodeName {
     }
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct NewMember {
-    name: String,
-}
-
-pub(super) async fn add(
+async fn add(
     State(control_plane): State<ControlPlaneService>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<NewMember>,
-) -> ApiResult<AdminAnswer<Option<MemberStatus>>> {
+) -> ApiResult<AdminAnswer<Option<ClusterMember>>> {
     let name = NodeName::parse(&body.name)
         .ok_or_else(|| Error::invalid_field("name", "invalid", "must be the NODE_ID of a node"))?;
     let settled = control_plane.add_member(&context, name.as_str()).await?;
-    Ok(AdminAnswer::list(settled.index, settled.member).created(settled.created))
+    Ok(AdminAnswer::list(settled.index, settled.member.map(describe_member)).created(settled.created))
 }
 
-pub(super) async fn promote(
+async fn promote(
     State(control_plane): State<ControlPlaneService>,
     Segment(name): Segment<NodeName>,
     Extracted(context): Extracted<WriteContext>,
-) -> ApiResult<AdminAnswer<Option<MemberStatus>>> {
+) -> ApiResult<AdminAnswer<Option<ClusterMember>>> {
     let settled = control_plane.promote_member(&context, name.as_str()).await?;
-    Ok(AdminAnswer::list(settled.index, settled.member))
+    Ok(AdminAnswer::list(settled.index, settled.member.map(describe_member)))
 }
 
 /// 204 when the member has left; 200 with its status while the change is not complete.
-pub(super) async fn remove(
+async fn remove(
     State(control_plane): State<ControlPlaneService>,
     Segment(name): Segment<NodeName>,
     Extracted(context): Extracted<WriteContext>,
-) -> ApiResult<Response> {
+) -> ApiResult<TypedResponse<Option<ClusterMember>>> {
     let settled = control_plane.remove_member(&context, name.as_str()).await?;
-    Ok(match settled.member {
-        Some(member) => AdminAnswer::list(settled.index, member).into_response(),
-        None => {
-            let mut response = StatusCode::NO_CONTENT.into_response();
-            set_applied(response.headers_mut(), settled.index);
-            response
-        }
-    })
+    let mut response = match settled.member {
+        Some(member) => TypedResponse::json(StatusCode::OK, &Some(describe_member(member))),
+        None => TypedResponse::other(StatusCode::NO_CONTENT),
+    };
+    set_applied(response.headers_mut(), settled.index);
+    Ok(response)
 }
 
-/// The format in which the cluster writes.
-#[derive(Debug, Serialize)]
-pub(super) struct Format {
-    format: u16,
+fn describe_member(member: MemberStatus) -> ClusterMember {
+    let MemberStatus { name, raft_id, incarnation, role, state, addr } = member;
+    let role = if role.is_voter() { "voter" } else { "learner" };
+    ClusterMember { name, raft_id, incarnation, role: role.to_owned(), state: state.to_owned(), addr }
 }
 
 /// Raises the format. After that, the previous release can no longer read the state.
-pub(super) async fn raise_format(
+async fn raise_format(
     State(control_plane): State<ControlPlaneService>,
     Extracted(context): Extracted<WriteContext>,
-) -> ApiResult<AdminAnswer<Format>> {
+) -> ApiResult<AdminAnswer<RaisedFormat>> {
     let raised = control_plane.raise_format(&context).await?;
-    Ok(AdminAnswer::list(raised.index, Format { format: raised.format }))
+    Ok(AdminAnswer::list(raised.index, RaisedFormat { format: raised.format }))
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct StepDown {
-    #[serde(default)]
-    to: Option<String>,
-}
-
-pub(super) async fn step_down(
+async fn step_down(
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Extracted(by): Extracted<Administrator>,
     Extracted(context): Extracted<WriteContext>,
-    OptionalJsonBody(body): OptionalJsonBody<StepDown>,
-) -> ApiResult<AdminAnswer<Handover>> {
+    OptionalJsonBody(body): OptionalJsonBody<StepDownRequest>,
+) -> ApiResult<AdminAnswer<StepDownResponse>> {
     if context.idempotency.is_some() {
         let detail = "a hand-over takes no Idempotency-Key; look who leads before you repeat it";
         return Err(Error::bad_input(Code::InvalidHeader, detail).into());
@@ -163,8 +140,12 @@ pub(super) async fn step_down(
         Some(to) => successor::obstacle(control_plane.plane(), to, !database_works(&stores).await).await,
         None => None,
     };
-    let handed = control_plane.hand_over(&context, &by, &stores, to, obstacle).await?;
-    Ok(AdminAnswer::list(control_plane.plane().view().applied_index(), handed))
+    let Handover { leader, term, gap_ms } =
+        control_plane.hand_over(&context, &by, &stores, to, obstacle).await?;
+    Ok(AdminAnswer::list(
+        control_plane.plane().view().applied_index(),
+        StepDownResponse { leader, term, gap_ms },
+    ))
 }
 
 /// Whether people can log in through this node's global database, if it has one.

@@ -1,81 +1,44 @@
-//! Consents: the scopes that people have granted to clients. User plane: every node answers.
+//! Consents: the scopes that users have granted to clients. User plane: every node answers.
 
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::response::{IntoResponse as _, Response};
-use hellojohn_control::{ClientId, ScopeName, Slug, Timestamp};
+use hellojohn_api::operations::consents::{
+    ConsentAnswer, ConsentBody, ConsentFilter, ConsentInput, ConsentPair, DeleteConsent, ListConsents,
+    ListUserConsents, RevokeConsent, UpsertConsent, UserConsentFilter,
+};
+use hellojohn_control::{ClientId, Slug};
 use hellojohn_domain::consent::Consent;
 use hellojohn_domain::exported_values;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::{ConsentKey, ConsentSearch, UserService};
 use hellojohn_service::{Code, Error, Principal};
-use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::tenant_or_own::TenantOrOwn;
-use super::{FIND_USERS, MANAGE};
 use crate::server::extract::{
-    Caller, Extracted, JsonBody, OptionalQueryTenant, Page, PathParam as _, Query, Segment,
+    Caller, Extracted, JsonBody, OptionalQueryTenant, Page, PageOf, PathParam as _, Query, Segment,
 };
 use crate::server::state::AppState;
-use crate::{ApiResult, Plane, Surface, Verb};
+use crate::{ApiResult, Surface};
 
-/// The routes.
-pub fn surface() -> Surface<AppState> {
-    use Plane::User;
-    use Verb::{Delete, Get, Post};
+pub(super) fn surface() -> Surface<AppState> {
     Surface::new()
-        .route(Post, "/v1/admin/consents/upsert", User, MANAGE, upsert)
-        .route(Get, "/v1/admin/consents", User, FIND_USERS, list)
-        .route(Get, "/v1/admin/consents/by-user/{user_id}", User, FIND_USERS, of_user)
-        .route(Post, "/v1/admin/consents/revoke", User, MANAGE, revoke)
-        .route(Delete, "/v1/admin/consents/{user_id}/{client_id}", User, MANAGE, delete)
+        .serve(UpsertConsent, upsert)
+        .serve(ListConsents, list)
+        .serve(ListUserConsents, of_user)
+        .serve(RevokeConsent, revoke)
+        .serve(DeleteConsent, delete)
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct PairBody {
-    #[serde(default, alias = "tenantId")]
-    tenant_id: Option<Slug>,
-    #[serde(alias = "userId")]
-    user_id: UserId,
-    #[serde(alias = "clientId")]
-    client_id: ClientId,
+fn parse_active_only(value: Option<&str>) -> Result<bool, Error> {
+    let flag = |text: &str| exported_values::flag(&text.into());
+    let wrong = || Error::bad_input(Code::InvalidParameter, "active_only must be true or false");
+    value.map_or(Some(false), flag).ok_or_else(wrong)
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct UpsertBody {
-    #[serde(default, alias = "tenantId")]
-    tenant_id: Option<Slug>,
-    #[serde(alias = "userId")]
-    user_id: UserId,
-    #[serde(alias = "clientId")]
-    client_id: ClientId,
-    scopes: Vec<ScopeName>,
-}
-
-#[derive(Deserialize)]
-struct ConsentFilter {
-    #[serde(alias = "clientId")]
-    client_id: Option<String>,
-    #[serde(alias = "userId")]
-    user_id: Option<String>,
-    #[serde(alias = "activeOnly")]
-    active_only: Option<String>,
-}
-
-impl ConsentFilter {
-    fn is_active_only(&self) -> Result<bool, Error> {
-        let flag = |text: &str| exported_values::flag(&text.into());
-        let wrong = || Error::bad_input(Code::InvalidParameter, "active_only must be true or false");
-        self.active_only.as_deref().map_or(Some(false), flag).ok_or_else(wrong)
-    }
-}
-
-/// The person and the client of a request.
+/// The user and the client of a request.
 fn pair(
     users: &UserService,
     caller: &Principal,
@@ -87,34 +50,14 @@ fn pair(
     Ok(ConsentKey { tenant, user, client_id: name.unwrap_or(client) })
 }
 
-#[derive(Serialize, Deserialize)]
-pub(crate) struct ConsentBody {
-    user_id: UserId,
-    client_id: ClientId,
-    scopes: Vec<ScopeName>,
-    granted_at: Timestamp,
-    updated_at: Timestamp,
-    revoked_at: Option<Timestamp>,
-    #[serde(skip)]
-    place: String,
-}
-
-#[derive(Serialize)]
-struct ConsentAnswer {
-    consent: ConsentBody,
-}
-
-impl From<Consent> for ConsentBody {
-    fn from(consent: Consent) -> Self {
-        Self {
-            place: format!("{}/{}", consent.user_id, consent.client_uuid),
-            user_id: consent.user_id,
-            client_id: consent.client_id,
-            scopes: consent.scopes,
-            granted_at: consent.granted_at,
-            updated_at: consent.updated_at,
-            revoked_at: consent.revoked_at,
-        }
+fn consent_body(consent: Consent) -> ConsentBody {
+    ConsentBody {
+        user_id: consent.user_id,
+        client_id: consent.client_id,
+        scopes: consent.scopes,
+        granted_at: consent.granted_at,
+        updated_at: consent.updated_at,
+        revoked_at: consent.revoked_at,
     }
 }
 
@@ -126,20 +69,22 @@ fn after(page: &Page) -> Result<Option<(UserId, Uuid)>, Error> {
     })
 }
 
-fn answer(page: &Page, consents: Vec<Consent>) -> Response {
-    let items = consents.into_iter().map(ConsentBody::from).collect();
-    Json(page.answer(items, |item: &ConsentBody| &item.place)).into_response()
+fn answer(page: &Page, consents: Vec<Consent>) -> Json<PageOf<ConsentBody>> {
+    let with_place = |consent: Consent| (format!("{}/{}", consent.user_id, consent.client_uuid), consent);
+    let found: Vec<_> = consents.into_iter().map(with_place).collect();
+    let PageOf { items, next_cursor } = page.answer(found, |(place, _)| place);
+    Json(PageOf { items: items.into_iter().map(|(_, consent)| consent_body(consent)).collect(), next_cursor })
 }
 
 async fn upsert(
     State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     Caller(caller): Caller,
-    JsonBody(body): JsonBody<UpsertBody>,
-) -> ApiResult<Response> {
+    JsonBody(body): JsonBody<ConsentInput>,
+) -> ApiResult<Json<ConsentAnswer>> {
     let pair = pair(&users, &caller, body.tenant_id, body.user_id, body.client_id)?;
-    let consent = users.upsert_consent(&by, &pair, &body.scopes).await?.into();
-    Ok(Json(ConsentAnswer { consent }).into_response())
+    let consent = consent_body(users.upsert_consent(&by, &pair, &body.scopes).await?);
+    Ok(Json(ConsentAnswer { consent }))
 }
 
 async fn list(
@@ -149,11 +94,12 @@ async fn list(
     Caller(caller): Caller,
     Query(filter): Query<ConsentFilter>,
     page: Page,
-) -> ApiResult<Response> {
+) -> ApiResult<Json<PageOf<ConsentBody>>> {
     let client_id = filter.client_id.as_deref().map(ClientId::parse_input).transpose()?;
     let user = filter.user_id.as_deref().map(UserId::parse_input).transpose()?;
     let (tenant, client_id) = users.tenant_meant(tenant, client_id.as_ref(), &caller)?;
-    let wanted = ConsentSearch { user, client_id, active_only: filter.is_active_only()? };
+    let wanted =
+        ConsentSearch { user, client_id, active_only: parse_active_only(filter.active_only.as_deref())? };
     let consents = users.list_consents(&by, &tenant, &wanted, after(&page)?, page.limit + 1).await?;
     Ok(answer(&page, consents))
 }
@@ -163,12 +109,12 @@ async fn of_user(
     Extracted(by): Extracted<Administrator>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(user): Segment<UserId>,
-    Query(filter): Query<ConsentFilter>,
+    Query(filter): Query<UserConsentFilter>,
     page: Page,
-) -> ApiResult<Response> {
-    let consents = users
-        .list_consents_of_user(&by, &tenant, user, filter.is_active_only()?, after(&page)?, page.limit + 1)
-        .await?;
+) -> ApiResult<Json<PageOf<ConsentBody>>> {
+    let active_only = parse_active_only(filter.active_only.as_deref())?;
+    let consents =
+        users.list_consents_of_user(&by, &tenant, user, active_only, after(&page)?, page.limit + 1).await?;
     Ok(answer(&page, consents))
 }
 
@@ -176,7 +122,7 @@ async fn revoke(
     State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     Caller(caller): Caller,
-    JsonBody(body): JsonBody<PairBody>,
+    JsonBody(body): JsonBody<ConsentPair>,
 ) -> ApiResult<StatusCode> {
     let pair = pair(&users, &caller, body.tenant_id, body.user_id, body.client_id)?;
     users.revoke_consent(&by, &pair).await?;

@@ -4,29 +4,17 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
+use hellojohn_api::operations::events::{EventQuery, EventsResponse, ListEvents, MAX_WAIT_SECONDS};
 use hellojohn_service::events::{EventFeed, EventStart};
 use hellojohn_service::{Code, Error};
-use serde::Deserialize;
-use serde_json::{Value, json};
 
-use super::READ;
 use super::tenant_or_own::TenantOrOwn;
 use crate::server::extract::{Caller, Page, Query};
 use crate::server::state::AppState;
-use crate::{ApiResult, Plane, Surface, Verb};
-
-/// It stays below the deadline of a request, and below the idle time that proxies usually allow.
-const MAX_WAIT_SECONDS: u64 = 25;
+use crate::{ApiResult, Surface};
 
 pub(super) fn surface() -> Surface<AppState> {
-    Surface::new().route(Verb::Get, "/v1/admin/events", Plane::User, READ, list)
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct EventQuery {
-    after: String,
-    wait: String,
+    Surface::new().serve(ListEvents, list)
 }
 
 async fn list(
@@ -35,7 +23,7 @@ async fn list(
     TenantOrOwn(tenant): TenantOrOwn,
     Query(query): Query<EventQuery>,
     page: Page,
-) -> ApiResult<Json<Value>> {
+) -> ApiResult<Json<EventsResponse>> {
     let bad = |detail: String| Error::bad_input(Code::InvalidParameter, detail);
     let start = match query.after.trim() {
         "" => EventStart::Oldest,
@@ -49,5 +37,5 @@ async fn list(
         .filter(|seconds| *seconds <= MAX_WAIT_SECONDS)
         .ok_or_else(|| bad(format!("wait must be a number of seconds from 0 to {MAX_WAIT_SECONDS}")))?;
     let page = events.poll(&caller.rights, &tenant, start, page.limit, Duration::from_secs(wait)).await?;
-    Ok(Json(json!({"items": page.events, "next_cursor": page.cursor.to_string()})))
+    Ok(Json(EventsResponse { items: page.events, next_cursor: page.cursor.to_string() }))
 }

@@ -7,31 +7,28 @@ use axum::routing::get;
 use axum::{Json, Router};
 use data_encoding::HEXLOWER;
 use futures::future::join_all;
-use hellojohn_crypto::secret::SecretString;
+use hellojohn_api::operations::explain::{Explain, ExplainRequest, Explanation};
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::explain::{Explanation, RefusalsByNode};
-use serde::Deserialize;
+use hellojohn_service::explain::RefusalsByNode;
 
-use crate::ApiResult;
 use crate::server::extract::{Extracted, JsonBody};
 use crate::server::forward::ask_node;
 use crate::server::state::AppState;
+use crate::{ApiResult, Surface};
 
 /// Served on the connections between nodes only. The query is the request id in hex.
 const PEER_PATH: &str = "/peer/refusals";
 /// How long a node may take to answer.
 const ANSWER: Duration = Duration::from_secs(2);
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct ExplainBody {
-    text: SecretString,
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new().serve(Explain, explain)
 }
 
-pub(super) async fn explain(
+async fn explain(
     State(app): State<AppState>,
     Extracted(by): Extracted<Administrator>,
-    JsonBody(body): JsonBody<ExplainBody>,
+    JsonBody(body): JsonBody<ExplainRequest>,
 ) -> ApiResult<Json<Explanation>> {
     Ok(Json(
         app.explain.explain(&by.rights, by.requester.language, &body.text, |id| ask_nodes(&app, id)).await?,

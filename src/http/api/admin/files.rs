@@ -1,24 +1,32 @@
 //! Export, plan and apply a tenant's configuration files.
 
-use std::collections::BTreeMap;
-
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_api::operations::files::{
+    ApplyRequest, ApplyTenantFiles, ExportTenantFiles, PlanRequest, PlanTenantFiles, TenantPlans,
+};
 use hellojohn_control::Slug;
-use hellojohn_domain::tenant_files::{TenantFiles, TenantPlan};
+use hellojohn_domain::tenant_files::TenantFiles;
 use hellojohn_service::WriteContext;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::control_plane::{ApplyRequest, ControlPlaneService};
+use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::user_store::UserStores;
-use serde::{Deserialize, Serialize};
 
 use super::answer::AdminAnswer;
-use crate::ApiResult;
 use crate::server::extract::{Caller, Extracted, JsonBody, Segment};
 use crate::server::read_view::{ReadView, set_applied};
+use crate::server::state::AppState;
+use crate::{ApiResult, Surface};
 
-pub(super) async fn export(
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new()
+        .serve(ExportTenantFiles, export)
+        .serve(PlanTenantFiles, plan)
+        .serve(ApplyTenantFiles, apply)
+}
+
+async fn export(
     ReadView(view): ReadView,
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
@@ -29,31 +37,18 @@ pub(super) async fn export(
     Ok(AdminAnswer::list(view.applied_index(), files))
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct PlanBody {
-    tenants: BTreeMap<Slug, TenantFiles>,
-    #[serde(default)]
-    prune: bool,
-}
-
-#[derive(Debug, Serialize)]
-pub(super) struct PlanAnswer {
-    items: Vec<TenantPlan>,
-}
-
-pub(super) async fn plan(
+async fn plan(
     ReadView(view): ReadView,
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Caller(caller): Caller,
-    JsonBody(body): JsonBody<PlanBody>,
-) -> ApiResult<AdminAnswer<PlanAnswer>> {
+    JsonBody(body): JsonBody<PlanRequest>,
+) -> ApiResult<AdminAnswer<TenantPlans>> {
     let items = control_plane.plan_files(&caller.rights, body.tenants, body.prune, &stores).await?;
-    Ok(AdminAnswer::list(view.applied_index(), PlanAnswer { items }))
+    Ok(AdminAnswer::list(view.applied_index(), TenantPlans { items }))
 }
 
-pub(super) async fn apply(
+async fn apply(
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,

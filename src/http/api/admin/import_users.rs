@@ -2,33 +2,20 @@
 
 use axum::Json;
 use axum::extract::State;
-use hellojohn_control::Slug;
+use hellojohn_api::operations::import::{
+    ImportAnswer, ImportBody, ImportUsers, LineProblem, LineResult, LineStatus,
+};
 use hellojohn_service::FieldError;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::users::import_file::{ImportAnswer, LineProblem, LineResult, LineStatus};
 use hellojohn_service::users::{ImportedLine, UserImport, UserService};
-use serde::Deserialize;
-use serde_json::Value;
 
-use super::{MANAGE, import_line};
+use super::import_line;
 use crate::server::extract::{Extracted, JsonBody};
 use crate::server::state::AppState;
-use crate::{ApiResult, Plane, Surface, Verb};
+use crate::{ApiResult, Surface};
 
-/// The route.
 pub(super) fn surface() -> Surface<AppState> {
-    Surface::new().route(Verb::Post, "/v1/admin/users/import", Plane::User, MANAGE, import)
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ImportBody {
-    #[serde(alias = "tenantId")]
-    tenant_id: Slug,
-    /// Parsed one by one, so that one invalid account does not refuse the others.
-    users: Vec<Value>,
-    #[serde(default, alias = "dryRun")]
-    dry_run: bool,
+    Surface::new().serve(ImportUsers, import)
 }
 
 async fn import(

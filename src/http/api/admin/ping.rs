@@ -1,27 +1,21 @@
 //! Whether the caller's token is an administrator's, and which node answered.
 
 use axum::extract::State;
-use hellojohn_control::documents::TenantRole;
+use hellojohn_api::operations::tenants::{Ping, Pong};
 use hellojohn_service::AdminRights;
 use hellojohn_service::control_plane::ControlPlaneService;
-use serde::Serialize;
 
 use super::answer::AdminAnswer;
+use crate::Surface;
 use crate::server::extract::Caller;
 use crate::server::read_view::ReadView;
+use crate::server::state::AppState;
 
-#[derive(Debug, Serialize)]
-pub(super) struct Pong {
-    status: &'static str,
-    node_id: String,
-    subject: String,
-    tenant: String,
-    /// Absent for an administrator of the installation.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    tenant_roles: Vec<TenantRole>,
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new().serve(Ping, ping)
 }
 
-pub(super) async fn ping(
+async fn ping(
     ReadView(view): ReadView,
     State(control_plane): State<ControlPlaneService>,
     Caller(caller): Caller,
@@ -31,6 +25,12 @@ pub(super) async fn ping(
         AdminRights::Tenant(_, roles) => roles,
         AdminRights::None | AdminRights::Installation => Vec::new(),
     };
-    let pong = Pong { status: "ok", node_id, subject: caller.subject, tenant: caller.tenant, tenant_roles };
+    let pong = Pong {
+        status: "ok".to_owned(),
+        node_id,
+        subject: caller.subject,
+        tenant: caller.tenant,
+        tenant_roles,
+    };
     AdminAnswer::list(view.applied_index(), pong)
 }

@@ -1,59 +1,28 @@
-//! Roles of people and permissions of roles. User plane: every node answers.
+//! Roles of users and permissions of roles. User plane: every node answers.
 
 use axum::Json;
 use axum::extract::State;
-use hellojohn_domain::role::{Permission, Role};
+use hellojohn_api::operations::rbac::{
+    ChangeRolePermissions, ChangeUserRoles, CountedRole, GetRolePermissions, GetUserRoles, ListRoles,
+    PermissionChange, PermissionsAnswer, RoleChange, RoleListQuery, RolesAnswer,
+};
+use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::users::{CountedRole, NameChanges, UserService};
-use serde::{Deserialize, Serialize};
+use hellojohn_service::users::{NameChanges, UserService};
 
 use super::tenant_or_own::TenantOrOwn;
-use super::{FIND_USERS, MANAGE, READ};
 use crate::server::extract::{Extracted, JsonBody, Page, PageOf, Query, Segment};
 use crate::server::state::AppState;
-use crate::{ApiResult, Plane, Surface, Verb};
+use crate::{ApiResult, Surface};
 
-/// The routes.
-pub fn surface() -> Surface<AppState> {
-    const ROLES: &str = "/v1/admin/rbac/users/{user_id}/roles";
-    const PERMISSIONS: &str = "/v1/admin/rbac/roles/{role}/perms";
+pub(super) fn surface() -> Surface<AppState> {
     Surface::new()
-        .route(Verb::Get, "/v1/admin/rbac/roles", Plane::User, FIND_USERS, list_roles)
-        .route(Verb::Get, ROLES, Plane::User, FIND_USERS, roles)
-        .route(Verb::Post, ROLES, Plane::User, MANAGE, change_roles)
-        .route(Verb::Get, PERMISSIONS, Plane::User, READ, permissions)
-        .route(Verb::Post, PERMISSIONS, Plane::User, MANAGE, change_permissions)
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ChangeBody<T> {
-    #[serde(default = "Vec::new")]
-    add: Vec<T>,
-    #[serde(default = "Vec::new")]
-    remove: Vec<T>,
-}
-
-impl<T> From<ChangeBody<T>> for NameChanges<T> {
-    fn from(ChangeBody { add, remove }: ChangeBody<T>) -> Self {
-        Self { add, remove }
-    }
-}
-
-#[derive(Serialize, Deserialize)]
-pub(crate) struct RolesAnswer {
-    pub(crate) roles: Vec<Role>,
-}
-
-#[derive(Serialize)]
-struct PermissionsAnswer {
-    permissions: Vec<Permission>,
-}
-
-#[derive(Deserialize)]
-struct RoleListQuery {
-    count_up_to: Option<u32>,
+        .serve(ListRoles, list_roles)
+        .serve(GetUserRoles, roles)
+        .serve(ChangeUserRoles, change_roles)
+        .serve(GetRolePermissions, permissions)
+        .serve(ChangeRolePermissions, change_permissions)
 }
 
 async fn list_roles(
@@ -83,9 +52,9 @@ async fn change_roles(
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
-    JsonBody(body): JsonBody<ChangeBody<Role>>,
+    JsonBody(RoleChange { add, remove }): JsonBody<RoleChange>,
 ) -> ApiResult<Json<RolesAnswer>> {
-    Ok(Json(RolesAnswer { roles: users.change_roles(&by, &tenant, id, &body.into()).await? }))
+    Ok(Json(RolesAnswer { roles: users.change_roles(&by, &tenant, id, &NameChanges { add, remove }).await? }))
 }
 
 async fn permissions(
@@ -102,8 +71,8 @@ async fn change_permissions(
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(role): Segment<Role>,
     Extracted(by): Extracted<Administrator>,
-    JsonBody(body): JsonBody<ChangeBody<Permission>>,
+    JsonBody(PermissionChange { add, remove }): JsonBody<PermissionChange>,
 ) -> ApiResult<Json<PermissionsAnswer>> {
-    let permissions = users.change_permissions(&by, &tenant, &role, &body.into()).await?;
+    let permissions = users.change_permissions(&by, &tenant, &role, &NameChanges { add, remove }).await?;
     Ok(Json(PermissionsAnswer { permissions }))
 }

@@ -1,15 +1,21 @@
 //! Encrypts the stored secrets with new master keys.
 
 use axum::extract::State;
+use hellojohn_api::operations::keys::{ResealRequest, ResealSecrets, ResealStep};
 use hellojohn_service::WriteContext;
-use hellojohn_service::control_plane::{ControlPlaneService, ResealRequest, ResealStep};
+use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::user_store::UserStores;
 
 use super::answer::AdminAnswer;
-use crate::ApiResult;
 use crate::server::extract::{Extracted, OptionalJsonBody};
+use crate::server::state::AppState;
+use crate::{ApiResult, Surface};
 
-pub(super) async fn step(
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new().serve(ResealSecrets, step)
+}
+
+async fn step(
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Extracted(context): Extracted<WriteContext>,

@@ -1,37 +1,24 @@
-//! The scope catalogue of a tenant.
+//! The scopes of a tenant.
 
 use axum::extract::State;
+use hellojohn_api::operations::scopes::{GetScopes, PutScopes, PutScopesBody, PutScopesQuery, ScopesBody};
+use hellojohn_control::Slug;
 use hellojohn_control::documents::Scope;
-use hellojohn_control::{ScopesMode, Slug};
 use hellojohn_service::WriteContext;
-use hellojohn_service::control_plane::{ControlPlaneService, ScopeInput};
+use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::user_store::UserStores;
-use serde::{Deserialize, Serialize};
 
 use super::answer::AdminAnswer;
-use crate::ApiResult;
 use crate::server::extract::{Caller, Extracted, JsonBody, Query, Segment};
 use crate::server::read_view::ReadView;
+use crate::server::state::AppState;
+use crate::{ApiResult, Surface};
 
-/// The catalogue, in answers.
-#[derive(Debug, Serialize)]
-pub(super) struct ScopesBody {
-    scopes: Vec<Scope>,
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new().serve(GetScopes, get).serve(PutScopes, put)
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct PutScopesBody {
-    scopes: Vec<ScopeInput>,
-}
-
-#[derive(Debug, Deserialize)]
-pub(super) struct PutScopesQuery {
-    #[serde(default)]
-    mode: ScopesMode,
-}
-
-pub(super) async fn get(
+async fn get(
     ReadView(view): ReadView,
     Caller(caller): Caller,
     Segment(slug): Segment<Slug>,
@@ -41,7 +28,7 @@ pub(super) async fn get(
     Ok(AdminAnswer::at(view.applied_index(), entry.scopes.revision, body))
 }
 
-pub(super) async fn put(
+async fn put(
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,

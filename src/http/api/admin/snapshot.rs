@@ -7,15 +7,17 @@ use axum::extract::State;
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use futures::stream;
+use hellojohn_api::operations::cluster::DownloadSnapshot;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::{ControlPlaneService, SavedArchive};
 use hellojohn_service::user_store::UserStores;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::ApiResult;
 use crate::server::extract::Extracted;
 use crate::server::read_view::set_applied;
+use crate::server::state::AppState;
+use crate::{ApiResult, Surface};
 
 /// Bytes in one chunk.
 const CHUNK: usize = 64 * 1024;
@@ -25,7 +27,11 @@ const WAITING: usize = 4;
 /// `Content-Length`.
 const STALL: Duration = Duration::from_secs(30);
 
-pub(super) async fn save(
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new().serve(DownloadSnapshot, save)
+}
+
+async fn save(
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Extracted(by): Extracted<Administrator>,

@@ -2,22 +2,21 @@
 
 use axum::Json;
 use axum::extract::State;
+use hellojohn_api::operations::sources::{GetSourceActivity, SourceActivityList};
 use hellojohn_control::Slug;
 use hellojohn_service::Code;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
-use hellojohn_store::pg::source_activity::SourceActivity;
-use serde::{Deserialize, Serialize};
 
-use crate::ApiResult;
 use crate::server::extract::{Extracted, PathParam, Segment};
+use crate::server::state::AppState;
+use crate::{ApiResult, Surface};
 
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct SourceActivityList {
-    pub(crate) items: Vec<SourceActivity>,
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new().serve(GetSourceActivity, get)
 }
 
-pub(super) struct SourceSegment(String);
+struct SourceSegment(String);
 
 impl PathParam for SourceSegment {
     const NAME: &'static str = "name";
@@ -29,7 +28,7 @@ impl PathParam for SourceSegment {
     }
 }
 
-pub(super) async fn get(
+async fn get(
     State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     Segment(slug): Segment<Slug>,

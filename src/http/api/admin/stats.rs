@@ -2,14 +2,20 @@
 
 use axum::Json;
 use axum::extract::State;
+use hellojohn_api::operations::stats::GetStats;
 use hellojohn_domain::stats::TenantStats;
 use hellojohn_service::user_store::UserStores;
 
 use super::tenant_or_own::TenantOrOwn;
-use crate::ApiResult;
 use crate::server::extract::Caller;
+use crate::server::state::AppState;
+use crate::{ApiResult, Surface};
 
-pub(super) async fn get(
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new().serve(GetStats, get)
+}
+
+async fn get(
     State(stores): State<UserStores>,
     Caller(caller): Caller,
     TenantOrOwn(tenant): TenantOrOwn,

@@ -4,27 +4,31 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::response::Response;
+use hellojohn_api::operations::tenants::{
+    DeleteTenant, GetTenant, ListTenants, PutTenant, PutTenantQuery, ShownTenant, TenantFilter,
+};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_service::WriteContext;
 use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::user_store::UserStores;
-use serde::Deserialize;
 
 use super::answer::{AdminAnswer, deletion_answer};
 use super::body::{self, Object};
 use super::clients::search_text;
-use super::shown::ShownTenant;
-use crate::ApiResult;
 use crate::server::extract::{Caller, Extracted, JsonBody, Page, PageOf, Query, Segment};
 use crate::server::read_view::ReadView;
+use crate::server::state::AppState;
+use crate::{ApiResult, Surface};
 
-#[derive(Debug, Deserialize)]
-pub(super) struct TenantFilter {
-    /// Part of the slug or the name, in any case.
-    q: Option<String>,
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new()
+        .serve(ListTenants, list)
+        .serve(GetTenant, get)
+        .serve(PutTenant, put)
+        .serve(DeleteTenant, delete)
 }
 
-pub(super) async fn list(
+async fn list(
     ReadView(view): ReadView,
     Caller(caller): Caller,
     Query(filter): Query<TenantFilter>,
@@ -41,7 +45,7 @@ pub(super) async fn list(
     Ok(AdminAnswer::list(view.applied_index(), page.answer(items, |shown| shown.0.slug.as_str())))
 }
 
-pub(super) async fn get(
+async fn get(
     ReadView(view): ReadView,
     Caller(caller): Caller,
     Segment(slug): Segment<Slug>,
@@ -51,12 +55,7 @@ pub(super) async fn get(
     Ok(AdminAnswer::at(view.applied_index(), tenant.revision, ShownTenant(tenant)))
 }
 
-#[derive(Debug, Deserialize)]
-pub(super) struct PutTenantQuery {
-    force: Option<String>,
-}
-
-pub(super) async fn put(
+async fn put(
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
@@ -73,7 +72,7 @@ pub(super) async fn put(
     Ok(AdminAnswer::at(index, tenant.revision, ShownTenant(tenant)).created(created))
 }
 
-pub(super) async fn delete(
+async fn delete(
     State(control_plane): State<ControlPlaneService>,
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,

@@ -2,49 +2,27 @@
 
 use axum::Json;
 use axum::extract::State;
+use hellojohn_api::operations::tenants::{
+    MigrateUserStore, TestUserStore, UserStoreMigration, UserStoreTest,
+};
 use hellojohn_control::Slug;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_store::MigrationState;
-use serde::{Deserialize, Serialize};
 
 use crate::server::extract::{Extracted, Segment};
 use crate::server::state::AppState;
-use crate::{ApiResult, Auth, Plane, Surface, Verb};
+use crate::{ApiResult, Surface};
 
-/// The routes.
-pub fn surface() -> Surface<AppState> {
-    const TEST: &str = "/v1/admin/tenants/{slug}/user-store/test-connection";
-    const MIGRATE: &str = "/v1/admin/tenants/{slug}/user-store/migrate";
-    Surface::new().route(Verb::Post, TEST, Plane::User, Auth::Admin, test_connection).route(
-        Verb::Post,
-        MIGRATE,
-        Plane::User,
-        Auth::Admin,
-        migrate,
-    )
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Tested {
-    ok: bool,
-    pub(crate) server_version: String,
-    /// `current`, `pending`, `unknown` or `altered`.
-    pub(crate) migrations: String,
-    /// How many migrations are still to be run.
-    pending: usize,
-}
-
-#[derive(Debug, Serialize)]
-struct Migrated {
-    applied: usize,
+pub(super) fn surface() -> Surface<AppState> {
+    Surface::new().serve(TestUserStore, test_connection).serve(MigrateUserStore, migrate)
 }
 
 async fn test_connection(
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Extracted(by): Extracted<Administrator>,
-) -> ApiResult<Json<Tested>> {
+) -> ApiResult<Json<UserStoreTest>> {
     let tested = stores.test_connection(&by, &slug).await?;
     let (migrations, pending) = match tested.migrations {
         MigrationState::Current => ("current", 0),
@@ -52,7 +30,7 @@ async fn test_connection(
         MigrationState::Unknown(_) => ("unknown", 0),
         MigrationState::Altered(_) => ("altered", 0),
     };
-    Ok(Json(Tested {
+    Ok(Json(UserStoreTest {
         ok: true,
         server_version: tested.server_version,
         migrations: migrations.to_owned(),
@@ -64,6 +42,6 @@ async fn migrate(
     State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Extracted(by): Extracted<Administrator>,
-) -> ApiResult<Json<Migrated>> {
-    Ok(Json(Migrated { applied: stores.migrate(&by, &slug).await? }))
+) -> ApiResult<Json<UserStoreMigration>> {
+    Ok(Json(UserStoreMigration { applied: stores.migrate(&by, &slug).await? }))
 }

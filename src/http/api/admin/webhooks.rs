@@ -2,27 +2,27 @@
 
 use axum::Json;
 use axum::extract::State;
+use hellojohn_api::operations::webhooks::{
+    EnableWebhook, ListWebhookMessages, ListWebhooks, ResendWebhookMessages, TestWebhook,
+    WebhookMessageQuery, WebhookQueued, WebhookResend, WebhookStatusList,
+};
 use hellojohn_control::Slug;
+use hellojohn_domain::webhook::WebhookDelivery;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::webhooks::{WebhookAction, WebhookService};
 use hellojohn_service::{Code, Error};
-use hellojohn_store::pg::webhooks::WebhookDelivery;
-use serde::Deserialize;
-use serde_json::{Value, json};
-use uuid::Uuid;
 
-use super::{MANAGE, READ};
 use crate::server::extract::{Caller, Extracted, JsonBody, Page, PageOf, PathParam, Query, Segment};
 use crate::server::state::AppState;
-use crate::{ApiResult, Plane, Surface, Verb};
+use crate::{ApiResult, Surface};
 
 pub(super) fn surface() -> Surface<AppState> {
     Surface::new()
-        .route(Verb::Get, "/v1/admin/tenants/{slug}/webhooks", Plane::User, READ, list)
-        .route(Verb::Get, "/v1/admin/tenants/{slug}/webhooks/{name}/messages", Plane::User, READ, messages)
-        .route(Verb::Post, "/v1/admin/tenants/{slug}/webhooks/{name}/test", Plane::User, MANAGE, send_test)
-        .route(Verb::Post, "/v1/admin/tenants/{slug}/webhooks/{name}/resend", Plane::User, MANAGE, resend)
-        .route(Verb::Post, "/v1/admin/tenants/{slug}/webhooks/{name}/enable", Plane::User, MANAGE, enable)
+        .serve(ListWebhooks, list)
+        .serve(ListWebhookMessages, messages)
+        .serve(TestWebhook, send_test)
+        .serve(ResendWebhookMessages, resend)
+        .serve(EnableWebhook, enable)
 }
 
 struct WebhookName(String);
@@ -37,25 +37,13 @@ impl PathParam for WebhookName {
     }
 }
 
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct WebhookMessageQuery {
-    only: String,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct WebhookResend {
-    id: Option<Uuid>,
-}
-
 async fn list(
     State(webhooks): State<WebhookService>,
     Caller(caller): Caller,
     Segment(slug): Segment<Slug>,
-) -> ApiResult<Json<Value>> {
+) -> ApiResult<Json<WebhookStatusList>> {
     let items = webhooks.list(&caller.rights, &slug).await?;
-    Ok(Json(json!({"items": items})))
+    Ok(Json(WebhookStatusList { items }))
 }
 
 async fn messages(
@@ -82,7 +70,7 @@ async fn send_test(
     Extracted(by): Extracted<Administrator>,
     Segment(slug): Segment<Slug>,
     Segment(WebhookName(name)): Segment<WebhookName>,
-) -> ApiResult<Json<Value>> {
+) -> ApiResult<Json<WebhookQueued>> {
     Ok(queued(webhooks.act(&by, &slug, &name, WebhookAction::Test).await?))
 }
 
@@ -92,7 +80,7 @@ async fn resend(
     Segment(slug): Segment<Slug>,
     Segment(WebhookName(name)): Segment<WebhookName>,
     JsonBody(WebhookResend { id }): JsonBody<WebhookResend>,
-) -> ApiResult<Json<Value>> {
+) -> ApiResult<Json<WebhookQueued>> {
     Ok(queued(webhooks.act(&by, &slug, &name, WebhookAction::Resend(id)).await?))
 }
 
@@ -101,10 +89,10 @@ async fn enable(
     Extracted(by): Extracted<Administrator>,
     Segment(slug): Segment<Slug>,
     Segment(WebhookName(name)): Segment<WebhookName>,
-) -> ApiResult<Json<Value>> {
+) -> ApiResult<Json<WebhookQueued>> {
     Ok(queued(webhooks.act(&by, &slug, &name, WebhookAction::Enable).await?))
 }
 
-fn queued(messages: u64) -> Json<Value> {
-    Json(json!({"queued": messages}))
+fn queued(messages: u64) -> Json<WebhookQueued> {
+    Json(WebhookQueued { queued: messages })
 }

@@ -2,14 +2,9 @@
 
 use axum::extract::State;
 use axum::http::HeaderMap;
-use axum::response::Response;
-use hellojohn_control::{ClientId, Slug};
-use hellojohn_crypto::recovery_code::RecoveryCode;
-use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::TotpCode;
+use hellojohn_api::operations::accounts::{LoginBody, LoginResponse, TokensBody};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::Credentials;
-use serde::Deserialize;
 
 use super::refresh_cookie::RefreshCookie;
 use super::response::login_response;
@@ -18,31 +13,15 @@ use crate::api::mfa::proof_of;
 use crate::api::oauth2::optional_client;
 use crate::server::cookies;
 use crate::server::extract::{Extracted, JsonBody};
+use crate::server::router::TypedResponse;
 use crate::server::state::AppState;
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct LoginBody {
-    #[serde(default, alias = "tenantId")]
-    tenant_id: Option<Slug>,
-    #[serde(alias = "clientId")]
-    client_id: ClientId,
-    email: String,
-    password: SecretString,
-    #[serde(default, alias = "mfaCode")]
-    mfa_code: Option<TotpCode>,
-    #[serde(default, alias = "recoveryCode")]
-    recovery_code: Option<RecoveryCode>,
-    #[serde(default)]
-    resource: Option<String>,
-}
 
 pub(super) async fn login(
     State(state): State<AppState>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<LoginBody>,
-) -> ApiResult<Response> {
+) -> ApiResult<TypedResponse<LoginResponse<TokensBody>>> {
     let LoginBody { tenant_id, client_id, email, password, mfa_code, recovery_code, resource } = body;
     let proof = proof_of(mfa_code, recovery_code)?;
     let device = cookies::value_of(&headers, cookies::DEVICE);
@@ -55,5 +34,5 @@ pub(super) async fn login(
         .login_service
         .log_in_for_tokens(&requester, &client_id, caller.as_ref(), resource.as_deref(), &credentials)
         .await?;
-    Ok(login_response(&reached, &state.cookies, &headers)?)
+    Ok(login_response(reached, &state.cookies, &headers)?)
 }

@@ -3,28 +3,16 @@
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use hellojohn_control::{ClientId, Slug};
+use hellojohn_api::operations::accounts::LogoutBody;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::sessions::LogoutTokens;
-use serde::Deserialize;
 
 use super::refresh_cookie::RefreshCookie;
 use crate::ApiResult;
 use crate::server::bearer::bearer_of;
 use crate::server::extract::{Extracted, OptionalJsonBody};
 use crate::server::state::AppState;
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct LogoutBody {
-    #[serde(default, alias = "refreshToken")]
-    refresh_token: Option<SecretString>,
-    #[serde(default, alias = "tenantId")]
-    tenant_id: Option<Slug>,
-    #[serde(default, alias = "clientId")]
-    client_id: Option<ClientId>,
-}
 
 pub(super) async fn logout(
     State(state): State<AppState>,

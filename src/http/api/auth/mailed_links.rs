@@ -4,16 +4,15 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri, header};
-use axum::response::{IntoResponse, Response};
-use hellojohn_control::{ClientId, Slug};
+use hellojohn_api::operations::accounts::{LoginResponse, TokensBody};
+use hellojohn_api::operations::mail::{
+    AcceptedBody, LinkRequestBody, MailTokenQuery, ResetPasswordBody, VerificationBody, VerifiedEmailBody,
+};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
-use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{LinkRequest, LoginService, PasswordReset};
 use hellojohn_service::{Code, Error, FieldError};
-use serde::Deserialize;
-use serde_json::json;
 
 use super::accepted;
 use super::response::login_response;
@@ -24,38 +23,19 @@ use crate::server::cookies::CookieRules;
 use crate::server::extract::{Extracted, JsonBody, OptionalJsonBody, Query};
 use crate::server::redirect::redirect;
 use crate::server::relative_address::relative_address;
+use crate::server::router::TypedResponse;
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct LinkRequestBody {
-    #[serde(default, alias = "tenantId")]
-    tenant_id: Option<Slug>,
-    #[serde(default, alias = "clientId")]
-    client_id: Option<ClientId>,
-    email: String,
-}
-
-impl LinkRequestBody {
-    fn into_request(self, login_service: &LoginService, headers: &HeaderMap) -> Result<LinkRequest, Error> {
-        let tenant = login_service.tenant_meant(
-            self.tenant_id,
-            self.client_id.as_ref(),
-            bearer_of(headers).ok().as_ref().map(BearerToken::expose),
-        )?;
-        Ok(LinkRequest { tenant, client_id: self.client_id, email: self.email })
-    }
-}
-
-/// The same fields, or none if a bearer token tells the person.
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct VerificationBody {
-    #[serde(default, alias = "tenantId")]
-    tenant_id: Option<Slug>,
-    #[serde(default, alias = "clientId")]
-    client_id: Option<ClientId>,
-    #[serde(default)]
-    email: Option<String>,
+fn link_request(
+    body: LinkRequestBody,
+    login_service: &LoginService,
+    headers: &HeaderMap,
+) -> Result<LinkRequest, Error> {
+    let tenant = login_service.tenant_meant(
+        body.tenant_id,
+        body.client_id.as_ref(),
+        bearer_of(headers).ok().as_ref().map(BearerToken::expose),
+    )?;
+    Ok(LinkRequest { tenant, client_id: body.client_id, email: body.email })
 }
 
 pub(super) async fn start_verification(
@@ -63,12 +43,12 @@ pub(super) async fn start_verification(
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     OptionalJsonBody(body): OptionalJsonBody<VerificationBody>,
-) -> ApiResult<Response> {
+) -> ApiResult<(StatusCode, Json<AcceptedBody>)> {
     match body {
         VerificationBody { tenant_id, client_id, email: Some(email) } => {
-            let asked =
-                LinkRequestBody { tenant_id, client_id, email }.into_request(&login_service, &headers)?;
-            login_service.request_verification(&requester, &asked).await?;
+            let request =
+                link_request(LinkRequestBody { tenant_id, client_id, email }, &login_service, &headers)?;
+            login_service.request_verification(&requester, &request).await?;
         }
         VerificationBody { tenant_id: None, client_id: None, email: None }
             if headers.contains_key(header::AUTHORIZATION) =>
@@ -91,14 +71,9 @@ pub(super) async fn forgot(
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<LinkRequestBody>,
-) -> ApiResult<Response> {
-    login_service.request_password_reset(&requester, &body.into_request(&login_service, &headers)?).await?;
+) -> ApiResult<(StatusCode, Json<AcceptedBody>)> {
+    login_service.request_password_reset(&requester, &link_request(body, &login_service, &headers)?).await?;
     Ok(accepted())
-}
-
-#[derive(Debug, Deserialize)]
-pub(crate) struct MailTokenQuery {
-    pub(crate) token: SecretString,
 }
 
 /// Confirms the address for programs that ask for JSON. Browsers are sent to a page with a button, because mail
@@ -109,16 +84,16 @@ pub(super) async fn verify_email(
     uri: Uri,
     headers: HeaderMap,
     Query(MailTokenQuery { token }): Query<MailTokenQuery>,
-) -> ApiResult<Response> {
+) -> ApiResult<TypedResponse<VerifiedEmailBody>> {
     if wants_json(&headers) {
         login_service.verify_email(&requester, &token, &CookieTokens::default()).await?;
-        return Ok(Json(json!({"email_verified": true})).into_response());
+        return Ok(TypedResponse::json(StatusCode::OK, &VerifiedEmailBody { email_verified: true }));
     }
     // Only a well-formed token may go into the header. Its characters need no escaping in a URL.
     let token = OpaqueToken::parse_of(TokenKind::Mail, token.expose())
         .map_err(|_| Error::new(Code::InvalidMailToken))?;
     let page = format!("/verify-email?token={}", token.expose());
-    Ok(redirect(&relative_address(uri.path(), &page))?)
+    Ok(TypedResponse::other(redirect(&relative_address(uri.path(), &page))?))
 }
 
 /// Whether `Accept` names JSON and not HTML.
@@ -132,28 +107,18 @@ fn wants_json(headers: &HeaderMap) -> bool {
     names("application/json") && !names("text/html")
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct ResetPasswordBody {
-    token: SecretString,
-    #[serde(alias = "newPassword")]
-    new_password: SecretString,
-    #[serde(default, alias = "clientId")]
-    client_id: Option<ClientId>,
-}
-
 pub(super) async fn reset(
     State(login_service): State<LoginService>,
     State(rules): State<CookieRules>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<ResetPasswordBody>,
-) -> ApiResult<Response> {
+) -> ApiResult<TypedResponse<LoginResponse<TokensBody>>> {
     let ResetPasswordBody { token, new_password, client_id } = body;
     let reset =
         PasswordReset { token, new_password, client_id, log_in: true, caller: optional_client(&headers) };
     Ok(match login_service.reset_password(&requester, &reset).await?.login {
-        Some(login) => login_response(&login, &rules, &headers)?,
-        None => StatusCode::NO_CONTENT.into_response(),
+        Some(login) => login_response(login, &rules, &headers)?,
+        None => TypedResponse::other(StatusCode::NO_CONTENT),
     })
 }

@@ -2,37 +2,26 @@
 
 use axum::extract::State;
 use axum::http::HeaderMap;
-use axum::response::Response;
+use hellojohn_api::operations::accounts::{RefreshBody, TokensBody};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::sessions::RefreshRequest;
 use hellojohn_service::{Code, Error, Result};
-use serde::Deserialize;
 
 use super::refresh_cookie::RefreshCookie;
 use super::response::tokens_response;
 use crate::ApiResult;
 use crate::server::extract::{Extracted, JsonBody};
+use crate::server::router::TypedResponse;
 use crate::server::state::AppState;
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct RefreshBody {
-    #[serde(default, alias = "refreshToken")]
-    refresh_token: Option<SecretString>,
-    #[serde(default, alias = "tenantId")]
-    tenant_id: Option<Slug>,
-    #[serde(default, alias = "clientId")]
-    client_id: Option<ClientId>,
-}
 
 pub(super) async fn refresh(
     State(state): State<AppState>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<RefreshBody>,
-) -> ApiResult<Response> {
+) -> ApiResult<TypedResponse<TokensBody>> {
     let (token, tenant) = match body.refresh_token {
         Some(token) => (token, body.tenant_id),
         None => {
@@ -42,7 +31,7 @@ pub(super) async fn refresh(
     };
     let exchange = RefreshRequest { token, tenant, client_id: body.client_id, at_token_endpoint: None };
     let tokens = state.login_service.sessions().refresh(&requester, &exchange).await?;
-    Ok(tokens_response(&tokens, &state.cookies, &headers)?)
+    Ok(tokens_response(tokens, &state.cookies, &headers)?)
 }
 
 /// The token in the client's cookie, and the tenant that it must belong to.

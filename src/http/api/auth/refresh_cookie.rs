@@ -5,8 +5,7 @@
 
 use std::time::Duration;
 
-use axum::http::{HeaderMap, HeaderValue, header};
-use axum::response::Response;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
@@ -69,18 +68,17 @@ impl RefreshCookie {
     }
 }
 
-/// Sets the cookie, if the client wants one. A page of another origin gets no refresh token. It gets no error either,
-/// because its registration or new password is already stored.
-pub(super) fn add_refresh_cookie(
-    response: &mut Response,
+/// The header that sets the cookie, if the client wants one. A page of another origin gets no refresh token. It gets no
+/// error either, because its registration or new password is already stored.
+pub(super) fn refresh_cookie_header(
     tokens: &TokenSet,
     rules: &CookieRules,
     headers: &HeaderMap,
-) -> Result<()> {
+) -> Result<Option<(HeaderName, HeaderValue)>> {
     if let (Some(terms), Some(token)) = (&tokens.cookie, &tokens.refresh)
         && let Ok(cookie) = RefreshCookie::admit(rules, &terms.tenant, &terms.client, headers)
     {
-        response.headers_mut().append(header::SET_COOKIE, cookie.header(token.expose(), terms.life)?);
+        return Ok(Some((header::SET_COOKIE, cookie.header(token.expose(), terms.life)?)));
     }
-    Ok(())
+    Ok(None)
 }

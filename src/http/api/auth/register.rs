@@ -1,44 +1,19 @@
 //! POST /v1/auth/register.
 
-use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
-use hellojohn_control::{ClientId, Slug};
-use hellojohn_crypto::secret::SecretString;
+use hellojohn_api::operations::accounts::{RegisterBody, RegisteredBody};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{FirstSession, LoginService, Registration, RegistrationOutcome};
 use hellojohn_service::sessions::NewSession;
-use serde::{Deserialize, Serialize};
 
-use super::refresh_cookie::add_refresh_cookie;
-use super::response::{OwnAccountBody, TokensBody};
+use super::refresh_cookie::refresh_cookie_header;
+use super::response::tokens_body;
 use crate::ApiResult;
 use crate::api::oauth2::optional_client;
 use crate::server::cookies::CookieRules;
 use crate::server::extract::{Extracted, JsonBody};
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct RegisterBody {
-    #[serde(alias = "tenantId")]
-    tenant_id: Slug,
-    #[serde(alias = "clientId")]
-    client_id: ClientId,
-    email: String,
-    password: SecretString,
-    #[serde(default, alias = "givenName")]
-    given_name: Option<String>,
-    #[serde(default, alias = "familyName")]
-    family_name: Option<String>,
-}
-
-#[derive(Serialize)]
-struct RegisteredBody<'a> {
-    user: OwnAccountBody<'a>,
-    #[serde(flatten)]
-    tokens: Option<TokensBody<'a>>,
-}
+use crate::server::router::TypedResponse;
 
 pub(super) async fn register(
     State(login_service): State<LoginService>,
@@ -46,9 +21,9 @@ pub(super) async fn register(
     State(rules): State<CookieRules>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<RegisterBody>,
-) -> ApiResult<Response> {
+) -> ApiResult<TypedResponse<RegisteredBody>> {
     let registration = Registration {
-        tenant: body.tenant_id,
+        tenant: login_service.tenant_meant(body.tenant_id, Some(&body.client_id), None)?,
         client_id: body.client_id,
         email: body.email,
         password: body.password,
@@ -58,17 +33,16 @@ pub(super) async fn register(
     };
     let registered = match login_service.register(&requester, &registration).await? {
         RegistrationOutcome::Made(registered) => registered,
-        RegistrationOutcome::ToldByMail => return Ok(super::accepted()),
+        RegistrationOutcome::ToldByMail => return Ok(TypedResponse::other(super::accepted())),
     };
-    let tokens = match &registered.started {
-        Some(NewSession::Tokens(tokens)) => Some(tokens),
-        Some(NewSession::Browser(_)) | None => None,
+    let (cookie, tokens) = match registered.started {
+        Some(NewSession::Tokens(tokens)) => {
+            (refresh_cookie_header(&tokens, &rules, &headers)?, Some(tokens_body(tokens)))
+        }
+        Some(NewSession::Browser(_)) | None => (None, None),
     };
-    let answer =
-        RegisteredBody { user: OwnAccountBody::from(&registered.user), tokens: tokens.map(TokensBody::from) };
-    let mut response = (StatusCode::CREATED, Json(answer)).into_response();
-    if let Some(tokens) = tokens {
-        add_refresh_cookie(&mut response, tokens, &rules, &headers)?;
-    }
+    let body = RegisteredBody { user: registered.user.into(), tokens };
+    let mut response = TypedResponse::json(StatusCode::CREATED, &body);
+    response.headers_mut().extend(cookie);
     Ok(response)
 }

@@ -4,9 +4,10 @@
 use hellojohn_cluster::Role;
 use hellojohn_control::FORMAT;
 use hellojohn_domain::build_info::BuildInfo;
+use hellojohn_domain::database_servers::DatabaseServers;
 use hellojohn_service::health::{HealthService, RequiredRole};
+use hellojohn_store::Outage;
 use hellojohn_store::failover::DatabaseWatch;
-use hellojohn_store::{DatabaseServers, Outage};
 
 /// Sets the gauges.
 pub async fn publish(health: &HealthService, build: &BuildInfo) {

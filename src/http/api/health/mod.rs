@@ -9,44 +9,31 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_api::operations::health::{GetLiveness, GetMetrics, GetReadiness, Liveness};
 use hellojohn_service::Code;
 pub(crate) use ready::{readiness, readiness_for_balancer};
-use serde::Serialize;
 pub use state::HealthState;
 
-use crate::server::route::READYZ;
 use crate::server::state::AppState;
 use crate::{ApiResult, Auth, Plane, Surface, Verb};
 
 /// The routes of the public listener.
 pub fn surface() -> Surface<AppState> {
-    use Plane::User;
     Surface::new()
-        .route(Verb::Get, "/livez", User, Auth::ANONYMOUS, live)
-        .route(Verb::Get, READYZ, User, Auth::ANONYMOUS, ready::ready)
-        .route(Verb::Get, "/metrics", User, Auth::ANONYMOUS, public_metrics)
-        .route(Verb::Post, "/__dev/shutdown", User, Auth::ANONYMOUS, shut_down)
+        .serve(GetLiveness, live)
+        .serve(GetReadiness, ready::ready)
+        .serve(GetMetrics, public_metrics)
+        .route(Verb::Post, "/__dev/shutdown", Plane::User, Auth::ANONYMOUS, shut_down)
 }
 
 /// The routes of the listener at `METRICS_ADDR`.
 pub fn metrics_surface() -> Surface<HealthState> {
-    Surface::new().route(Verb::Get, "/livez", Plane::User, Auth::ANONYMOUS, live).route(
-        Verb::Get,
-        "/metrics",
-        Plane::User,
-        Auth::ANONYMOUS,
-        metrics,
-    )
-}
-
-#[derive(Debug, Serialize)]
-struct StatusBody {
-    status: &'static str,
+    Surface::new().serve(GetLiveness, live).serve(GetMetrics, metrics)
 }
 
 /// 200 while the process runs. Nothing else is checked.
-async fn live() -> Json<StatusBody> {
-    Json(StatusBody { status: "ok" })
+async fn live() -> Json<Liveness> {
+    Json(Liveness { status: "ok".to_owned() })
 }
 
 async fn public_metrics(State(state): State<HealthState>) -> ApiResult<Response> {
@@ -65,10 +52,10 @@ async fn figures(state: &HealthState) -> Response {
 }
 
 /// Stops the process like SIGINT. Without `ALLOW_DEV_SHUTDOWN` the answer is 404.
-async fn shut_down(State(state): State<HealthState>) -> ApiResult<(StatusCode, Json<StatusBody>)> {
+async fn shut_down(State(state): State<HealthState>) -> ApiResult<(StatusCode, Json<Liveness>)> {
     let stop = state.dev_shutdown().ok_or(Code::RouteNotFound)?;
     stop.cancel();
-    Ok((StatusCode::ACCEPTED, Json(StatusBody { status: "stopping" })))
+    Ok((StatusCode::ACCEPTED, Json(Liveness { status: "stopping".to_owned() })))
 }
 
 #[cfg(test)]

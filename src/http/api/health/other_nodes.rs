@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use hellojohn_api::operations::health::Readiness;
 use hellojohn_cluster::ControlPlane;
 use hellojohn_service::health::{HealthReport, RequiredRole};
-use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -52,9 +52,9 @@ impl OtherNodes {
 async fn is_any_ready(plane: &ControlPlane) -> bool {
     let others = plane.node().members().into_iter().filter(|member| member.name != plane.node().name());
     let asked = others.map(|member| async move {
-        let body: Value =
+        let body: Readiness =
             serde_json::from_slice(&ask_readiness(plane, &member.name, ANSWER).await.ok()?).ok()?;
-        Some(body.get("status")? == "ready" && body.pointer("/checks/db")? == "ok")
+        Some(body.status == "ready" && body.checks.db == "ok")
     });
     asked.collect::<FuturesUnordered<_>>().any(|is_ready| std::future::ready(is_ready == Some(true))).await
 }

@@ -6,62 +6,25 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use hellojohn_cluster::{NodeStatus, RaftStatus};
+use hellojohn_api::operations::health::{
+    FailingCheck, Readiness, ReadinessChecks, ReadyBuild, ReadyCluster, ReadyFiles, ReadyPeer, ReadyQuery,
+    ReadyRaft,
+};
+use hellojohn_cluster::{FsStatus, NodeStatus, PeerStatus, RaftStatus, Role};
 use hellojohn_domain::build_info::BuildInfo;
 use hellojohn_service::health::{HealthReport, RequiredRole};
 use hellojohn_service::{Code, Error};
-use serde::{Deserialize, Serialize};
 
 use super::HealthState;
 use crate::ApiResult;
 use crate::server::extract::Query;
 use crate::server::read_view::set_applied;
-
-#[derive(Debug, Deserialize)]
-pub(super) struct ReadyQuery {
-    role: Option<String>,
-    #[serde(rename = "for")]
-    reader: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-struct ReadyBody<'a> {
-    status: &'static str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    code: Option<&'static str>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    failing: Vec<FailingCheck<'a>>,
-    checks: Checks<'a>,
-    fs_degraded: bool,
-    cluster: ReadyCluster<'a>,
-    raft: &'a RaftStatus,
-    build: &'a BuildInfo,
-}
-
-#[derive(Debug, Serialize)]
-struct FailingCheck<'a> {
-    code: &'static str,
-    detail: &'a str,
-}
-
-#[derive(Debug, Serialize)]
-struct Checks<'a> {
-    db: &'a str,
-    cache: &'a str,
-    keystore: &'a str,
-}
-
-#[derive(Debug, Serialize)]
-struct ReadyCluster<'a> {
-    #[serde(flatten)]
-    status: &'a NodeStatus,
-    leader_redirects: &'a BTreeMap<String, String>,
-}
+use crate::server::router::TypedResponse;
 
 pub(super) async fn ready(
     State(state): State<HealthState>,
     Query(asked): Query<ReadyQuery>,
-) -> ApiResult<Response> {
+) -> ApiResult<TypedResponse<Readiness>> {
     let wanted = match asked.role.as_deref() {
         None => RequiredRole::Any,
         Some("leader") => RequiredRole::Leader,
@@ -72,7 +35,7 @@ pub(super) async fn ready(
         // Other values were always ignored.
         _ => state.health().report(wanted).await,
     };
-    Ok(answer(&report, &state.leader_redirects(), state.build()))
+    Ok(TypedResponse::other(answer(&report, &state.leader_redirects(), state.build())))
 }
 
 /// The answer to a plain `/readyz`.
@@ -91,19 +54,27 @@ pub(super) fn answer(
     build: &BuildInfo,
 ) -> Response {
     let is_ready = report.failing.is_empty();
-    let body = ReadyBody {
-        status: if is_ready { "ready" } else { "unavailable" },
-        code: report.failing.first().map(|failure| failure.code),
-        failing: report.failing.iter().map(|f| FailingCheck { code: f.code, detail: &f.detail }).collect(),
-        checks: Checks {
-            db: report.database.as_str(),
-            cache: report.cache.as_str(),
-            keystore: report.keystore.as_str(),
+    let failing = report
+        .failing
+        .iter()
+        .map(|failure| FailingCheck { code: failure.code.to_owned(), detail: failure.detail.clone() });
+    let body = Readiness {
+        status: if is_ready { "ready" } else { "unavailable" }.to_owned(),
+        code: report.failing.first().map(|failure| failure.code.to_owned()),
+        failing: failing.collect(),
+        checks: ReadinessChecks {
+            db: report.database.as_str().to_owned(),
+            cache: report.cache.as_str().to_owned(),
+            keystore: report.keystore.as_str().to_owned(),
         },
         fs_degraded: report.cluster.fs_degraded.is_some(),
-        cluster: ReadyCluster { status: &report.cluster, leader_redirects },
-        raft: &report.cluster.raft,
-        build,
+        cluster: describe_cluster(&report.cluster, leader_redirects),
+        raft: describe_raft(&report.cluster.raft),
+        build: Some(ReadyBuild {
+            version: build.version.to_owned(),
+            commit: build.commit.to_owned(),
+            format: build.format,
+        }),
     };
     let status = if is_ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     let mut response = (status, Json(body)).into_response();
@@ -112,4 +83,54 @@ pub(super) fn answer(
         response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
     }
     response
+}
+
+fn describe_cluster(node: &NodeStatus, leader_redirects: &BTreeMap<String, String>) -> ReadyCluster {
+    let role = match node.role {
+        Role::Leader => "leader",
+        Role::Follower => "follower",
+        Role::Learner => "learner",
+        Role::Single => "single",
+    };
+    let FsStatus { projected_index, repairs, quarantined } = node.fs;
+    ReadyCluster {
+        mode: node.mode.to_owned(),
+        role: role.to_owned(),
+        voter: node.voter,
+        node_id: node.node_id.clone(),
+        leader_id: node.leader_id.clone(),
+        term: node.term,
+        peers_configured: node.peers_configured,
+        cluster_id: node.cluster_id.clone(),
+        waiting: node.waiting.clone(),
+        other_cluster: node.other_cluster.clone(),
+        cut_off: node.cut_off.clone(),
+        state_differs: node.state_differs.clone(),
+        fs: ReadyFiles { projected_index, repairs, quarantined },
+        raft: describe_raft(&node.raft),
+        certificate_ends: node.certificate_ends,
+        leader_redirects: leader_redirects.clone(),
+    }
+}
+
+fn describe_raft(raft: &RaftStatus) -> ReadyRaft {
+    let peer = |peer: &PeerStatus| ReadyPeer {
+        id: peer.id.clone(),
+        addr: peer.addr.clone(),
+        matched_index: peer.matched_index,
+        lag: peer.lag,
+        last_contact_ms: peer.last_contact_ms,
+        clock_ahead_ms: peer.clock_ahead_ms,
+    };
+    ReadyRaft {
+        num_peers: raft.num_peers,
+        state: raft.state.to_owned(),
+        applied_index: raft.applied_index,
+        commit_index: raft.commit_index,
+        last_log_index: raft.last_log_index,
+        snapshot_index: raft.snapshot_index,
+        purged_index: raft.purged_index,
+        quorum_ok: raft.quorum_ok,
+        peers: raft.peers.iter().map(peer).collect(),
+    }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::http::StatusCode;
+use hellojohn_api::operations::health::Readiness;
 use hellojohn_cluster::{FsStatus, NodeStatus, PeerStatus, RaftStatus, Role};
 use hellojohn_domain::build_info::BuildInfo;
 use hellojohn_service::health::{Check, HealthReport, ReadinessFailure};
@@ -110,4 +111,11 @@ async fn degraded_files_are_a_flag_without_the_reason_and_do_not_make_the_node_u
     let (status, body) = read(&report).await;
     assert_eq!((status, &body["fs_degraded"]), (StatusCode::OK, &true.into()));
     assert!(!body.to_string().contains("/var/lib"));
+}
+
+#[test]
+fn the_body_of_another_version_can_be_read() {
+    let body = r#"{"status": "ready", "cluster": {"role": "witness"}, "raft": {"peers": [{}]}, "later": 1}"#;
+    let readiness: Readiness = serde_json::from_str(body).unwrap();
+    assert!(readiness.cluster.role == "witness" && readiness.build.is_none());
 }

@@ -3,35 +3,23 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
-use hellojohn_control::{ClientId, ScopeName, Timestamp};
+use hellojohn_api::PageOf;
+use hellojohn_api::operations::me::ConnectedAppBody;
+use hellojohn_control::ClientId;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::own_account::{ConnectedApp, OwnAccountService};
-use serde::Serialize;
 use uuid::Uuid;
 
 use crate::ApiResult;
 use crate::server::extract::{Caller, Extracted, Page, Segment};
 
-#[derive(Serialize)]
-struct ConnectedAppBody {
-    client_id: ClientId,
-    client_name: String,
-    scopes: Vec<ScopeName>,
-    since: Timestamp,
-    #[serde(skip)]
-    place: String,
-}
-
-impl From<ConnectedApp> for ConnectedAppBody {
-    fn from(app: ConnectedApp) -> Self {
-        Self {
-            place: app.uuid.to_string(),
-            client_id: app.client_id,
-            client_name: app.name,
-            scopes: app.scopes.into_iter().map(|(name, _)| name).collect(),
-            since: app.since,
-        }
+fn app_body(app: ConnectedApp) -> ConnectedAppBody {
+    ConnectedAppBody {
+        cursor_key: app.uuid.to_string(),
+        client_id: app.client_id,
+        client_name: app.name,
+        scopes: app.scopes.into_iter().map(|(name, _)| name).collect(),
+        since: app.since,
     }
 }
 
@@ -39,11 +27,11 @@ pub(super) async fn list(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
     page: Page,
-) -> ApiResult<Response> {
+) -> ApiResult<Json<PageOf<ConnectedAppBody>>> {
     let after = page.after(Uuid::try_parse)?;
     let apps = account.list_connected_apps(&principal, after, page.limit + 1).await?;
-    let items = apps.into_iter().map(ConnectedAppBody::from).collect();
-    Ok(Json(page.answer(items, |item: &ConnectedAppBody| &item.place)).into_response())
+    let items = apps.into_iter().map(app_body).collect();
+    Ok(Json(page.answer(items, |item: &ConnectedAppBody| &item.cursor_key)))
 }
 
 pub(super) async fn revoke(

@@ -2,26 +2,13 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use hellojohn_crypto::recovery_code::RecoveryCode;
-use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::TotpCode;
+use hellojohn_api::operations::me::DeleteAccountBody;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::own_account::OwnAccountService;
-use serde::Deserialize;
 
 use crate::ApiResult;
 use crate::api::mfa::proof_of;
 use crate::server::extract::{Caller, Extracted, JsonBody};
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct DeleteAccountBody {
-    password: SecretString,
-    #[serde(default, alias = "mfaCode")]
-    mfa_code: Option<TotpCode>,
-    #[serde(default, alias = "recoveryCode")]
-    recovery_code: Option<RecoveryCode>,
-}
 
 pub(super) async fn delete(
     State(account): State<OwnAccountService>,

@@ -2,19 +2,12 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use hellojohn_crypto::secret::SecretString;
+use hellojohn_api::operations::me::AddressCodeBody;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::own_account::OwnAccountService;
-use serde::Deserialize;
 
 use crate::ApiResult;
 use crate::server::extract::{Caller, Extracted, JsonBody};
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct AddressCodeBody {
-    code: SecretString,
-}
 
 pub(super) async fn confirm(
     State(account): State<OwnAccountService>,

@@ -2,8 +2,8 @@
 
 use axum::Json;
 use axum::extract::State;
+use hellojohn_domain::user_export::UserExport;
 use hellojohn_service::own_account::OwnAccountService;
-use hellojohn_store::pg::user_export::UserExport;
 
 use crate::ApiResult;
 use crate::server::extract::Caller;

@@ -1,8 +1,9 @@
 //! PUT and DELETE /v1/me/picture.
 
+use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
-use axum::response::Response;
+use hellojohn_api::operations::me::MeBody;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::own_account::OwnAccountService;
 
@@ -14,10 +15,10 @@ pub(super) async fn put(
     Caller(principal): Caller,
     Extracted(requester): Extracted<Requester>,
     request: Request,
-) -> ApiResult<Response> {
+) -> ApiResult<Json<MeBody>> {
     let user =
         account.upload_picture(&requester, &principal, Box::pin(upload::read_picture(request))).await?;
-    Ok(super::me_response(&user, &principal))
+    Ok(super::me_response(user, principal))
 }
 
 pub(super) async fn delete(

@@ -2,41 +2,25 @@
 
 use axum::Json;
 use axum::extract::State;
-use axum::response::{IntoResponse, Response};
-use hellojohn_control::Timestamp;
-use hellojohn_domain::user::UserId;
+use hellojohn_api::operations::me::ProfileBody;
 use hellojohn_service::own_account::OwnAccountService;
-use serde::Serialize;
 
 use crate::ApiResult;
 use crate::server::extract::Caller;
 
-#[derive(Serialize)]
-struct ProfileBody<'a> {
-    sub: UserId,
-    email: &'a str,
-    email_verified: bool,
-    name: Option<String>,
-    given_name: Option<&'a str>,
-    family_name: Option<&'a str>,
-    picture: Option<&'a str>,
-    updated_at: Timestamp,
-}
-
 pub(super) async fn profile(
     State(account): State<OwnAccountService>,
     Caller(principal): Caller,
-) -> ApiResult<Response> {
+) -> ApiResult<Json<ProfileBody>> {
     let user = account.read_profile(&principal).await?;
-    let answer = ProfileBody {
+    Ok(Json(ProfileBody {
         sub: user.id,
-        email: user.email.shown(),
+        email: user.email.shown().to_owned(),
         email_verified: user.email_verified,
         name: user.name(),
-        given_name: user.given_name.as_deref(),
-        family_name: user.family_name.as_deref(),
-        picture: user.picture.as_deref(),
+        given_name: user.given_name,
+        family_name: user.family_name,
+        picture: user.picture,
         updated_at: user.updated_at,
-    };
-    Ok(Json(answer).into_response())
+    }))
 }

@@ -3,14 +3,15 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
+use hellojohn_api::PageOf;
+use hellojohn_api::operations::me::OwnSession;
 use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::own_account::OwnAccountService;
 
 use crate::ApiResult;
-use crate::api::sessions::SessionBody;
+use crate::api::sessions::session_body;
 use crate::server::cookies::CookieRules;
 use crate::server::extract::{Caller, Extracted, Page, PathParam as _, Segment};
 
@@ -21,7 +22,7 @@ pub(super) async fn list(
     Caller(principal): Caller,
     headers: HeaderMap,
     page: Page,
-) -> ApiResult<Response> {
+) -> ApiResult<Json<PageOf<OwnSession>>> {
     let sessions =
         account.list_own_sessions(&principal, page.after(FamilyId::parse)?, page.limit + 1).await?;
     let current = principal.session_id.as_deref();
@@ -30,8 +31,12 @@ pub(super) async fn list(
         Some(token) => login_service.sessions().browser_user(token).await?.map(|login| login.session.id),
         None => None,
     };
-    let items = sessions.into_iter().map(|session| SessionBody::own(session, current, browser)).collect();
-    Ok(Json(page.answer(items, SessionBody::id)).into_response())
+    let items = sessions.into_iter().map(|session| {
+        let is_this_browser = browser == Some(session.id);
+        let session = session_body(session);
+        OwnSession { current: is_this_browser || current == Some(&session.id), session }
+    });
+    Ok(Json(page.answer(items.collect(), |item: &OwnSession| &item.session.id)))
 }
 
 pub(super) async fn end(

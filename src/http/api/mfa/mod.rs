@@ -10,33 +10,23 @@ mod send_sms;
 mod status;
 mod verify;
 
+use hellojohn_api::operations::mfa::{
+    AnswerMfaChallenge, DisableTotp, EnrollTotp, GetSecondFactor, RotateRecoveryCodes, SendMfaSms, VerifyTotp,
+};
 pub(crate) use proof::proof_of;
 pub(crate) use qr::QrImage;
 
+use crate::Surface;
 use crate::server::state::AppState;
-use crate::{Auth, Credential, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
-    use Credential::{
-        AccessToken, IdToken, MailedToken, MfaToken, RefreshCookie, RefreshToken, SecondFactor, SessionCookie,
-    };
-    let logs_in = Auth::public(
-        &[MfaToken, SecondFactor, MailedToken],
-        &[SessionCookie, SecondFactor, AccessToken, RefreshToken, RefreshCookie, IdToken],
-    );
     Surface::new()
-        .route(Verb::Get, "/v1/mfa", Plane::User, Auth::Owner, status::status)
-        .route(Verb::Post, "/v1/mfa/totp/enroll", Plane::User, Auth::Owner, enroll::enroll)
-        .route(Verb::Post, "/v1/mfa/totp/verify", Plane::User, Auth::Owner, verify::verify)
-        .route(Verb::Post, "/v1/mfa/totp/challenge", Plane::User, logs_in, challenge::challenge)
-        .route(
-            Verb::Post,
-            "/v1/mfa/sms/send",
-            Plane::User,
-            Auth::public(&[MfaToken], &[]),
-            send_sms::send_sms,
-        )
-        .route(Verb::Post, "/v1/mfa/totp/disable", Plane::User, Auth::Owner, disable::disable)
-        .route(Verb::Post, "/v1/mfa/recovery/rotate", Plane::User, Auth::Owner, recovery::rotate)
+        .serve(GetSecondFactor, status::status)
+        .serve(EnrollTotp, enroll::enroll)
+        .serve(VerifyTotp, verify::verify)
+        .serve(AnswerMfaChallenge, challenge::challenge)
+        .serve(SendMfaSms, send_sms::send_sms)
+        .serve(DisableTotp, disable::disable)
+        .serve(RotateRecoveryCodes, recovery::rotate)
 }

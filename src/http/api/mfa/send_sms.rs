@@ -2,20 +2,12 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use hellojohn_crypto::secret::SecretString;
+use hellojohn_api::operations::mfa::SendSmsBody;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
-use serde::Deserialize;
 
 use crate::ApiResult;
 use crate::server::extract::{Extracted, JsonBody};
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct SendSmsBody {
-    #[serde(alias = "mfaToken")]
-    mfa_token: SecretString,
-}
 
 pub(super) async fn send_sms(
     State(login_service): State<LoginService>,

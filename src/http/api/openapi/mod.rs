@@ -1,12 +1,9 @@
 //! `GET /openapi.json`: the OpenAPI description of the routes, for client generators and tests. `GET /docs`: the same for
-//! people.
+//! readers.
 //!
-//! To describe a route, add its operation to the YAML file of its area in this directory; add a new file to
-//! `document::AREAS`. The members of tenants and clients come from their declarations in `hellojohn-control`. The document
-//! is built at the first request. `tests/it/openapi` compares it with the routes, and with every answer of the other tests.
+//! `tests/it/openapi` compares the description with the routes, and with every response of the other tests.
 
 mod document;
-mod documents;
 mod markdown;
 mod reference;
 
@@ -17,8 +14,10 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use document::Text;
 pub use document::{OpenApiDocument, OpenApiError};
+use hellojohn_api::operations::health::{GetOpenApiDocument, OpenApiJson};
 use hellojohn_service::Error;
 
+use crate::server::router::TypedResponse;
 use crate::server::state::AppState;
 use crate::{ApiResult, Auth, Plane, Surface, Verb};
 
@@ -49,7 +48,7 @@ impl LazyOpenApi {
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
-    Surface::new().route(Verb::Get, "/openapi.json", Plane::User, Auth::ANONYMOUS, json).route(
+    Surface::new().serve(GetOpenApiDocument, json).route(
         Verb::Get,
         "/docs",
         Plane::User,
@@ -58,12 +57,12 @@ pub fn surface() -> Surface<AppState> {
     )
 }
 
-async fn json(State(lazy): State<LazyOpenApi>, headers: HeaderMap) -> ApiResult<Response> {
+async fn json(State(lazy): State<LazyOpenApi>, headers: HeaderMap) -> ApiResult<TypedResponse<OpenApiJson>> {
     let document = lazy.document()?;
     let mut response = answer(document.json, "application/json", &headers);
     // The document is public, so a page of any origin may read it.
     response.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
-    Ok(response)
+    Ok(TypedResponse::other(response))
 }
 
 async fn page(State(lazy): State<LazyOpenApi>, headers: HeaderMap) -> ApiResult<Response> {

@@ -3,25 +3,15 @@
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{AppendHeaders, IntoResponse, Response};
+use hellojohn_api::operations::session::BrowserLogoutBody;
 use hellojohn_cluster::host_tenant;
-use hellojohn_control::Slug;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
-use serde::Deserialize;
 
 use crate::ApiResult;
 use crate::server::cookies::CookieRules;
 use crate::server::extract::{Extracted, OptionalJsonBody};
 use crate::server::same_origin::SameOriginLogout;
-
-/// The cookie identifies the sessions.
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct BrowserLogoutBody {
-    /// The tenant to log out of. All tenants if missing.
-    #[serde(default, alias = "tenantId")]
-    tenant_id: Option<Slug>,
-}
 
 pub(super) async fn logout(
     State(login_service): State<LoginService>,

@@ -3,18 +3,12 @@
 mod login;
 mod logout;
 
+use hellojohn_api::operations::session::{LogInBrowser, LogOutBrowser};
+
+use crate::Surface;
 use crate::server::state::AppState;
-use crate::{Auth, Credential, Plane, Surface, Verb};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
-    use Credential::{MfaToken, Password, SecondFactor, SessionCookie};
-    let logs_in = Auth::public(&[Password, SecondFactor], &[SessionCookie, MfaToken]);
-    Surface::new().route(Verb::Post, "/v1/session/login", Plane::User, logs_in, login::login).route(
-        Verb::Post,
-        "/v1/session/logout",
-        Plane::User,
-        Auth::public(&[SessionCookie], &[]),
-        logout::logout,
-    )
+    Surface::new().serve(LogInBrowser, login::login).serve(LogOutBrowser, logout::logout)
 }

@@ -3,7 +3,10 @@
 
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Uri, header};
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
+use hellojohn_api::operations::accounts::LoginResponse;
+use hellojohn_api::operations::session::BrowserSessionBody;
+use hellojohn_api::operations::social::{CODE, ERROR, ERROR_DESCRIPTION, ISS, STATE, USER};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{LoginService, SocialLogin, SocialOutcome, SocialReturn, SocialTarget};
 use hellojohn_service::oauth::{OAuthService, Params};
@@ -20,6 +23,7 @@ use crate::pages;
 use crate::server::cookies::{self, CookieRules};
 use crate::server::extract::{Extracted, PathTenant};
 use crate::server::relative_address::relative_address;
+use crate::server::router::TypedResponse;
 
 /// The provider in the path.
 #[derive(Debug, Deserialize)]
@@ -35,19 +39,19 @@ pub(super) async fn callback(
     (PathTenant(below), Path(ProviderPath { provider })): (PathTenant, Path<ProviderPath>),
     uri: Uri,
     headers: HeaderMap,
-) -> ApiResult<Response> {
+) -> ApiResult<TypedResponse<LoginResponse<BrowserSessionBody>>> {
     let program = !reads_pages(&headers);
     let finished = async {
         let params = oauth2::parse_query(uri.query())?;
         let back = SocialReturn {
             provider,
             below,
-            state: params.secret("state").cloned(),
-            code: params.secret("code").cloned(),
-            error: params.get("error").map(str::to_owned),
-            error_description: params.get("error_description").map(str::to_owned),
-            user: params.get("user").map(str::to_owned),
-            iss: params.get("iss").map(str::to_owned),
+            state: params.secret(STATE.name).cloned(),
+            code: params.secret(CODE.name).cloned(),
+            error: params.get(ERROR.name).map(str::to_owned),
+            error_description: params.get(ERROR_DESCRIPTION.name).map(str::to_owned),
+            user: params.get(USER.name).map(str::to_owned),
+            iss: params.get(ISS.name).map(str::to_owned),
             cookie: cookies::value_of(&headers, &rules.own_name(COOKIE)),
             sessions: rules.sessions_in(&headers),
             device: cookies::value_of(&headers, cookies::DEVICE),
@@ -56,27 +60,30 @@ pub(super) async fn callback(
     };
     let login = match finished.await {
         Ok(SocialLogin { outcome: Err(error), .. }) | Err(error) if !program && pages::is_outage(&error) => {
-            return Ok(pages::outage_page(&uri, &headers, error));
+            return Ok(TypedResponse::other(pages::outage_page(&uri, &headers, error)));
         }
         Ok(finished) => finished,
         Err(error) if program => return Err(error.into()),
-        Err(error) => return Ok(pages::unknown_social_login(&rules, &uri, &headers, &error)),
+        Err(error) => {
+            return Ok(TypedResponse::other(pages::unknown_social_login(&rules, &uri, &headers, &error)));
+        }
     };
     let choice = account_choice::after(&rules, &login.tenant, &login.outcome)?.filter(|_| !program);
     let mut response = answer((oauth, rules), (&uri, &headers), login)?;
     response.headers_mut().extend(choice.map(|cookie| (header::SET_COOKIE, cookie)));
-    Ok(response)
+    Ok(TypedResponse::other(response))
 }
 
 /// POST: an answer by `form_post`. Browsers send cookies with `SameSite=Lax` only with the GET that follows.
 pub(super) async fn relay(Extracted(params): Extracted<Params>) -> ApiResult<Response> {
     // The rest of Apple's `user` is an address that nobody has signed, and has no business in a URL.
-    let user = params.get("user").and_then(|user| serde_json::from_str::<Value>(user).ok());
+    let user = params.get(USER.name).and_then(|user| serde_json::from_str::<Value>(user).ok());
     let user = user.map(|user| json!({"name": user.get("name")}).to_string());
-    let answer = ["state", "code", "error", "error_description", "iss"].map(|name| (name, params.get(name)));
+    let answer =
+        [STATE, CODE, ERROR, ERROR_DESCRIPTION, ISS].map(|field| (field.name, params.get(field.name)));
     let pairs = answer
         .into_iter()
-        .chain([("user", user.as_deref())])
+        .chain([(USER.name, user.as_deref())])
         .filter_map(|(name, value)| Some((name, value?)));
     Ok(redirect(&format!("callback?{}", Serializer::new(String::new()).extend_pairs(pairs).finish()))?)
 }
@@ -103,7 +110,7 @@ fn answer(
         }
         (SocialTarget::Browser { .. }, Ok(SocialOutcome::Application(_))) => Err(mismatch().into()),
         (SocialTarget::Browser { .. }, Ok(SocialOutcome::Browser(reached))) if program => {
-            Ok(login_response(&reached, &rules, headers)?)
+            Ok(login_response::<BrowserSessionBody>(reached, &rules, headers)?.into_response())
         }
         (SocialTarget::Browser { .. }, Err(error)) if program => Err(error.into()),
         (SocialTarget::Browser { .. }, reached) => {

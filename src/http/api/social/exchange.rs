@@ -2,30 +2,17 @@
 
 use axum::extract::State;
 use axum::http::HeaderMap;
-use axum::response::Response;
-use hellojohn_control::{ClientId, Slug};
-use hellojohn_crypto::secret::SecretString;
+use hellojohn_api::operations::accounts::{LoginResponse, TokensBody};
+use hellojohn_api::operations::social::CollectLoginBody;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{LoginCodeRequest, LoginService};
-use serde::Deserialize;
 
 use super::COOKIE;
 use crate::ApiResult;
 use crate::api::auth::login_response;
 use crate::server::cookies::{self, CookieRules};
 use crate::server::extract::{Extracted, JsonBody};
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct CollectLoginBody {
-    code: SecretString,
-    #[serde(default, alias = "codeVerifier")]
-    code_verifier: Option<SecretString>,
-    #[serde(default, alias = "tenantId")]
-    tenant_id: Option<Slug>,
-    #[serde(default, alias = "clientId")]
-    client_id: Option<ClientId>,
-}
+use crate::server::router::TypedResponse;
 
 pub(super) async fn exchange(
     State(login_service): State<LoginService>,
@@ -33,7 +20,7 @@ pub(super) async fn exchange(
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<CollectLoginBody>,
-) -> ApiResult<Response> {
+) -> ApiResult<TypedResponse<LoginResponse<TokensBody>>> {
     let CollectLoginBody { code, code_verifier, tenant_id, client_id } = body;
     let shown = LoginCodeRequest {
         code,
@@ -43,5 +30,5 @@ pub(super) async fn exchange(
         client_id,
         device: cookies::value_of(&headers, cookies::DEVICE),
     };
-    Ok(login_response(&login_service.redeem_login_code(&requester, &shown).await?, &rules, &headers)?)
+    Ok(login_response(login_service.redeem_login_code(&requester, &shown).await?, &rules, &headers)?)
 }

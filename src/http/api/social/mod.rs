@@ -12,14 +12,18 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, header};
 use axum::response::Response;
+use hellojohn_api::operations::social::{
+    ExchangeSocialLogin, FinishSocialLogin, FinishTenantSocialLogin, ListLoginProviders,
+    RelayTenantSocialLogin, StartSocialLogin,
+};
 use hellojohn_service::{Error, Result};
 pub(crate) use providers::start_path;
 use url::form_urlencoded::Serializer;
 
+use crate::Surface;
 use crate::server::error::oauth::described;
 use crate::server::redirect::redirect;
 use crate::server::state::AppState;
-use crate::{Auth, Credential, Plane, Surface, Verb};
 
 /// The cookie that binds a login to the browser in which it began.
 pub(crate) const COOKIE: &str = "hj_social";
@@ -28,27 +32,13 @@ pub(crate) const COOKIE_LIFE: Duration = Duration::from_secs(30 * 60);
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
-    use Credential::{
-        AccessToken, IdToken, MfaToken, OneTimeCode, ProviderResponse, RefreshCookie, RefreshToken,
-        SecondFactor, SessionCookie,
-    };
-    use Plane::User;
-    use Verb::{Get, Post};
-    let logs_in = Auth::public(
-        &[ProviderResponse, SecondFactor, SessionCookie],
-        &[SessionCookie, MfaToken, OneTimeCode],
-    );
-    let redeems = Auth::public(
-        &[OneTimeCode, SecondFactor],
-        &[MfaToken, AccessToken, RefreshToken, RefreshCookie, IdToken],
-    );
     Surface::new()
-        .route(Get, "/v1/auth/providers", User, Auth::ANONYMOUS, providers::list)
-        .route(Get, "/v1/auth/social/{provider}/start", User, Auth::ANONYMOUS, start::start)
-        .route(Get, "/v1/auth/social/{provider}/callback", User, logs_in, callback::callback)
-        .route(Get, "/t/{slug}/v1/auth/social/{provider}/callback", User, logs_in, callback::callback)
-        .route(Post, "/t/{slug}/v1/auth/social/{provider}/callback", User, Auth::ANONYMOUS, callback::relay)
-        .route(Post, "/v1/auth/social/exchange", User, redeems, exchange::exchange)
+        .serve(ListLoginProviders, providers::list)
+        .serve(StartSocialLogin, start::start)
+        .serve(FinishSocialLogin, callback::callback)
+        .serve(FinishTenantSocialLogin, callback::callback)
+        .serve(RelayTenantSocialLogin, callback::relay)
+        .serve(ExchangeSocialLogin, exchange::exchange)
 }
 
 /// Whether a browser opened the address.

@@ -2,41 +2,29 @@
 
 use axum::Json;
 use axum::extract::{Request, State};
-use axum::response::{IntoResponse as _, Response};
+use hellojohn_api::operations::social::{LOGIN_CLIENT, LOGIN_TENANT, LoginMethodBody, LoginMethodsBody};
 use hellojohn_control::ClientId;
 use hellojohn_service::login::LoginMethod;
 use hellojohn_service::oauth::{OAuthService, PageTenant, TenantHint};
 use hellojohn_service::{Code, Error, Result};
-use serde::Serialize;
 use url::form_urlencoded::Serializer;
 
 use crate::ApiResult;
 use crate::api::oauth2;
 
-#[derive(Serialize)]
-struct LoginMethodsBody {
-    providers: Vec<LoginMethodBody>,
-}
-
-#[derive(Serialize)]
-struct LoginMethodBody {
-    name: String,
-    kind: &'static str,
-    /// The address that starts the login. Passwords have none: they go to `/v1/auth/login` or the page `/login`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    start_url: Option<String>,
-}
-
-pub(super) async fn list(State(oauth): State<OAuthService>, request: Request) -> ApiResult<Response> {
+pub(super) async fn list(
+    State(oauth): State<OAuthService>,
+    request: Request,
+) -> ApiResult<Json<LoginMethodsBody>> {
     let params = oauth2::parse_query(request.uri().query())?;
-    let hosted = find_page_tenant(&oauth, params.get("tenant_id"), params.get("client_id"))?;
+    let hosted = find_page_tenant(&oauth, params.get(LOGIN_TENANT.name), params.get(LOGIN_CLIENT.name))?;
     let offers = oauth.login_methods(&hosted).into_iter().filter(|offer| offer.has_button);
     let providers = offers.map(|LoginMethod { name, kind, .. }| LoginMethodBody {
         start_url: (kind != "password").then(|| start_path(&hosted, &name, &[])),
         name,
         kind,
     });
-    Ok(Json(LoginMethodsBody { providers: providers.collect() }).into_response())
+    Ok(Json(LoginMethodsBody { providers: providers.collect() }))
 }
 
 /// The named tenant and client.

@@ -3,6 +3,10 @@
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Uri, header};
 use axum::response::Response;
+use hellojohn_api::operations::social::{
+    ACR_VALUES, APPLICATION_STATE, CODE_CHALLENGE, CODE_CHALLENGE_METHOD, LOGIN_CLIENT, LOGIN_HINT,
+    LOGIN_TENANT, REDIRECT_URI, UI_LOCALES,
+};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_domain::mfa::LOA_TWO;
 use hellojohn_domain::return_to::ReturnTo;
@@ -34,7 +38,7 @@ pub(super) async fn start(
     let program = !reads_pages(&headers);
     let asked = || {
         let params = oauth2::parse_query(uri.query())?;
-        let hosted = find_page_tenant(&oauth, params.get("tenant_id"), params.get("client_id"))?;
+        let hosted = find_page_tenant(&oauth, params.get(LOGIN_TENANT.name), params.get(LOGIN_CLIENT.name))?;
         let (return_to, cookies) =
             pages::begin_social_login(oauth.clone(), rules.clone(), &requester, &uri, &headers)?;
         let aim = parse_aim(&params, return_to, &hosted)?;
@@ -50,7 +54,7 @@ pub(super) async fn start(
         tenant: hosted.slug().clone(),
         client_id: hosted.client().map(|client| client.client_id.clone()),
         aim,
-        login_hint: params.get("login_hint").filter(|hint| hint.len() <= MAX_HINT).map(str::to_owned),
+        login_hint: params.get(LOGIN_HINT.name).filter(|hint| hint.len() <= MAX_HINT).map(str::to_owned),
         cookie: cookies::value_of(&headers, &rules.own_name(COOKIE)),
         ip: requester.ip,
         choose_account: account_choice::is_wanted(&rules, &headers, hosted.slug()),
@@ -89,26 +93,29 @@ pub(super) async fn start(
 /// The purpose of the login: a session of this browser, or tokens for an application.
 fn parse_aim(params: &Params, return_to: Option<ReturnTo>, hosted: &PageTenant) -> Result<SocialTarget> {
     let bad = |text: String| Error::bad_input(Code::InvalidParameter, text);
-    let challenge = match (params.get("code_challenge"), params.get("code_challenge_method")) {
+    let challenge = match (params.get(CODE_CHALLENGE.name), params.get(CODE_CHALLENGE_METHOD.name)) {
         (None, None) => None,
         (Some(text), Some("S256")) => {
             Some(CodeChallenge::parse(text).map_err(|error| bad(error.to_string()))?.0)
         }
         _ => return Err(bad("code_challenge and code_challenge_method=S256 go together".to_owned())),
     };
-    match (params.get("redirect_uri"), return_to) {
+    match (params.get(REDIRECT_URI.name), return_to) {
         (Some(_), Some(_)) => Err(bad("return_to and redirect_uri exclude each other".to_owned())),
         (Some(redirect_uri), None) => Ok(SocialTarget::Application {
             redirect_uri: redirect_uri.to_owned(),
-            state: params.get("state").map(str::to_owned),
+            state: params.get(APPLICATION_STATE.name).map(str::to_owned),
             challenge,
         }),
         (None, return_to) => {
             let account = || format!("/account?tenant_id={}", hosted.slug());
             Ok(SocialTarget::Browser {
                 return_to: Some(return_to.map_or_else(account, |path| path.as_str().to_owned())),
-                two_factors: params.get("acr_values") == Some(LOA_TWO),
-                ui_locales: params.get("ui_locales").filter(|text| text.len() <= MAX_HINT).map(str::to_owned),
+                two_factors: params.get(ACR_VALUES.name) == Some(LOA_TWO),
+                ui_locales: params
+                    .get(UI_LOCALES.name)
+                    .filter(|text| text.len() <= MAX_HINT)
+                    .map(str::to_owned),
             })
         }
     }

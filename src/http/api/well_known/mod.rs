@@ -5,6 +5,10 @@ use axum::extract::State;
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use hellojohn_api::operations::discovery::{
+    GetAuthorizationServerMetadata, GetKeySet, GetOpenidConfiguration, GetPaserkSet,
+    GetTenantAuthorizationServerMetadata, GetTenantKeySet, GetTenantOpenidConfiguration, GetTenantPaserkSet,
+};
 use hellojohn_cluster::host_tenant;
 use hellojohn_control::{Slug, TenantEntry, View};
 use hellojohn_service::oauth::OAuthService;
@@ -13,28 +17,21 @@ use hellojohn_service::{Code, Error};
 use crate::server::extract::{PathParam, Segment};
 use crate::server::read_view::{ReadView, set_applied};
 use crate::server::response_cache::Cacheable;
+use crate::server::router::RespondsWith;
 use crate::server::state::AppState;
-use crate::{ApiResult, Auth, Plane, Surface, Verb};
+use crate::{ApiResult, Surface};
 
 /// The routes.
 pub fn surface() -> Surface<AppState> {
-    use Plane::Control;
-    use Verb::Get;
     Surface::new()
-        .route(Get, "/.well-known/openid-configuration", Control, Auth::ANONYMOUS, global_discovery)
-        .route(Get, "/.well-known/oauth-authorization-server", Control, Auth::ANONYMOUS, global_discovery)
-        .route(
-            Get,
-            "/.well-known/oauth-authorization-server/t/{slug}",
-            Control,
-            Auth::ANONYMOUS,
-            tenant_discovery,
-        )
-        .route(Get, "/t/{slug}/.well-known/openid-configuration", Control, Auth::ANONYMOUS, tenant_discovery)
-        .route(Get, "/.well-known/jwks.json", Control, Auth::ANONYMOUS, global_jwks)
-        .route(Get, "/.well-known/jwks/{file}", Control, Auth::ANONYMOUS, tenant_jwks)
-        .route(Get, "/.well-known/paserk.json", Control, Auth::ANONYMOUS, global_paserk)
-        .route(Get, "/.well-known/paserk/{file}", Control, Auth::ANONYMOUS, tenant_paserk)
+        .serve(GetOpenidConfiguration, global_discovery)
+        .serve(GetAuthorizationServerMetadata, global_discovery)
+        .serve(GetTenantAuthorizationServerMetadata, tenant_discovery)
+        .serve(GetTenantOpenidConfiguration, tenant_discovery)
+        .serve(GetKeySet, global_jwks)
+        .serve(GetTenantKeySet, tenant_jwks)
+        .serve(GetPaserkSet, global_paserk)
+        .serve(GetTenantPaserkSet, tenant_paserk)
 }
 
 /// A document that the state has ready as bytes; it is not copied.
@@ -42,6 +39,8 @@ struct Rendered {
     index: u64,
     body: Bytes,
 }
+
+impl<T> RespondsWith<T> for Rendered {}
 
 impl IntoResponse for Rendered {
     fn into_response(self) -> Response {

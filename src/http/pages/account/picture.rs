@@ -4,10 +4,11 @@ use axum::body::Bytes;
 use axum::extract::{FromRequest as _, Request, State};
 use axum::http::StatusCode;
 use axum::response::Response;
+use hellojohn_api::operations::pictures::MAX_PICTURE_BYTES;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
-use hellojohn_service::pictures::{MAX_PICTURE_BYTES, picture_id};
+use hellojohn_service::pictures::picture_id;
 use hellojohn_service::{Code, Error, Payload, Result};
 use minijinja::{Value, context};
 

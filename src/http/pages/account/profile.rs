@@ -3,11 +3,11 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use hellojohn_api::operations::me::ProfilePatch;
 use hellojohn_control::documents::Patch;
 use hellojohn_service::Payload;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
-use hellojohn_service::own_account::ProfilePatch;
 use hellojohn_service::pictures::picture_id;
 use hellojohn_texts::{Language, text};
 use minijinja::{Value, context};

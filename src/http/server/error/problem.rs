@@ -1,64 +1,35 @@
 //! Errors as problem details (RFC 9457), for all routes that are not OAuth.
 
+use hellojohn_api::problem::Problem;
 use hellojohn_service::{Error, Payload};
-use serde::Serialize;
 
 /// The media type of RFC 9457 §3.
 pub const MEDIA_TYPE: &str = "application/problem+json";
 
-#[derive(Serialize)]
-struct Problem<'a> {
-    #[serde(rename = "type")]
-    kind: String,
-    title: &'a str,
-    status: u16,
-    detail: &'a str,
-    code: &'a str,
-    appcode: u16,
-    request_id: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    errors: Option<Vec<Field<'a>>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    current_revision: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    leader: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    leader_url: Option<&'a str>,
-}
-
-#[derive(Serialize)]
-struct Field<'a> {
-    field: &'a str,
-    code: &'a str,
-    message: &'a str,
-}
-
 /// The body for `error`. It never has the private context.
 pub fn body(error: &Error, status: u16, request_id: &str, leader_url: Option<&str>) -> Vec<u8> {
+    // Strings and numbers only: serialisation cannot fail, and an empty body is the safe answer if it did.
+    serde_json::to_vec(&problem_of(error, status, request_id, leader_url)).unwrap_or_default()
+}
+
+pub(crate) fn problem_of(error: &Error, status: u16, request_id: &str, leader_url: Option<&str>) -> Problem {
     let mut problem = Problem {
         kind: format!("urn:hellojohn:problem:{}", error.code().as_str()),
-        title: error.code().title(),
+        title: error.code().title().to_owned(),
         status,
-        detail: error.public_text(),
-        code: error.code().as_str(),
+        detail: error.public_text().to_owned(),
+        code: error.code().as_str().to_owned(),
         appcode: error.code().appcode(),
-        request_id,
-        errors: None,
+        request_id: request_id.to_owned(),
+        errors: Vec::new(),
         current_revision: None,
         leader: None,
-        leader_url,
+        leader_url: leader_url.map(str::to_owned),
     };
     match error.payload() {
-        Payload::Fields(fields) => {
-            problem.errors = Some(
-                fields
-                    .iter()
-                    .map(|f| Field { field: &f.field, code: &f.code, message: &f.message })
-                    .collect(),
-            );
-        }
+        Payload::Fields(fields) => problem.errors.clone_from(fields),
         Payload::CurrentRevision(current) => problem.current_revision = *current,
-        Payload::Leader(name) => problem.leader = Some(name),
+        Payload::Leader(name) => problem.leader = Some(name.clone()),
         Payload::None
         | Payload::RetryAfter(_)
         | Payload::RateLimited(_)
@@ -66,6 +37,5 @@ pub fn body(error: &Error, status: u16, request_id: &str, leader_url: Option<&st
         | Payload::PasswordExpired
         | Payload::RequiredScope(_) => {}
     }
-    // Strings and numbers only: serialisation cannot fail, and an empty body is the safe answer if it did.
-    serde_json::to_vec(&problem).unwrap_or_default()
+    problem
 }

@@ -4,7 +4,7 @@ use axum::body::{Body, Bytes};
 use axum::extract::{DefaultBodyLimit, FromRequest as _, Multipart, Request};
 use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderMap, header};
-use hellojohn_service::pictures::MAX_PICTURE_BYTES;
+use hellojohn_api::operations::pictures::MAX_PICTURE_BYTES;
 use hellojohn_service::{Code, Error};
 
 use super::body;

@@ -9,13 +9,14 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use hellojohn_api::request::{FileUpload, FormFields, MergePatch, NoBody, OptionalJson, RequiredJson};
 use hellojohn_api::{Operation, OperationSpec};
+use hellojohn_service::oauth::Params;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
 use super::list_filters::refuse_misspelt_filters;
 use super::{BoxedHandler, Surface};
 use crate::RouteSpec;
-use crate::server::extract::{JsonBody, OptionalJsonBody};
+use crate::server::extract::{Extracted, JsonBody, OptionalJsonBody};
 
 impl<S: Clone + Send + Sync + 'static> Surface<S> {
     /// Serves an operation of the contract.
@@ -70,7 +71,7 @@ impl<Any> ReadsBody<NoBody> for Any {}
 impl<T> ReadsBody<RequiredJson<T>> for JsonBody<T> {}
 impl<T> ReadsBody<OptionalJson<T>> for OptionalJsonBody<T> {}
 impl<T> ReadsBody<MergePatch<T>> for JsonBody<Map<String, Value>> {}
-impl<T> ReadsBody<FormFields<T>> for Request {}
+impl<T> ReadsBody<FormFields<T>> for Extracted<Params> {}
 impl<T> ReadsBody<FileUpload<T>> for Request {}
 
 /// A response whose JSON body, if it has one, is a `T`.

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use hellojohn_api::operations::files::ApplyRequest;
 use hellojohn_control::documents::{Patch, SettingsPatch, Tenant, TenantPatch};
 use hellojohn_control::{Command, Outcome, Slug, TenantEntry, limits};
-use hellojohn_domain::tenant_files::{DocumentProblem, TenantFiles};
-use serde::Deserialize;
+use hellojohn_domain::tenant_files::DocumentProblem;
 
 use super::draft::TenantDraft;
 use super::permissions::replace_permissions;
@@ -13,21 +13,6 @@ use crate::audit::Administrator;
 use crate::control_plane::{ControlPlaneService, unexpected};
 use crate::user_store::UserStores;
 use crate::{Code, Error, FieldError, Result, WriteContext};
-
-/// The files of a tenant, and how they are applied.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ApplyRequest {
-    files: TenantFiles,
-    #[serde(default)]
-    prune: bool,
-    /// The version in the caller's plan.
-    version: Option<String>,
-    message: Option<String>,
-    /// Whether the tenant gets `settings.managedByFiles`.
-    #[serde(default)]
-    mark: bool,
-}
 
 impl ControlPlaneService {
     /// Brings a tenant to the state of its files, all or nothing. The permissions follow. Returns the log index.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::audit::Difference;
 use hellojohn_control::documents::{Client, ScopeCatalogue, Tenant, TenantPatch};
 use hellojohn_control::format::ACCESS_FORMAT;
@@ -14,8 +15,8 @@ use hellojohn_domain::tenant_files::{
 use hellojohn_store::pg::roles::RolePermissions;
 
 use super::permissions::{permissions_digest, read_permissions};
+use crate::control_plane::ControlPlaneService;
 use crate::control_plane::errors::from_reject;
-use crate::control_plane::{ControlPlaneService, TenantInput};
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Payload, Result};
 

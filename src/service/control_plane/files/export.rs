@@ -1,5 +1,6 @@
 //! A tenant as files, without the values that an apply fills in by itself.
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::documents::{
     AuthMethod, Client, ClientDefaults, ClientPatch, ClientType, Patch, SamlApplicationPatch, Scope,
     SocialKind, Tenant,
@@ -11,8 +12,8 @@ use serde_json::{Map, Value, json};
 
 use super::permissions::read_permissions;
 use super::scopes::default_scopes;
+use crate::control_plane::ControlPlaneService;
 use crate::control_plane::new_documents::{complete_client, complete_tenant, share_usernames};
-use crate::control_plane::{ControlPlaneService, TenantInput};
 use crate::saml::saml_url;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Result};

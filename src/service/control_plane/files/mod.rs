@@ -12,5 +12,3 @@ mod patch;
 mod permissions;
 mod scopes;
 mod tenant;
-
-pub use apply::ApplyRequest;

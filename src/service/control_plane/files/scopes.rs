@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hellojohn_api::json::from_value;
+use hellojohn_api::operations::scopes::ScopeInput;
 use hellojohn_control::documents::{Scope, ScopeCatalogue};
 use hellojohn_control::{Command, Reject, ScopesMode};
 use hellojohn_domain::tenant_files::SCOPES_DOCUMENT;
@@ -10,7 +11,6 @@ use serde_json::Value;
 
 use super::draft::TenantDraft;
 use crate::Result;
-use crate::control_plane::ScopeInput;
 use crate::control_plane::errors::from_reject;
 
 /// The scopes of a tenant whose files name none.

@@ -1,5 +1,6 @@
 //! The steps for the tenant's own document.
 
+use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::documents::{DiscoveryEndpoints, IssuerMode, Patch, SecretField, Tenant, TenantPatch};
 use hellojohn_control::{Command, Sealed};
 use hellojohn_domain::role::Role;
@@ -7,7 +8,6 @@ use hellojohn_domain::tenant_files::{TENANT_DOCUMENT, TENANT_FILE};
 use serde_json::{Map, Value, json};
 
 use super::draft::TenantDraft;
-use crate::control_plane::TenantInput;
 use crate::control_plane::errors::from_seal_failure;
 use crate::control_plane::login_settings::check_passkey_domain;
 use crate::control_plane::new_documents::{complete_tenant, or_default};

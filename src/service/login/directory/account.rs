@@ -5,6 +5,7 @@ use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::SourceKind;
 use hellojohn_domain::audit::truncate_visible;
 use hellojohn_domain::email::Email;
+use hellojohn_domain::personal_name::valid_name;
 use hellojohn_domain::rng;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserId};
@@ -13,7 +14,6 @@ use hellojohn_texts::Language;
 
 use super::directory_failed;
 use super::route::has_domain;
-use crate::account_fields::valid_name;
 use crate::account_linker::EmailClaim;
 use crate::audit::AccountAction;
 use crate::login::{BUSY_RETRY, LoginService};

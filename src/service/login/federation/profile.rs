@@ -5,13 +5,14 @@
 
 use hellojohn_connectors::providers::{ProviderAddress, ProviderIdentity};
 use hellojohn_domain::email::Email;
+use hellojohn_domain::personal_name::valid_name;
 use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::ProviderProfile;
 
 use super::account::ProviderLogin;
 use crate::Result;
-use crate::account_fields::{FieldErrors, valid_name};
+use crate::account_fields::FieldErrors;
 use crate::login::LoginService;
 
 /// The valid values of what the provider says.

@@ -1,10 +1,11 @@
 //! The name and the language of a user, from the attributes of RFC 7643 §4.1.1.
 
+use hellojohn_domain::personal_name::valid_name;
 use hellojohn_domain::scim::ScimObject;
 use hellojohn_domain::user::User;
 use serde_json::Value;
 
-use crate::account_fields::{FieldErrors, valid_name};
+use crate::account_fields::FieldErrors;
 
 /// Values that are invalid here are left out, because the same request may disable the user.
 pub(super) fn follow_profile(user: &mut User, before: Option<&ScimObject>, after: &ScimObject) {

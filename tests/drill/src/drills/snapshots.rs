@@ -14,7 +14,7 @@ use hellojohn_harness::until;
 
 /// RAFT_SNAPSHOT_EVERY of these drills.
 const EVERY: u64 = 200;
-/// Entries that stay behind a snapshot (`raft/src/running.rs`).
+/// Entries that stay behind a snapshot (`raft/src/raft_instance.rs`).
 const KEPT: u64 = 1_000;
 
 /// Snapshots in short order, and more load than else.

@@ -11,8 +11,8 @@ use crate::harness::install::skip;
 use crate::harness::process::free_port;
 use crate::harness::programs::{CADDY, OAUTH2_PROXY};
 
-const REALM_22: &str = include_str!("../../../../src/service/keycloak/testdata/realm-22.json");
-const REALM_26: &str = include_str!("../../../../src/service/keycloak/testdata/realm-26.json");
+const REALM_22: &str = include_str!("../../../../src/import/keycloak/testdata/realm-22.json");
+const REALM_26: &str = include_str!("../../../../src/import/keycloak/testdata/realm-26.json");
 const ANNS_TOTP_SECRET: &str = "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ";
 
 struct RealmMove {
@@ -147,8 +147,5 @@ async fn a_realm_of_keycloak_26_keeps_its_issuer_and_key_behind_caddy() {
     let form = [("grant_type", "client_credentials"), ("client_id", "backup"), ("client_secret", secret)];
     let answer = node.post_form(&format!("{issuer}/protocol/openid-connect/token"), &form).await;
     let header = jsonwebtoken::decode_header(answer["access_token"].as_str().unwrap()).unwrap();
-    assert_eq!(
-        header.kid.unwrap(),
-        hellojohn_service::keycloak::find_signing_key(&moving.realm).unwrap().kid
-    );
+    assert_eq!(header.kid.unwrap(), hellojohn_import::keycloak::find_signing_key(&moving.realm).unwrap().kid);
 }

@@ -2,19 +2,13 @@
 
 use axum::Json;
 use axum::extract::State;
-use hellojohn_control::ClientId;
+use hellojohn_api::operations::rbac::{AccessQuery, UserAccess};
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::users::{UserAccess, UserService};
-use serde::Deserialize;
+use hellojohn_service::users::UserService;
 
 use crate::ApiResult;
 use crate::server::extract::{Extracted, Query, QueryTenant, Segment};
-
-#[derive(Deserialize)]
-pub(super) struct AccessQuery {
-    client_id: ClientId,
-}
 
 pub(super) async fn get(
     State(users): State<UserService>,

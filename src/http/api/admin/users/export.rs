@@ -2,8 +2,9 @@
 
 use axum::Json;
 use axum::extract::State;
+use hellojohn_api::operations::import::ExportedUser;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::users::{ExportedUser, UserService};
+use hellojohn_service::users::UserService;
 
 use crate::ApiResult;
 use crate::server::extract::{Extracted, Page, PageOf, QueryTenant};

@@ -3,18 +3,13 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use hellojohn_api::operations::users::UserLinks;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::users::{AccountLink, LinkId, UserService};
-use serde::{Deserialize, Serialize};
+use hellojohn_service::users::{LinkId, UserService};
 
 use crate::ApiResult;
 use crate::server::extract::{Extracted, QueryTenant, Segment};
-
-#[derive(Serialize, Deserialize)]
-pub(crate) struct UserLinks {
-    pub(crate) items: Vec<AccountLink>,
-}
 
 pub(super) async fn list(
     State(users): State<UserService>,

@@ -1,82 +1,67 @@
 //! GET /v1/admin/users: search, page by page.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use axum::Json;
-use axum::extract::State;
-use axum::response::{IntoResponse, Response};
+use axum::extract::{RawQuery, State};
+use hellojohn_api::operations::users::{UserBody, UserFilter};
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::SourceKind;
+use hellojohn_domain::email::Email;
 use hellojohn_domain::role::Role;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::users::{UserService, UserSummary};
+use hellojohn_service::users::UserService;
 use hellojohn_service::{Code, Error};
 use hellojohn_store::pg::user_criteria::UserCriterion;
-use hellojohn_store::pg::user_search::{FoundUser, UserQuery};
-use serde::{Deserialize, Serialize};
+use hellojohn_store::pg::user_search::UserQuery;
 
-use super::UserBody;
+use super::user_body;
 use crate::ApiResult;
-use crate::server::extract::{Extracted, Page, Query, QueryTenant};
+use crate::server::extract::{Extracted, Page, PageOf, Query, QueryTenant};
 
 /// Longest text to search for, in bytes: as long as an address.
 const MAX_TEXT: usize = 254;
-
-#[derive(Deserialize)]
-pub(super) struct UserFilter {
-    q: Option<String>,
-    status: Option<String>,
-    role: Option<String>,
-    group: Option<String>,
-    source: Option<String>,
-    mfa: Option<String>,
-    invited: Option<String>,
-    summary: Option<String>,
-    quick: Option<String>,
-    last_login_before: Option<String>,
-    last_login_after: Option<String>,
-}
-
-#[derive(Serialize, Deserialize)]
-pub(crate) struct UserItem {
-    #[serde(flatten)]
-    pub(crate) user: UserBody,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) summary: Option<UserSummary>,
-    #[serde(skip)]
-    place: String,
-}
+/// Each one adds a condition to the statement.
+const MAX_CUSTOM_FILTERS: usize = 16;
 
 pub(super) async fn list(
     State(service): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Query(filter): Query<UserFilter>,
+    RawQuery(raw_query): RawQuery,
     page: Page,
-) -> ApiResult<Response> {
+) -> ApiResult<Json<PageOf<UserBody>>> {
     let after = page.after(str::parse)?;
     let has_summaries = parse_filter("summary", filter.summary.clone(), str::parse::<bool>)?.unwrap_or(false);
-    let query = query(filter)?;
+    let custom = read_custom_filters(raw_query.as_deref().unwrap_or_default())?;
+    let query = query(UserFilter { custom, ..filter })?;
     let users = Box::pin(service.search_users(&by, &tenant, &query, after.as_ref(), page.limit + 1)).await?;
-    let mut items: Vec<_> = users.found.into_iter().map(item).collect();
+    let found: Vec<_> = users.found.into_iter().map(|found| (found.place.to_string(), found.user)).collect();
+    let PageOf { items, next_cursor } = page.answer_until(found, |(place, _)| place, users.stopped_at);
+    let mut items: Vec<_> = items.into_iter().map(|(_, user)| user_body(user)).collect();
     if has_summaries {
-        let ids: Vec<_> = items.iter().map(|item| item.user.id).collect();
+        let ids: Vec<_> = items.iter().map(|item| item.id).collect();
         let mut summaries = service.summarize_users(&by, &tenant, &ids).await?;
         for item in &mut items {
-            item.summary = summaries.remove(&item.user.id);
+            item.summary = summaries.remove(&item.id);
         }
     }
-    Ok(Json(page.answer_until(items, |item: &UserItem| &item.place, users.stopped_at)).into_response())
+    Ok(Json(PageOf { items, next_cursor }))
 }
 
 fn query(filter: UserFilter) -> Result<UserQuery, Error> {
-    let bad = |detail: String| Error::bad_input(Code::InvalidParameter, detail);
     if filter.q.as_ref().is_some_and(|q| q.len() > MAX_TEXT || q.chars().any(char::is_control)) {
         return Err(bad(format!("q must be at most {MAX_TEXT} bytes without control characters")));
     }
     let status = filter.status.as_deref().filter(|status| !status.is_empty()).map(str::parse).transpose();
     let status = status.map_err(|error| bad(format!("{error}")))?;
+    check_exact_filter("email", filter.email.as_deref())?;
+    check_exact_filter("username", filter.username.as_deref())?;
     let criteria = [
+        parse_filter("email", filter.email, Email::parse)?.map(UserCriterion::Email),
+        filter.username.map(|name| UserCriterion::Username(name.to_ascii_lowercase())),
         parse_filter("role", filter.role, Role::parse)?.map(UserCriterion::Role),
         parse_filter("group", filter.group, Role::parse)?.map(UserCriterion::Group),
         parse_filter("source", filter.source, parse_source)?,
@@ -88,7 +73,38 @@ fn query(filter: UserFilter) -> Result<UserQuery, Error> {
             .map(UserCriterion::LastLoginAfter),
     ];
     let is_quick = parse_filter("quick", filter.quick, str::parse::<bool>)?.unwrap_or(false);
-    Ok(UserQuery { text: filter.q, status, is_quick, criteria: criteria.into_iter().flatten().collect() })
+    let custom = filter.custom.into_iter().map(|(name, value)| UserCriterion::Custom { name, value });
+    let criteria = criteria.into_iter().flatten().chain(custom).collect();
+    Ok(UserQuery { text: filter.q, status, is_quick, criteria })
+}
+
+fn read_custom_filters(query: &str) -> Result<BTreeMap<String, String>, Error> {
+    let mut filters = BTreeMap::new();
+    for (parameter, value) in url::form_urlencoded::parse(query.as_bytes()) {
+        let Some(name) = parameter.strip_prefix("custom.") else { continue };
+        check_exact_filter("the NAME of custom.NAME", Some(name))?;
+        check_exact_filter(&parameter, Some(&*value))?;
+        if filters.insert(name.to_owned(), value.into_owned()).is_some() {
+            return Err(bad(format!("{parameter} is repeated")));
+        }
+        if filters.len() > MAX_CUSTOM_FILTERS {
+            return Err(bad(format!("a search can have at most {MAX_CUSTOM_FILTERS} custom filters")));
+        }
+    }
+    Ok(filters)
+}
+
+/// A script whose variable is unset must not get all users. PostgreSQL refuses NUL in a text.
+fn check_exact_filter(name: &str, value: Option<&str>) -> Result<(), Error> {
+    match value {
+        Some("") => Err(bad(format!("{name} must not be empty"))),
+        Some(text) if text.contains('\0') => Err(bad(format!("{name} must not contain a NUL character"))),
+        _ => Ok(()),
+    }
+}
+
+fn bad(detail: String) -> Error {
+    Error::bad_input(Code::InvalidParameter, detail)
 }
 
 /// An empty value counts as absent, because a form sends all of its fields.
@@ -98,7 +114,7 @@ fn parse_filter<T, E: Display>(
     parse: impl Fn(&str) -> Result<T, E>,
 ) -> Result<Option<T>, Error> {
     let parsed = value.filter(|value| !value.is_empty()).map(|value| parse(&value)).transpose();
-    parsed.map_err(|why| Error::bad_input(Code::InvalidParameter, format!("{name}: {why}")))
+    parsed.map_err(|why| bad(format!("{name}: {why}")))
 }
 
 fn parse_source(text: &str) -> Result<UserCriterion, &'static str> {
@@ -114,8 +130,4 @@ fn parse_source(text: &str) -> Result<UserCriterion, &'static str> {
     let kind = SourceKind::ALL.into_iter().find(|known| is_name && known.as_str() == kind);
     kind.map(|kind| UserCriterion::Source(kind, name.to_owned()))
         .ok_or("must be local, NAME, ldap:NAME, scim:NAME or provider:NAME")
-}
-
-fn item(found: FoundUser) -> UserItem {
-    UserItem { user: found.user.into(), summary: None, place: found.place.to_string() }
 }

@@ -3,18 +3,13 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use hellojohn_api::operations::users::UserFactors;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
-use serde::{Deserialize, Serialize};
 
 use crate::ApiResult;
 use crate::server::extract::{Extracted, QueryTenant, Segment};
-
-#[derive(Serialize, Deserialize)]
-pub(crate) struct UserFactors {
-    pub(crate) methods: Vec<String>,
-}
 
 pub(super) async fn get(
     State(users): State<UserService>,

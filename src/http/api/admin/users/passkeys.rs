@@ -3,18 +3,13 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use hellojohn_api::operations::users::UserPasskeys;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::users::{PasskeyId, UserPasskey, UserService};
-use serde::{Deserialize, Serialize};
+use hellojohn_service::users::{PasskeyId, UserService};
 
 use crate::ApiResult;
 use crate::server::extract::{Extracted, QueryTenant, Segment};
-
-#[derive(Serialize, Deserialize)]
-pub(crate) struct UserPasskeys {
-    pub(crate) items: Vec<UserPasskey>,
-}
 
 pub(super) async fn list(
     State(users): State<UserService>,

@@ -3,21 +3,15 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
+use hellojohn_api::operations::users::{EndedSessions, SessionBody};
 use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
-use serde::Serialize;
 
 use crate::ApiResult;
-use crate::api::sessions::SessionBody;
-use crate::server::extract::{Extracted, Page, PathParam as _, QueryTenant, Segment};
-
-#[derive(Serialize)]
-struct Ended {
-    ended: u64,
-}
+use crate::api::sessions::session_body;
+use crate::server::extract::{Extracted, Page, PageOf, PathParam as _, QueryTenant, Segment};
 
 pub(super) async fn list(
     State(users): State<UserService>,
@@ -25,11 +19,11 @@ pub(super) async fn list(
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     page: Page,
-) -> ApiResult<Response> {
+) -> ApiResult<Json<PageOf<SessionBody>>> {
     let sessions =
         users.list_sessions_of_user(&by, &tenant, id, page.after(FamilyId::parse)?, page.limit + 1).await?;
-    let items = sessions.into_iter().map(SessionBody::from).collect();
-    Ok(Json(page.answer(items, SessionBody::id)).into_response())
+    let items = sessions.into_iter().map(session_body).collect();
+    Ok(Json(page.answer(items, |session: &SessionBody| &session.id)))
 }
 
 pub(super) async fn end_one(
@@ -48,7 +42,7 @@ pub(super) async fn end_all(
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
-) -> ApiResult<Response> {
+) -> ApiResult<Json<EndedSessions>> {
     let ended = users.end_sessions_of_user(&by, &tenant, id).await?;
-    Ok(Json(Ended { ended }).into_response())
+    Ok(Json(EndedSessions { ended }))
 }

@@ -1,12 +1,13 @@
 //! POST /v1/admin/users/{user_id}/disable, enable and unlock. Idempotent.
 
+use axum::Json;
 use axum::extract::State;
-use axum::response::Response;
+use hellojohn_api::operations::users::UserAnswer;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
 
-use super::shown;
+use super::user_response;
 use crate::ApiResult;
 use crate::server::extract::{Extracted, QueryTenant, Segment};
 
@@ -15,8 +16,8 @@ pub(super) async fn disable(
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
-) -> ApiResult<Response> {
-    Ok(shown(users.disable_user(&by, &tenant, id).await?))
+) -> ApiResult<Json<UserAnswer>> {
+    Ok(user_response(users.disable_user(&by, &tenant, id).await?))
 }
 
 pub(super) async fn enable(
@@ -24,8 +25,8 @@ pub(super) async fn enable(
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
-) -> ApiResult<Response> {
-    Ok(shown(users.enable_user(&by, &tenant, id).await?))
+) -> ApiResult<Json<UserAnswer>> {
+    Ok(user_response(users.enable_user(&by, &tenant, id).await?))
 }
 
 pub(super) async fn unlock(
@@ -33,6 +34,6 @@ pub(super) async fn unlock(
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
-) -> ApiResult<Response> {
-    Ok(shown(users.unlock_user(&by, &tenant, id).await?))
+) -> ApiResult<Json<UserAnswer>> {
+    Ok(user_response(users.unlock_user(&by, &tenant, id).await?))
 }

@@ -1,0 +1,185 @@
+//! An account, and the requests that create, change and invite it.
+
+use hellojohn_control::documents::Patch;
+use hellojohn_control::{ClientId, Slug, Timestamp, named_schema};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::email::Email;
+use hellojohn_domain::role::Role;
+use hellojohn_domain::user::{UserId, UserStatus};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize, Serializer};
+use serde_json::{Map, Value};
+
+use crate::operations::me::{LocaleInputSchema, PictureInputSchema};
+use crate::page::PageItem;
+use crate::schema::{AccountEmailSchema, MaybeTimeSchema, PasswordSchema, expose, expose_option};
+
+/// An account, as administrators see it.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "User")]
+pub struct UserBody {
+    pub id: UserId,
+    #[schemars(with = "AccountEmailSchema")]
+    pub email: String,
+    /// The name by which applications know the user, in lower case. It never changes, and is never given to another
+    /// user. It cannot be used to log in. If no administrator created the account, it is `null` until the first login.
+    #[schemars(extend("example" = "ann"))]
+    pub username: Option<String>,
+    pub email_verified: bool,
+    pub given_name: Option<String>,
+    pub family_name: Option<String>,
+    #[schemars(extend("format" = "uri"))]
+    pub picture: Option<String>,
+    pub locale: Option<String>,
+    #[schemars(with = "CustomSchema")]
+    pub custom: Map<String, Value>,
+    pub status: UserStatus,
+    pub has_password: bool,
+    /// Whether the account has the rights of an administrator. Read-only.
+    pub sys_admin: bool,
+    /// Number of failed logins in a row.
+    pub failed_logins: u32,
+    #[schemars(with = "MaybeTimeSchema")]
+    pub locked_until: Option<Timestamp>,
+    pub created_at: Timestamp,
+    pub updated_at: Timestamp,
+    #[schemars(with = "MaybeTimeSchema")]
+    pub last_login_at: Option<Timestamp>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub summary: Option<UserSummary>,
+}
+
+impl PageItem for UserBody {
+    const PAGE: &'static str = "UserPage";
+}
+
+/// Only in a search with `summary=true`.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct UserSummary {
+    /// The groups and roles that the user holds directly.
+    pub roles: Vec<String>,
+    /// The linked sources, such as `ldap:corp`.
+    pub sources: Vec<String>,
+    /// Whether the user has TOTP, a passkey or a phone number.
+    pub mfa: bool,
+    /// Whether the user has an open invitation.
+    pub invited: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct UserAnswer {
+    pub user: UserBody,
+}
+
+#[derive(Debug)]
+pub struct CustomSchema;
+named_schema!(CustomSchema, "Custom", {
+    "type": "object",
+    "description": "Your own attributes; at most 16 KiB of JSON.",
+    "additionalProperties": true,
+    "example": {"team": "blue"},
+});
+
+// No field makes an administrator.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewUser {
+    pub tenant_id: Slug,
+    #[schemars(with = "Email")]
+    pub email: String,
+    /// Default `false`.
+    #[serde(default)]
+    pub email_verified: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "expose_option")]
+    #[schemars(with = "Option<PasswordSchema>")]
+    pub password: Option<SecretString>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 200), extend("example" = "Ann"))]
+    pub given_name: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 200), extend("example" = "Lee"))]
+    pub family_name: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "PictureInputSchema")]
+    pub picture: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "LocaleInputSchema")]
+    pub locale: Option<String>,
+    #[serde(default)]
+    #[schemars(with = "CustomSchema")]
+    pub custom: Map<String, Value>,
+    /// Default `false`.
+    #[serde(default)]
+    pub disabled: bool,
+}
+
+impl NewUser {
+    pub fn new(tenant_id: Slug, email: String) -> Self {
+        Self {
+            tenant_id,
+            email,
+            email_verified: false,
+            password: None,
+            given_name: None,
+            family_name: None,
+            picture: None,
+            locale: None,
+            custom: Map::new(),
+            disabled: false,
+        }
+    }
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct UserPatch {
+    #[serde(skip_serializing_if = "Patch::is_keep")]
+    #[schemars(with = "Email")]
+    pub email: Patch<String>,
+    #[serde(skip_serializing_if = "Patch::is_keep")]
+    pub email_verified: Patch<bool>,
+    #[serde(skip_serializing_if = "Patch::is_keep", serialize_with = "expose_patch")]
+    #[schemars(with = "PasswordSchema")]
+    pub password: Patch<SecretString>,
+    #[serde(skip_serializing_if = "Patch::is_keep")]
+    #[schemars(length(max = 200), extend("example" = "Ann"))]
+    pub given_name: Patch<String>,
+    #[serde(skip_serializing_if = "Patch::is_keep")]
+    #[schemars(length(max = 200), extend("example" = "Lee"))]
+    pub family_name: Patch<String>,
+    #[serde(skip_serializing_if = "Patch::is_keep")]
+    #[schemars(with = "PictureInputSchema")]
+    pub picture: Patch<String>,
+    #[serde(skip_serializing_if = "Patch::is_keep")]
+    #[schemars(with = "LocaleInputSchema")]
+    pub locale: Patch<String>,
+    #[serde(skip_serializing_if = "Patch::is_keep")]
+    #[schemars(with = "Option<CustomSchema>")]
+    pub custom: Patch<Map<String, Value>>,
+}
+
+fn expose_patch<S: Serializer>(secret: &Patch<SecretString>, serializer: S) -> Result<S::Ok, S::Error> {
+    secret.as_set().map(SecretString::expose).serialize(serializer)
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Invitation {
+    /// The groups that the user joins at once. `sys:tenant-support` may not name any.
+    pub groups: Vec<Role>,
+    /// The application that a new user reaches after choosing the password.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>", extend("example" = "web"))]
+    pub client_id: Option<ClientId>,
+    /// Returns the link in place of mailing it, so no mail server is needed. The user must have no password and no
+    /// login yet. `sys:tenant-support` may not use it.
+    pub show_link: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct InvitationLink {
+    /// Anyone with this URL can choose the user's password.
+    #[serde(serialize_with = "expose")]
+    #[schemars(with = "String")]
+    pub link: SecretString,
+}

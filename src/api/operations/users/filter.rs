@@ -1,0 +1,67 @@
+//! The query of a search for users.
+
+use std::collections::BTreeMap;
+
+use hellojohn_domain::email::Email;
+use hellojohn_domain::user::UserStatus;
+use schemars::{JsonSchema, json_schema};
+use serde::{Deserialize, Serialize};
+
+use crate::parameter::Parameter;
+
+pub(super) const CUSTOM_FILTER: Parameter =
+    Parameter::query("custom.NAME", |_| json_schema!({"type": "string", "minLength": 1})).about(
+        "Users whose custom attribute has exactly this value. Replace `NAME` with the name of the attribute, \
+         as in `custom.team=blue`. A request can have 16 of these filters.",
+    );
+
+// The values are texts, because a form sends an empty one for each filter that is not set.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct UserFilter {
+    /// The beginning of an email address, a family name or a given name, or a whole username, in any case. Two words
+    /// are the beginnings of given and family name. There are no wildcards. At most 254 bytes.
+    #[schemars(length(max = 254), extend("example" = "ann"))]
+    pub q: Option<String>,
+    /// The user with this email address, in any case.
+    #[schemars(with = "Email", extend("example" = "ann@example.com"))]
+    pub email: Option<String>,
+    /// The user with this username, in any case. A name in the custom attributes is found by `custom.preferred_username`.
+    #[schemars(length(min = 1), extend("example" = "ann"))]
+    pub username: Option<String>,
+    // Each entry is a parameter `custom.NAME`, which the handler reads from the query.
+    #[serde(skip_deserializing)]
+    #[schemars(skip)]
+    pub custom: BTreeMap<String, String>,
+    #[schemars(with = "UserStatus", extend("example" = "active"))]
+    pub status: Option<String>,
+    /// Holders of this role, also through a group that includes it.
+    #[schemars(length(max = 64), extend("example" = "editor"))]
+    pub role: Option<String>,
+    /// Members of this group, also through a group that includes it.
+    #[schemars(length(max = 64), extend("example" = "engineering"))]
+    pub group: Option<String>,
+    /// Users who are linked to `ldap:NAME`, `scim:NAME` or `provider:NAME`. `NAME` alone means all three. `local` finds
+    /// users without a link.
+    #[schemars(pattern("^(((ldap|scim|provider):)?[a-z0-9-]+)?$"), extend("example" = "local"))]
+    pub source: Option<String>,
+    /// With `true`, users who have TOTP, a passkey or a phone number. With `false`, all others.
+    #[schemars(with = "bool", extend("example" = false))]
+    pub mfa: Option<String>,
+    /// Users whose last login was before this time (RFC 3339), or who never logged in.
+    #[schemars(extend("format" = "date-time", "example" = "2027-02-01T00:00:00Z"))]
+    pub last_login_before: Option<String>,
+    /// Users whose last login was at this time or later.
+    #[schemars(extend("format" = "date-time", "example" = "2027-01-01T00:00:00Z"))]
+    pub last_login_after: Option<String>,
+    /// With `true`, users who have a link to choose their first password and never logged in. With `false`, all others.
+    #[schemars(with = "bool", extend("example" = false))]
+    pub invited: Option<String>,
+    /// With `true`, each account has the field `summary`.
+    #[schemars(with = "bool", extend("example" = true))]
+    pub summary: Option<String>,
+    /// With `true`, the search reads a few thousand rows at most. A page can then be short or empty, and still have a
+    /// `next_cursor`.
+    #[schemars(with = "bool", extend("example" = true))]
+    pub quick: Option<String>,
+}

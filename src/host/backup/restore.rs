@@ -1,0 +1,230 @@
+//! `hellojohn restore`: fills empty databases, and then the empty disk of one node.
+
+use std::time::Duration;
+
+use clap::Args;
+use hellojohn_cli::connection::NodeAddress;
+use hellojohn_cli::context::CommandContext;
+use hellojohn_cli::error::{CommandError, ExitKind};
+use hellojohn_cli::runtime::block_on;
+use hellojohn_cli::terminal::pairs;
+use hellojohn_cluster::offline::{is_disk_in_use, restore_with_peers};
+use hellojohn_config::Config;
+use hellojohn_config::value::net::HostPort;
+use hellojohn_control::Slug;
+use hellojohn_domain::rng;
+use serde_json::json;
+use tokio::net::TcpStream;
+use tokio::time::{sleep, timeout};
+
+use super::databases::{TenantDsnFiles, TenantDsns};
+use super::folder::create_private_directory;
+use super::in_time;
+use super::manifest::BackupPart;
+use super::restore_databases::DatabaseRestore;
+use super::scratch::ScratchServer;
+use super::verify::{BackupSource, describe};
+use crate::cluster::disk::refused;
+use crate::cluster::lost_writes::LostWrites;
+use crate::node::{node_config, node_name};
+
+/// Limit for a connection to a peer.
+const CONNECT: Duration = Duration::from_secs(3);
+/// Pause between two looks for a running peer.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Restore a whole cluster or one tenant from a backup
+///
+/// Stop all nodes, and run the command on one of them, with its settings and as its system user. Then start all
+/// nodes. The others join with empty disks and become voters by themselves.
+///
+/// The command verifies the whole archive before it writes. It overwrites nothing: the databases must exist and have
+/// no tables, and no node may have used CONTROL_PLANE_FS_ROOT. A DSN from --tenant-dsn-file becomes that tenant's
+/// settings.userStore.dsn on the restored disk. If the command is interrupted, run it again.
+///
+/// With --tenant, the cluster keeps running. The command restores the tenant's dump into a scratch database, and
+/// copies that tenant alone. Keys and secrets that were replaced after the backup stay replaced.
+#[derive(Debug, Args)]
+#[command(after_long_help = "Examples:
+  hellojohn restore                       # the newest archive in BACKUP_LOCATION
+  hellojohn restore today.backup --tenant-dsn-file acme=/run/acme.dsn
+  hellojohn restore --missing-only        # only the disks were lost, or only a database
+  hellojohn restore --tenant acme --scratch-dsn-file scratch.dsn")]
+pub struct RestoreBackup {
+    #[command(flatten)]
+    pub(super) source: BackupSource,
+    /// Keep a disk that is in use and databases that have tables, and restore the rest
+    #[arg(long)]
+    pub(super) missing_only: bool,
+    /// For a step before every start of every node, such as an init container
+    ///
+    /// The command does nothing if this node's disk is in use, or if another node runs. Otherwise the node with the
+    /// smallest name restores, and the others wait until it runs.
+    #[arg(long)]
+    at_start: bool,
+    /// Let the sessions of the backup go on, also those that were logged out or stolen after it
+    #[arg(long)]
+    pub(super) keep_sessions: bool,
+    /// Leave out a tenant's own database, _global or _pictures; repeatable
+    #[arg(long, value_name = "PART", value_parser = BackupPart::parse)]
+    pub(super) skip: Vec<BackupPart>,
+    /// Restore only this tenant, into the running cluster
+    #[arg(long, value_name = "SLUG", value_parser = Slug::parse, conflicts_with_all = ["missing_only", "at_start"])]
+    tenant: Option<Slug>,
+    /// Restore the tenant although it exists or has newer users. Its newer users and settings are lost
+    #[arg(long, requires = "tenant")]
+    pub(super) replace: bool,
+    #[command(flatten)]
+    pub(super) scratch: ScratchServer,
+    #[command(flatten)]
+    pub(super) dsn_files: TenantDsnFiles,
+    #[command(flatten)]
+    pub(super) address: NodeAddress,
+}
+
+impl RestoreBackup {
+    pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
+        block_on(async {
+            let config = Box::new(node_config(context)?.config);
+            match &self.tenant {
+                Some(slug) => in_time(&config, Box::pin(self.restore_tenant(slug, &config, context))).await?,
+                None => in_time(&config, Box::pin(self.restore_if_due(&config, context))).await?,
+            }
+            Ok(ExitKind::Ok)
+        })
+    }
+
+    async fn restore_if_due(
+        &self,
+        config: &Config,
+        context: &mut CommandContext<'_>,
+    ) -> Result<(), CommandError> {
+        let data = context.directory.join(&config.control_plane.fs_root);
+        // A restored disk beside a running node would be a second cluster.
+        let obstacle = if is_disk_in_use(&data).map_err(|error| refused(&error))? {
+            Some(format!("a node has used {}", data.display()))
+        } else {
+            self.running_peer(config, context).await.map(|peer| format!("the node {peer} is running"))
+        };
+        match obstacle {
+            Some(why) if self.at_start => {
+                context.terminal.show(&json!({"restored": []}), || format!("nothing to restore: {why}"))
+            }
+            Some(why) if !self.missing_only => {
+                Err(occupied(&why, "stop all nodes and move their data aside"))
+            }
+            obstacle => Box::pin(self.restore(obstacle.is_none(), config, context)).await,
+        }
+    }
+
+    /// With `--at-start`, all nodes but the first wait for one. Otherwise they would migrate the empty database.
+    async fn running_peer(&self, config: &Config, context: &mut CommandContext<'_>) -> Option<String> {
+        let (own, peers) = (node_name(config), peers_of(config));
+        let awaited = peers.first().filter(|(first, _)| self.at_start && *first < own);
+        if let Some((first, _)) = awaited {
+            context.terminal.note(&format!("waiting until {first} has restored the backup and runs"));
+        }
+        loop {
+            for (name, address) in &peers {
+                if let Ok(Ok(_)) = timeout(CONNECT, TcpStream::connect(address.to_string())).await {
+                    return Some(name.clone());
+                }
+            }
+            awaited?;
+            sleep(PAUSE).await;
+        }
+    }
+
+    async fn restore(
+        &self,
+        with_disk: bool,
+        config: &Config,
+        context: &mut CommandContext<'_>,
+    ) -> Result<(), CommandError> {
+        let mut backup = Box::pin(self.source.verify(config, context)).await?;
+        let (mut json, mut lines) =
+            describe(&backup.folder.place_of(&backup.name), &backup.manifest, &backup.snapshot)?;
+        let dsns = TenantDsns::read(&backup.snapshot, &self.dsn_files, config, context)?;
+        dsns.write_into(&mut backup.snapshot)?;
+        BackupPart::check_known(&self.skip, &dsns)?;
+        if with_disk
+            && config.backup.databases
+            && !self.missing_only
+            && backup.manifest.lacks.contains(&BackupPart::Global)
+        {
+            return Err(CommandError::failed("the archive lacks the global database; nothing was changed")
+                .remedy("name an older archive, or restore the rest with --missing-only"));
+        }
+        let mut databases =
+            Box::pin(DatabaseRestore::plan(self, &backup, &dsns, with_disk, config, context)).await?;
+        lines.append(&mut databases.left_out);
+        let data = context.directory.join(&config.control_plane.fs_root);
+        if with_disk {
+            create_private_directory(&data)?;
+        }
+
+        let mut restored = Vec::new();
+        let done = Box::pin(databases.run(self, &backup, &mut restored, config, context)).await;
+        done.map_err(|error| after_restoring(&restored, error))?;
+        if !restored.is_empty() {
+            lines.push(("sessions", self.fate_of_sessions()));
+        }
+        // The disk comes last, because --at-start takes a used disk for a finished restore.
+        if with_disk {
+            let peers: Vec<String> = peers_of(config).into_iter().map(|(name, _)| name).collect();
+            let (cluster_id, now) = (rng::uuid(context.rng.as_ref()), context.clock.now());
+            let audit = &mut backup.snapshot.image_mut().audit;
+            let later = LostWrites::after(audit.head, context).await;
+            audit.record_restore(backup.manifest.made_at, later.end(), now);
+            restore_with_peers(backup.snapshot, &data, &node_name(config), &peers, cluster_id, now)
+                .map_err(|error| after_restoring(&restored, refused(&error)))?;
+            restored.push("the control plane".to_owned());
+        } else {
+            databases.tell_leader(&backup.manifest, config, context).await;
+        }
+        databases.remove_marks().await?;
+        json["restored"] = json!(restored);
+        lines
+            .push(("restored", if restored.is_empty() { "nothing".to_owned() } else { restored.join("; ") }));
+        lines.extend(
+            with_disk.then(|| ("next", "start this node, and all others with empty disks".to_owned())),
+        );
+        context.terminal.show(&json, || pairs(&lines))?;
+        if !config.backup.databases {
+            return Ok(());
+        }
+        backup.manifest.check_complete().map_err(|error| {
+            error.remedy(
+                "if that is lost, run 'hellojohn restore OLDER_ARCHIVE --missing-only' before you migrate",
+            )
+        })
+    }
+
+    pub(super) fn fate_of_sessions(&self) -> String {
+        if self.keep_sessions {
+            "those of the backup go on"
+        } else {
+            "ended; the restored users log in again"
+        }
+        .to_owned()
+    }
+}
+
+/// The other nodes of `CLUSTER_NODES`, sorted by name.
+fn peers_of(config: &Config) -> Vec<(String, &HostPort)> {
+    let Some(cluster) = &config.cluster.embedded else { return Vec::new() };
+    let others = cluster.nodes.iter().filter(|(name, _)| **name != cluster.node_id);
+    others.map(|(name, address)| (name.to_string(), address)).collect()
+}
+
+pub(super) fn occupied(why: &str, remedy: &str) -> CommandError {
+    CommandError::new(ExitKind::Conflict, format!("{why}; nothing was changed"))
+        .remedy(format!("{remedy}, or keep what is there with --missing-only"))
+}
+
+fn after_restoring(restored: &[String], error: CommandError) -> CommandError {
+    if restored.is_empty() {
+        return error;
+    }
+    error.because(format!("restored so far: {}; the same command goes on", restored.join("; ")))
+}

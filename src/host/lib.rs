@@ -1,0 +1,17 @@
+//! The commands that need a node's disk, databases or master keys, and what they share with the start of a node.
+//!
+//! Where a group such as `users` also has commands that only call the API, its enum here includes that of `hellojohn-cli`.
+
+pub mod admin;
+pub mod backup;
+pub mod certs;
+pub mod cluster;
+pub mod databases;
+pub mod derived_key;
+mod error;
+mod generation;
+pub mod identity_file;
+pub mod migrate;
+pub mod node;
+pub mod seed;
+pub mod users;

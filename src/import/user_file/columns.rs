@@ -1,0 +1,345 @@
+//! Turns a row of CSV, or a record that another system has exported, into an account in our form.
+
+use std::collections::BTreeSet;
+
+use hellojohn_api::operations::import::LineProblem;
+use hellojohn_control::Timestamp;
+use hellojohn_crypto::password::FirebaseProject;
+use hellojohn_domain::exported_values::time;
+use serde_json::{Map, Value};
+use uuid::Uuid;
+
+use super::cells::{Cells, is_blank, simplified};
+use super::{closed, keycloak};
+
+/// Our members, each with the names that it has elsewhere: in lower case, letters and digits only, the best first.
+const MEMBERS: [(&str, &[&str]); 18] = [
+    ("email", &["email", "useremail", "emailaddress", "primaryemail", "mail"]),
+    ("id", &["sub", "id", "localid", "userid"]),
+    ("username", &["preferredusername", "username", "userlogin", "cognitousername", "samaccountname"]),
+    ("roles", &["roles"]),
+    ("groups", &["groups"]),
+    ("skip_default_groups", &["skipdefaultgroups"]),
+    ("must_confirm_email", &["mustconfirmemail"]),
+    ("self_registered", &["selfregistered"]),
+    ("totp_secret", &["totpsecret", "otpsecret"]),
+    ("email_verified", &["emailverified", "emailconfirmed"]),
+    (
+        "password_hash",
+        &["passwordhash", "encryptedpassword", "userpass", "passworddigest", "userpassword", "password"],
+    ),
+    ("given_name", &["givenname", "firstname"]),
+    ("family_name", &["familyname", "lastname", "surname"]),
+    ("picture", &["picture", "photourl", "avatarurl"]),
+    ("locale", &["locale", "preferredlanguage"]),
+    ("custom", &["custom"]),
+    ("status", &["status", "accountstatus"]),
+    ("created_at", &["createdat", "createdtimestamp", "userregistered", "datejoined", "created"]),
+];
+
+/// Members that only an export of Firebase, Keycloak, Auth0, Supabase or WordPress has. A file of JSON without one is
+/// in our form, and goes to the server as it is.
+const MARKS: [&str; 12] = [
+    "localId",
+    "credentials",
+    "createdTimestamp",
+    "realmRoles",
+    "mfa_factors",
+    "_id",
+    "user_id",
+    "encrypted_password",
+    "email_confirmed_at",
+    "raw_user_meta_data",
+    "user_pass",
+    "user_email",
+];
+
+/// `--map email=login`. Without a column, the field is left out.
+#[derive(Debug, Clone)]
+pub struct ColumnChoice {
+    member: String,
+    column: String,
+}
+
+impl ColumnChoice {
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let (member, column) = text.split_once('=').ok_or("write FIELD=COLUMN, as in email=login")?;
+        if !member.starts_with("custom.") && MEMBERS.iter().all(|(known, _)| *known != member) {
+            return Err(format!(
+                "the members are {} and custom.NAME",
+                MEMBERS.map(|(known, _)| known).join(", ")
+            ));
+        }
+        let own = MEMBERS.iter().find(|(_, names)| names.contains(&simplified(column).as_str()));
+        match own.map(|(own, _)| *own).filter(|own| *own != member) {
+            Some("password_hash") => return Err("a column of passwords can only be password_hash".to_owned()),
+            Some("totp_secret") => return Err("a column of TOTP secrets can only be totp_secret".to_owned()),
+            _ => {}
+        }
+        Ok(Self { member: member.to_owned(), column: column.to_owned() })
+    }
+}
+
+/// Which column is which member.
+#[derive(Debug)]
+pub struct Columns {
+    choices: Vec<ColumnChoice>,
+    firebase: Option<FirebaseProject>,
+    now: Timestamp,
+    /// Whether a record had one of the [`MARKS`].
+    is_export: bool,
+    /// Names of the first columns that had a value and are no member, for the operator.
+    pub left_out: BTreeSet<String>,
+}
+
+pub(super) fn is_known_column(name: &str) -> bool {
+    let name = simplified(name);
+    MEMBERS.iter().any(|(_, names)| names.contains(&name.as_str()))
+}
+
+impl Columns {
+    pub fn new(choices: Vec<ColumnChoice>, firebase: Option<FirebaseProject>, now: Timestamp) -> Self {
+        Self { choices, firebase, now, is_export: false, left_out: BTreeSet::new() }
+    }
+
+    pub(super) fn note_form(&mut self, record: &Value) {
+        let is_mark = |name: &String| MARKS.iter().any(|mark| mark.eq_ignore_ascii_case(name));
+        self.is_export =
+            self.is_export || record.as_object().is_some_and(|record| record.keys().any(is_mark));
+    }
+
+    fn is_left_out(&self, member: &str) -> bool {
+        self.choices.iter().any(|choice| choice.member == member && choice.column.is_empty())
+    }
+
+    fn is_chosen(&self, member: &str) -> bool {
+        self.choices.iter().any(|choice| choice.member == member)
+    }
+
+    /// # Errors
+    /// What is wrong with the line. It repeats none of it, because a line that is no header may have a password.
+    pub(super) fn check_header(&self, header: &[String]) -> Result<(), String> {
+        let has = |name: &str| header.iter().any(|column| simplified(column) == simplified(name));
+        if let Some(choice) =
+            self.choices.iter().find(|choice| !choice.column.is_empty() && !has(&choice.column))
+        {
+            return Err(format!("has no column {}, which --map names", choice.column));
+        }
+        let [(_, names_of_email), ..] = MEMBERS;
+        if self.is_chosen("email") || names_of_email.iter().any(|name| has(name)) {
+            return Ok(());
+        }
+        Err("is neither JSON nor a header of CSV with a column email; remove any text above JSON, or name the \
+             column with --map email=COLUMN".to_owned())
+    }
+
+    pub(super) fn account_of(&mut self, record: Value, is_row: bool) -> Result<Value, LineProblem> {
+        self.note_form(&record);
+        let is_foreign = is_row || self.is_export || !self.choices.is_empty();
+        let mut cells = match record {
+            Value::Object(record) if is_foreign => Cells(record),
+            ours => return Ok(ours),
+        };
+        closed::prepare(&mut cells, is_row);
+        cells.0.retain(|_, value| !is_blank(value));
+        keycloak::translate(&mut cells)?;
+        let (mut account, mut custom) = (Map::new(), Map::new());
+        for ColumnChoice { member, column } in self.choices.iter().filter(|choice| !choice.column.is_empty())
+        {
+            let name = simplified(column);
+            match member.strip_prefix("custom.") {
+                // A copy, because the column may also say whether the account is open.
+                Some(attribute) => {
+                    custom.extend(cells.get(&name).map(|value| (attribute.to_owned(), value.clone())));
+                }
+                None => account.extend(cells.take(&[&name]).map(|value| (member.clone(), value))),
+            }
+        }
+        let is_firebase = cells.0.contains_key("localId");
+        for (member, names) in MEMBERS {
+            // JSON has no header against which a chosen name was checked, so the usual names stand in for it.
+            let is_chosen = (is_row && self.is_chosen(member)) || self.is_left_out(member);
+            if !is_chosen && !account.contains_key(member) {
+                account.extend(cells.take(names).map(|value| (member.to_owned(), value)));
+            }
+        }
+        // Applications may still know the person by an id that cannot be ours.
+        if account.get("id").is_some_and(|id| id.as_str().is_none_or(|id| Uuid::parse_str(id).is_err())) {
+            let id = account.remove("id").unwrap_or_default();
+            custom.insert("former_id".to_owned(), id.get("$oid").cloned().unwrap_or(id));
+        }
+        derive_members(&mut cells, &mut account);
+        closed::derive_status(&mut cells, &mut account, self.is_chosen("status"), self.now);
+        if !self.is_left_out("totp_secret")
+            && let Some(secret) = totp_secret_of(&mut cells)
+        {
+            account.insert("totp_secret".to_owned(), secret);
+        }
+        if !self.is_left_out("password_hash")
+            && let Some(hash) = self.hash_of(&mut cells, &account, is_firebase)?
+        {
+            account.insert("password_hash".to_owned(), hash.into());
+        }
+        keycloak::convert_login(&mut cells, &mut account, |member| self.is_left_out(member))?;
+        if !custom.is_empty() {
+            let given = account.remove("custom").unwrap_or_else(|| Map::new().into());
+            let given = given.as_str().and_then(|text| serde_json::from_str(text).ok()).unwrap_or(given);
+            // What is no object goes on as it is, and the server refuses it.
+            let merged = given.as_object().cloned().map(|given| given.into_iter().chain(custom).collect());
+            account.insert("custom".to_owned(), merged.map_or(given, Value::Object));
+        }
+        let is_unused =
+            |name: &String| self.choices.iter().all(|choice| simplified(&choice.column) != simplified(name));
+        let room = 64_usize.saturating_sub(self.left_out.len());
+        self.left_out.extend(cells.0.into_iter().map(|(name, _)| name).filter(is_unused).take(room));
+        Ok(account.into())
+    }
+
+    /// The hash of a system that exports it in several parts.
+    fn hash_of(
+        &self,
+        cells: &mut Cells,
+        account: &Map<String, Value>,
+        is_firebase: bool,
+    ) -> Result<Option<String>, LineProblem> {
+        let unusable = |message| LineProblem {
+            field: "password_hash".to_owned(),
+            ..LineProblem::of_line("invalid_hash", message)
+        };
+        let hash = account.get("password_hash").and_then(Value::as_str);
+        let Some(hash) = hash.filter(|_| is_firebase || self.firebase.is_some()) else { return Ok(None) };
+        let project =
+            self.firebase.as_ref().ok_or_else(|| unusable("is Firebase's, and needs --firebase-config"))?;
+        let salt = cells.take(&["salt", "passwordsalt"]);
+        let stored = salt.as_ref().and_then(Value::as_str).and_then(|salt| project.stored_form(hash, salt));
+        stored
+            .map(Some)
+            .ok_or_else(|| unusable("has no salt, or does not fit the signer key of --firebase-config"))
+    }
+}
+
+/// The secret among Auth0's `mfa_factors`.
+fn totp_secret_of(cells: &mut Cells) -> Option<Value> {
+    let factors = cells.get("mfafactors")?.as_array()?;
+    let secret = factors.iter().find_map(|factor| factor.pointer("/totp/secret")).cloned();
+    // With other factors in it, the column is named as left out.
+    if secret.is_some() && factors.len() == 1 {
+        cells.take(&["mfafactors"]);
+    }
+    secret
+}
+
+/// Members that other systems say in another way.
+fn derive_members(cells: &mut Cells, account: &mut Map<String, Value>) {
+    if !account.contains_key("given_name") && !account.contains_key("family_name") {
+        // Auth0 has the address there when it knows no name.
+        let name = cells
+            .take(&["name", "displayname", "fullname"])
+            .filter(|name| Some(name) != account.get("email"));
+        account.extend(name.map(|name| ("given_name".to_owned(), name)));
+    }
+    if cells.any(&["emailconfirmedat", "emailverifiedat"], |at| time(at).is_some()) {
+        account.entry("email_verified").or_insert(true.into());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn account(choices: &[&str], mut row: Value) -> Value {
+        row["email"] = json!("ann@example.com");
+        let choices = choices.iter().map(|choice| ColumnChoice::parse(choice).unwrap()).collect();
+        Columns::new(choices, None, Timestamp::from_secs(1_800_000_000)).account_of(row, true).unwrap()
+    }
+
+    #[test]
+    fn whoever_could_not_log_in_there_cannot_here() {
+        for (row, is_closed) in [
+            (json!({"accountEnabled": "False"}), true),
+            (json!({"disabled": "false", "blocked": "true"}), true),
+            (json!({"UserStatus": "ARCHIVED"}), true),
+            (json!({"User Status": "Deactivated"}), true),
+            (json!({"Status": "Active", "Account Status": "Locked out"}), true),
+            (json!({"Enabled": ""}), true),
+            (json!({"userAccountControl": "514"}), true),
+            (json!({"state": "blocked"}), true),
+            (json!({"state": "ldap_blocked"}), true),
+            (json!({"Block credential": "True"}), true),
+            (json!({"Status [READ ONLY]": "Suspended"}), true),
+            (json!({"accountExpires": "132000000000000000"}), true),
+            (json!({"accountExpires": "140000000000000000"}), false),
+            (json!({"accountExpires": "9223372036854775807"}), false),
+            (json!({"accountExpires": 0}), false),
+            (json!({"userAccountControl": "512", "State": "Ohio"}), false),
+            (json!({"banned_until": "2100-01-01"}), true),
+            (json!({"banned_until": "2020-01-01", "deleted_at": "0000-00-00 00:00:00"}), false),
+        ] {
+            assert_eq!(account(&[], row.clone())["status"] == "disabled", is_closed, "{row}");
+        }
+        for unknown in ["Gesperrt", "0"] {
+            assert_eq!(account(&[], json!({"User Status": unknown}))["status"], unknown);
+        }
+        assert_eq!(account(&[], json!({"user_login": "ann", "user_status": "0"})).get("status"), None);
+        let kept = account(&["custom.was=enabled"], json!({"enabled": "no"}));
+        assert_eq!((&kept["status"], &kept["custom"]["was"]), (&json!("disabled"), &json!("no")));
+    }
+
+    #[test]
+    fn a_password_alone_opens_no_account_that_needed_more_in_keycloak() {
+        let password = json!({"type": "password", "secretData": r#"{"value":"aGFzaA==","salt":"c2FsdA=="}"#,
+            "credentialData": r#"{"hashIterations":27500,"algorithm":"pbkdf2-sha256"}"#});
+        let with_action = |action: &str| json!({"credentials": [password], "requiredActions": [action]});
+        let hash = "$pbkdf2-sha256$i=27500$c2FsdA$aGFzaA";
+        assert_eq!(
+            account(&[], with_action("UPDATE_PROFILE")),
+            json!({"email": "ann@example.com", "password_hash": hash})
+        );
+        assert_eq!(account(&[], with_action("UPDATE_PASSWORD")), json!({"email": "ann@example.com"}));
+        assert_eq!(account(&[], with_action("VERIFY_EMAIL"))["must_confirm_email"], json!(true));
+        assert_eq!(account(&[], with_action("TERMS_AND_CONDITIONS"))["status"], "disabled");
+        for user in [
+            with_action("CONFIGURE_TOTP"),
+            json!({"credentials": [password, {"type": "webauthn"}]}),
+            json!({"credentials": [password], "totp": true}),
+        ] {
+            let refused =
+                Columns::new(Vec::new(), None, Timestamp::default()).account_of(user.clone(), false);
+            assert_eq!(refused.unwrap_err().field, "totp_secret");
+            assert_eq!(account(&["totp_secret="], user)["password_hash"], hash);
+        }
+    }
+
+    #[test]
+    fn only_a_real_time_confirms_an_address() {
+        for (at, confirmed) in
+            [("2019-05-01 09:00:00", json!(true)), ("0000-00-00 00:00:00", json!(null)), ("NaT", json!(null))]
+        {
+            assert_eq!(account(&[], json!({"email_verified_at": at}))["email_verified"], confirmed, "{at}");
+        }
+    }
+
+    #[test]
+    fn roles_groups_and_totp_secrets_are_read_unless_they_are_left_out() {
+        let keycloak = |digits: u8| {
+            let data = json!({"subType": "totp", "digits": digits, "period": 30, "algorithm": "HmacSHA1"});
+            let otp = json!({"type": "otp", "secretData": r#"{"value":"1234567890"}"#, "credentialData": data.to_string()});
+            json!({"realmRoles": ["default-roles-shop", "editor"], "groups": ["/staff/it"], "credentials": [otp]})
+        };
+        let secret = "GEZDGNBVGY3TQOJQ";
+        let whole = json!({"email": "ann@example.com", "roles": ["editor"], "groups": ["staff/it"], "totp_secret": secret});
+        assert_eq!(account(&[], keycloak(6)), whole);
+        assert_eq!(
+            account(&[], json!({"mfa_factors": [{"totp": {"secret": secret}}]}))["totp_secret"],
+            secret
+        );
+        let refused = Columns::new(Vec::new(), None, Timestamp::default()).account_of(keycloak(8), false);
+        assert_eq!(refused.unwrap_err().field, "totp_secret");
+        assert_eq!(
+            account(&["roles=", "groups=", "totp_secret="], keycloak(8)),
+            json!({"email": "ann@example.com"})
+        );
+    }
+}

@@ -1,0 +1,333 @@
+//! Reads a file of people record by record: JSON Lines, other JSON, or CSV with a header. Its beginning tells which.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::io::{
+    BufRead, Read as _, {self},
+};
+
+use hellojohn_api::json;
+use hellojohn_api::operations::import::LineProblem;
+use hellojohn_config::text_file::{
+    TextFileError, {self},
+};
+use serde_json::{Map, Value};
+
+use super::columns::{Columns, is_known_column};
+use super::csv_header::{self, HeaderPlace};
+use super::json_records::JsonRecords;
+use super::lines::{InputLine, Lines, MAX_LINE};
+
+/// The first records, which decide whether the file is an export of another system.
+const READ_AHEAD: usize = 1000;
+/// Beginnings of Dutch names, whose apostrophe is no guard.
+const PARTICLES: [&str; 3] = ["'t ", "'s ", "'s-"];
+/// What databases write for a cell without a value.
+const NULLS: [&str; 3] = ["\\N", "NULL", "null"];
+/// What a chat puts around a file.
+const FENCE: &[u8] = b"```";
+const IS_FENCE: &str = "is a Markdown code fence; remove it";
+
+/// Most bytes that are read for one row. After a quote that is never closed, the rest of the file would be one.
+const MOST_FOR_A_ROW: u64 = 1 << 20;
+
+type Source = Box<dyn BufRead>;
+type CsvReader = csv::Reader<io::Take<Source>>;
+
+/// One person of the file.
+pub struct UserRecord {
+    /// Its line; its place where several stand in one line.
+    pub number: u64,
+    /// Where the next one begins.
+    pub end: u64,
+    pub user: Result<Value, LineProblem>,
+}
+
+/// Password hashes pass through here.
+impl fmt::Debug for UserRecord {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("UserRecord").finish_non_exhaustive()
+    }
+}
+
+enum RecordFormat {
+    JsonLines(Lines<Source>),
+    Json(JsonRecords<Source>),
+    /// With the names in its header, and the number of lines before that.
+    Csv(Box<CsvReader>, Vec<String>, u64),
+}
+
+impl RecordFormat {
+    fn read(&mut self) -> io::Result<Option<UserRecord>> {
+        match self {
+            Self::JsonLines(lines) => Ok(lines.next()?.map(of_json)),
+            Self::Json(records) => Ok(records.next()?.map(of_json)),
+            Self::Csv(reader, header, before) => next_row(reader, header, *before),
+        }
+    }
+}
+
+pub struct UserRecords {
+    format: RecordFormat,
+    ahead: VecDeque<UserRecord>,
+    pub columns: Columns,
+    last: u64,
+}
+
+/// Password hashes pass through here.
+impl fmt::Debug for UserRecords {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("UserRecords").finish_non_exhaustive()
+    }
+}
+
+impl UserRecords {
+    /// # Errors
+    /// The file cannot be read, or is something else.
+    pub fn open(source: Source, mut columns: Columns) -> Result<Self, TextFileError> {
+        let (mut source, mut head) = (text_file::as_utf8(source)?, Vec::new());
+        source.by_ref().take(4 * MAX_LINE as u64).read_to_end(&mut head)?;
+        let text = String::from_utf8_lossy(&head).into_owned();
+        let mut lines = text.lines().filter(|line| !line.trim().is_empty());
+        let (first, second) = (lines.next().unwrap_or("{}"), lines.next().unwrap_or_default());
+        let is_person = |line: &str| {
+            serde_json::from_str::<Map<String, Value>>(line).is_ok_and(|one| !one.contains_key("users"))
+        };
+        let header = csv_header::find(&head, |names| {
+            columns
+                .check_header(names)
+                .is_ok()
+                .then(|| names.iter().filter(|name| is_known_column(name)).count())
+        });
+        let source: Source = Box::new(io::Cursor::new(head).chain(source));
+        let mut format = match first.trim_start().bytes().next() {
+            // An array may have one object a line, too. In JSON Lines the first line may be the damaged one.
+            Some(b'[') => RecordFormat::Json(JsonRecords::new(source)),
+            _ if is_person(first) || (is_person(second) && !first.contains("\"users\"")) => {
+                RecordFormat::JsonLines(Lines::new(source))
+            }
+            Some(b'{') => RecordFormat::Json(JsonRecords::new(source)),
+            _ => csv_format(source, header, &columns)?,
+        };
+        let mut ahead = VecDeque::new();
+        while ahead.len() < READ_AHEAD
+            && let Some(record) = format.read()?
+        {
+            if let Ok(user) = &record.user {
+                columns.note_form(user);
+            }
+            ahead.push_back(record);
+        }
+        Ok(Self { format, ahead, columns, last: 0 })
+    }
+
+    pub fn next_record(&mut self) -> io::Result<Option<UserRecord>> {
+        let record = if self.ahead.is_empty() { self.format.read()? } else { self.ahead.pop_front() };
+        let Some(UserRecord { number, end, user }) = record else { return Ok(None) };
+        self.last = number.max(self.last + 1);
+        let is_row = matches!(self.format, RecordFormat::Csv(..));
+        Ok(Some(UserRecord {
+            number: self.last,
+            end,
+            user: user.and_then(|user| self.columns.account_of(user, is_row)),
+        }))
+    }
+}
+
+fn of_json(InputLine { number, text, end }: InputLine) -> UserRecord {
+    let user = match text {
+        None => Err(too_long()),
+        Some(text) if text.starts_with(FENCE) => Err(LineProblem::of_line("malformed_json", IS_FENCE)),
+        Some(text) if text.starts_with(b"//") || text.starts_with(b"#") => {
+            Err(LineProblem::of_line("malformed_json", "is a comment; remove it, because JSON has none"))
+        }
+        Some(text) if std::str::from_utf8(&text).is_err() => Err(not_utf8()),
+        Some(text) => {
+            json::parse(&text).map_err(|error| LineProblem::of_line("malformed_json", &error.to_string()))
+        }
+    };
+    UserRecord { number, end, user }
+}
+
+fn csv_format(mut source: Source, place: HeaderPlace, columns: &Columns) -> io::Result<RecordFormat> {
+    io::copy(&mut source.by_ref().take(place.bytes_before), &mut io::sink())?;
+    let mut reader = csv::ReaderBuilder::new()
+        .delimiter(place.delimiter)
+        .flexible(true)
+        .from_reader(source.take(MOST_FOR_A_ROW));
+    let header = csv_header::names(reader.byte_headers()?);
+    columns
+        .check_header(&header)
+        .map_err(|why| io::Error::new(io::ErrorKind::InvalidData, format!("line 1 {why}")))?;
+    Ok(RecordFormat::Csv(Box::new(reader), header, place.lines_before))
+}
+
+fn next_row(reader: &mut CsvReader, header: &[String], before: u64) -> io::Result<Option<UserRecord>> {
+    let mut row = csv::ByteRecord::new();
+    // Spreadsheets write rows of empty cells at the end.
+    while row.as_slice().trim_ascii().is_empty() {
+        reader.get_mut().set_limit(MOST_FOR_A_ROW);
+        if !reader.read_byte_record(&mut row)? {
+            return Ok(None);
+        }
+    }
+    // After CRLF the reader is still at the end of the line before; the caller counts on from the last record.
+    let number = before + row.position().map_or(0, csv::Position::line).max(2);
+    if reader.get_ref().limit() == 0 {
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            format!("line {number} does not end; look for a missing quote"),
+        ));
+    }
+    Ok(Some(UserRecord { number, end: reader.position().byte(), user: of_row(header, &row) }))
+}
+
+fn of_row(header: &[String], row: &csv::ByteRecord) -> Result<Value, LineProblem> {
+    if row.as_slice().len() > MAX_LINE {
+        return Err(too_long());
+    }
+    if row.len() == 1 && row.as_slice().starts_with(FENCE) {
+        return Err(LineProblem::of_line("malformed_csv", IS_FENCE));
+    }
+    if row.len() != header.len() {
+        let message =
+            format!("has {} cells and the header {}; look for a missing quote", row.len(), header.len());
+        return Err(LineProblem::of_line("malformed_csv", &message));
+    }
+    let mut members = Map::new();
+    for (name, cell) in header.iter().zip(row) {
+        let cell = std::str::from_utf8(cell).map_err(|_| not_utf8())?.trim();
+        let value = if NULLS.contains(&cell) { Value::Null } else { Value::from(without_guard(cell)) };
+        if !name.is_empty() && members.get(name).is_some_and(|earlier| *earlier != value) {
+            let message = format!("has different values in two columns named {name}; rename one");
+            return Err(LineProblem::of_line("malformed_csv", &message));
+        }
+        members.insert(name.clone(), value);
+    }
+    Ok(members.into())
+}
+
+/// Exports put an apostrophe before a text, so that a spreadsheet does not take it for a formula or a number.
+fn without_guard(cell: &str) -> &str {
+    let is_name = PARTICLES.iter().any(|particle| cell.starts_with(particle));
+    cell.strip_prefix('\'').filter(|_| !is_name).unwrap_or(cell)
+}
+
+fn too_long() -> LineProblem {
+    LineProblem::of_line("line_too_long", &format!("has more than {MAX_LINE} bytes"))
+}
+
+fn not_utf8() -> LineProblem {
+    LineProblem::of_line("not_utf8", "is not UTF-8; save the file as UTF-8, or convert it with iconv")
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use serde_json::json;
+
+    use super::*;
+
+    /// A line, and its account or the code of its problem.
+    type ReadRecord = (u64, Result<Value, String>);
+
+    fn read(file: impl AsRef<[u8]>) -> Result<Vec<ReadRecord>, String> {
+        let source = Box::new(io::Cursor::new(file.as_ref().to_vec()));
+        let mut records = UserRecords::open(
+            source,
+            Columns::new(Vec::new(), None, hellojohn_control::Timestamp::default()),
+        )
+        .map_err(|error| error.to_string())?;
+        let next = || {
+            records
+                .next_record()
+                .unwrap()
+                .map(|record| (record.number, record.user.map_err(|problem| problem.code)))
+        };
+        Ok(std::iter::from_fn(next).collect())
+    }
+
+    #[test]
+    fn the_same_people_come_out_of_every_way_to_save_them() {
+        let users = [
+            json!({"email": "ann@example.com", "family_name": "Müller"}),
+            json!({"email": "bob@example.com", "family_name": "Hara, Jr."}),
+        ];
+        let csv = "E-Mail,Last Name\nann@example.com,Müller\nbob@example.com,\"Hara, Jr.\"\n";
+        let semicolons = "email;last_name\r\nann@example.com; Müller\r\nbob@example.com;Hara, Jr.\r\n;\r\n";
+        let lines = format!("{}\n{}", users[0], users[1]);
+        let utf16 =
+            |text: &str| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for file in [
+            csv.into(),
+            csv.replace('\n', "\r").into(),
+            format!("\u{feff}sep=;\r\n{semicolons}").into(),
+            utf16(&semicolons.replace(';', "\t")),
+            format!("#TYPE Selected.ADUser\r\n{semicolons}").into(),
+            format!("E-Mail\nEmail,admin@example.com\n\n{csv}").into(),
+            "email,surname\n'ann@example.com,'Müller\n\"'bob@example.com\",\"'Hara, Jr.\"".into(),
+            utf16(&lines),
+            lines.replace('\n', "\r").into(),
+            format!("{:#}", json!(users)).into(),
+            json!({"users": users}).to_string().into_bytes(),
+        ] {
+            let found: Vec<Value> = read(&file).unwrap().into_iter().map(|(_, user)| user.unwrap()).collect();
+            assert_eq!(found, users, "{}", String::from_utf8_lossy(&file));
+        }
+    }
+
+    #[test]
+    fn a_bad_row_is_named_by_its_line_and_another_kind_of_file_at_once() {
+        let rows =
+            read(b"email,name\r\na@example.com,M\xfcller\r\nb@example.com,B,C\r\nc@example.com,C").unwrap();
+        let rows: Vec<_> =
+            rows.iter().map(|(line, user)| (*line, user.as_ref().err().map(String::as_str))).collect();
+        assert_eq!(rows, [(2, Some("not_utf8")), (3, Some("malformed_csv")), (4, None)]);
+        assert_eq!(
+            read("email,status,status\na@example.com,disabled,active").unwrap()[0].1,
+            Err("malformed_csv".to_owned())
+        );
+        for other in ["ann@example.com,secret\n", "<users/>", "INSERT INTO users VALUES (1);"] {
+            let error = read(other).unwrap_err();
+            assert!(error.starts_with("line 1 is neither JSON nor") && !error.contains("secret"), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_code_fence_and_a_comment_are_named() {
+        for (text, cause) in [("```json", "code fence"), ("// users", "comment")] {
+            let record = of_json(InputLine { number: 1, text: Some(text.into()), end: 0 });
+            assert!(record.user.unwrap_err().message.contains(cause), "{text}");
+        }
+        assert_eq!(of_row(&[], &csv::ByteRecord::from(vec!["```"])).unwrap_err().message, IS_FENCE);
+    }
+
+    #[test]
+    fn one_record_of_an_export_decides_for_the_whole_file() {
+        for mark in ["encrypted_password", "_ID"] {
+            let file =
+                json!([{"email": "a@example.com", "tenant": "x"}, {"email": "b@example.com", mark: "x"}]);
+            assert_eq!(read(file.to_string()).unwrap()[0].1, Ok(json!({"email": "a@example.com"})), "{mark}");
+        }
+    }
+
+    #[test]
+    fn several_realms_are_refused_before_their_first_user() {
+        let realm = |name: &str| json!({"realm": name, "users": [{"email": "a@example.com"}]});
+        let (shop, master) = (realm("shop"), realm("master"));
+        for file in [format!("[{shop:#},{master:#}]"), format!("{shop}\n{master}")] {
+            assert!(read(file).unwrap_err().contains("--realm"));
+        }
+        assert_eq!(read(format!("{shop}\n{shop}")).unwrap().len(), 2);
+    }
+
+    proptest! {
+        #[test]
+        fn lines_above_the_header_change_only_the_numbers(above in prop::collection::vec("[x-z#\",; é]{0,12}\n", 0..19)) {
+            let rows = read(above.concat() + "email;surname\na@example.com;'t Hart\n").unwrap();
+            let user = json!({"email": "a@example.com", "family_name": "'t Hart"});
+            let expected: Vec<ReadRecord> = vec![(above.len() as u64 + 2, Ok(user))];
+            prop_assert_eq!(rows, expected);
+        }
+    }
+}
