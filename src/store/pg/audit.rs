@@ -199,7 +199,7 @@ macro_rules! event_arrays {
     };
 }
 
-/// The only statement that writes events. `$rows` has all their columns.
+/// Writes any number of events. `$rows` has all their columns.
 macro_rules! insert_events {
     ($rows:expr) => {
         concat!(
@@ -233,6 +233,13 @@ macro_rules! event_filters {
 pub(super) use {bound_events, event_arrays, event_columns, event_filters, insert_events};
 
 const INSERT: &str = insert_events!(bound_events!());
+
+// Most logins have one event, and unnesting its arrays would take a tenth of their writing statement.
+const INSERT_ONE: &str = concat!(
+    "INSERT INTO audit_events (",
+    event_columns!(),
+    ") VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)"
+);
 
 // A single statement whose commit does not wait for the disk.
 const INSERT_ALONE: &str =
@@ -292,12 +299,34 @@ fn add_events<'q, 'e>(
         .bind(all(events, |event| event.correlation_id.as_deref()))
 }
 
+fn add_event<'q>(query: BoundQuery<'q>, event: &AuditRow) -> BoundQuery<'q> {
+    query
+        .bind(event.tenant.as_str())
+        .bind(event.at)
+        .bind(event.id)
+        .bind(event.action.as_str())
+        .bind(event.outcome.as_str())
+        .bind(event.reason.as_deref())
+        .bind(event.actor.as_deref())
+        .bind(event.target.as_deref())
+        .bind(event.client_id.as_deref())
+        .bind(event.request_id.as_str())
+        .bind(event.ip.as_deref())
+        .bind(event.user_agent.as_deref())
+        .bind(event.chain_seq)
+        .bind(event.chain_hash.as_deref())
+        .bind(event.correlation_id.as_deref())
+}
+
 impl AuditEvents<'_> {
     /// Stores events with the unit of work. The same statement makes its deferred writes.
     pub async fn insert(&mut self, events: &[AuditRow]) -> Result<(), StoreError> {
         const NAME: &str = "audit.insert";
         if !events.is_empty() && self.0.session(NAME)?.deferred.is_some() {
-            self.0.defer(NAME, INSERT, |query, _| add_events(query, events.iter()))?;
+            match events {
+                [event] => self.0.defer(NAME, INSERT_ONE, |query, _| add_event(query, event))?,
+                _ => self.0.defer(NAME, INSERT, |query, _| add_events(query, events.iter()))?,
+            }
             return Box::pin(self.0.write_deferred(NAME)).await;
         }
         let (connection, _, call) = self.0.call(NAME)?;
