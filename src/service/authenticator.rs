@@ -144,13 +144,13 @@ impl Authenticator {
             let live = self.check_live(&mut verified, AccessPoint::Introspection, None).await?;
             return Ok((verified.claims, Some(live.user)));
         }
-        check_client_token(
+        Box::pin(check_client_token(
             &self.stores,
             &verified.entry,
             &mut verified.claims,
             AccessPoint::Introspection,
             None,
-        )
+        ))
         .await?;
         Ok((verified.claims, None))
     }

@@ -19,6 +19,7 @@ pub(super) struct StatementGuard<'a> {
 
 impl StatementGuard<'_> {
     /// The connection cannot be used again after an error that [`StoreError::is_unanswered`].
+    /// Pin a large statement first, because this future reserves its space twice.
     pub(super) async fn run<T>(
         self,
         limit: Duration,

@@ -4,6 +4,7 @@
 //! Nothing is written unless [`UnitOfWork::commit`] returns `Ok`.
 
 use std::future::Future;
+use std::pin::pin;
 use std::time::Duration;
 
 use hellojohn_control::Slug;
@@ -312,7 +313,7 @@ impl DatabaseCall<'_> {
         // Stays set when this future is dropped or times out, because the state of the connection is unknown then.
         *self.busy = true;
         let span = tracing::debug_span!("db", operation = self.guard.operation);
-        let result = self.guard.run(*self.limit, statement).instrument(span).await;
+        let result = self.guard.run(*self.limit, pin!(statement)).instrument(span).await;
         *self.busy = result.as_ref().is_err_and(StoreError::is_unanswered);
         *self.failed |= result.is_err();
         *self.limit = OPERATION;

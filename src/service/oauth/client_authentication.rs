@@ -85,7 +85,9 @@ impl OAuthService {
             }
             ClientProof::Basic(secret) | ClientProof::Post(secret) => secret,
             // Only clients that may show a JWT have keys or a workload.
-            ClientProof::Assertion(assertion) => return self.use_assertion(tenant_client, assertion).await,
+            ClientProof::Assertion(assertion) => {
+                return Box::pin(self.use_assertion(tenant_client, assertion)).await;
+            }
         };
         if !has_secret(client, secret, self.0.clock.now()) {
             return Err(invalid_client("its secret is wrong"));

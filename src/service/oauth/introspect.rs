@@ -106,7 +106,7 @@ impl OAuthService {
         // A tenant's own address knows the tenant's tokens only.
         let within = whereabouts.slug()?;
         let told = match OpaqueToken::parse(token) {
-            Ok(token) => self.introspect_refresh(asker.as_ref(), &token).await?,
+            Ok(token) => Box::pin(self.introspect_refresh(asker.as_ref(), &token)).await?,
             Err(_) => self.introspect_access(asker.as_ref(), token).await?,
         };
         let told = told.filter(|told| within.is_none_or(|slug| told.tid.as_deref() == Some(slug.as_str())));

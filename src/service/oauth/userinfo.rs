@@ -35,7 +35,8 @@ impl OAuthService {
         let claims = RightsClaims::of(&entry, client, &scope);
         told.extend(claims.of_person(&rights));
         if let Some(left_out) = claims.left_out_of(&rights) {
-            let roles = self.0.sessions.read_role_claims_alone(&entry, (user.id, &amr), &left_out).await?;
+            let roles =
+                Box::pin(self.0.sessions.read_role_claims_alone(&entry, (user.id, &amr), &left_out)).await?;
             told.extend(left_out.of_access_token(&user, &roles));
         }
         told.insert("sub".to_owned(), Value::from(principal.subject));

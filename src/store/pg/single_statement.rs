@@ -1,5 +1,6 @@
 //! Statements outside a unit of work.
 
+use std::pin::pin;
 use std::time::Duration;
 
 use sqlx::Executor as _;
@@ -78,7 +79,7 @@ async fn within<T>(
         }
         Ok(value)
     };
-    let value = guard.run(limit, whole).instrument(span).await?;
+    let value = guard.run(limit, pin!(whole)).instrument(span).await?;
     lease.give_back();
     Ok(value)
 }

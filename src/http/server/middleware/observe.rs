@@ -4,6 +4,7 @@
 //! need few different labels.
 
 use std::net::IpAddr;
+use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use axum::extract::{MatchedPath, Request};
@@ -127,7 +128,9 @@ where
     // The console's own calls of the API keep the id of their page.
     let id = correlation::current()
         .unwrap_or_else(|| observed.correlation_id.as_ref().unwrap_or(&observed.request_id).as_str().into());
-    let mut response = correlation::scope(Some(id), client_ip::scope(Some(observed.ip), next(request)))
+    // Pinned, because each wrapper would copy the whole future.
+    let work = pin!(next(request));
+    let mut response = correlation::scope(Some(id), client_ip::scope(Some(observed.ip), work))
         .instrument(observed.span.clone())
         .await;
     observed.end(&mut response);
