@@ -7,11 +7,22 @@ use std::fmt;
 
 use serde::de::{self, Deserialize, Deserializer, Unexpected, Visitor};
 use subtle::ConstantTimeEq;
-use zeroize::Zeroizing;
+use zeroize::{Zeroizing, optimization_barrier};
 
 /// A secret text, such as a password or a token. Compared in time that does not depend on the content.
 #[derive(Clone)]
-pub struct SecretString(Zeroizing<String>);
+pub struct SecretString(String);
+
+/// `Zeroizing` writes one byte at a time, which is slow for a whole token.
+impl Drop for SecretString {
+    fn drop(&mut self) {
+        let mut bytes = std::mem::take(&mut self.0).into_bytes();
+        bytes.clear();
+        bytes.resize(bytes.capacity(), 0);
+        // Without it the compiler would leave out the writes.
+        optimization_barrier(bytes.as_slice());
+    }
+}
 
 impl SecretString {
     /// The content. Keep the borrow short and never format it.
@@ -22,7 +33,7 @@ impl SecretString {
 
 impl From<String> for SecretString {
     fn from(text: String) -> Self {
-        Self(Zeroizing::new(text))
+        Self(text)
     }
 }
 
