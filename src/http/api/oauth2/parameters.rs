@@ -74,9 +74,19 @@ pub(super) async fn read_form_or_json(request: Request) -> Result<(HeaderMap, Pa
 }
 
 fn parse_form(bytes: &[u8]) -> Result<Params> {
-    let pairs = form_urlencoded::parse(bytes)
-        .map(|(name, value)| (name.into_owned(), SecretString::from(value.into_owned())));
-    Params::new(pairs).map_err(|error| unacceptable(&error))
+    let params = match std::str::from_utf8(bytes) {
+        // A token needs no decoding, and the decoder would go through it four times, byte by byte.
+        Ok(text) if !text.contains('%') && !text.contains('+') => {
+            let pairs = text.split('&').filter(|pair| !pair.is_empty());
+            let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
+            Params::new(pairs.map(|(name, value)| (name.to_owned(), SecretString::from(value))))
+        }
+        _ => Params::new(
+            form_urlencoded::parse(bytes)
+                .map(|(name, value)| (name.into_owned(), SecretString::from(value.into_owned()))),
+        ),
+    };
+    params.map_err(|error| unacceptable(&error))
 }
 
 fn unacceptable(error: &ParameterError) -> Error {
@@ -88,4 +98,20 @@ fn is(headers: &HeaderMap, kind: &str) -> bool {
     let (Some(only), None) = (types.next(), types.next()) else { return false };
     let essence = only.to_str().ok().and_then(|text| text.split(';').next());
     essence.is_some_and(|essence| essence.trim().eq_ignore_ascii_case(kind))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_form_is_read_alike_with_and_without_escapes() {
+        let forms: [&[u8]; 6] = [b"", b"&a=1&&b&c=&=d&e=f=g&", b"a=\xc3\xa9", b"a=\xff", b"a=b+c", b"a=%26"];
+        for form in forms {
+            let params = parse_form(form).unwrap();
+            let read: Vec<_> =
+                params.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+            assert_eq!(read, form_urlencoded::parse(form).into_owned().collect::<Vec<_>>());
+        }
+    }
 }
