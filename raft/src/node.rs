@@ -111,7 +111,7 @@ impl Node {
         running.proposals.propose(envelope).await
     }
 
-    /// Whether this node's state is current enough to serve people: it has applied everything that its disk
+    /// Whether this node's state is current enough to serve users: it has applied everything that its disk
     /// knew to be committed at the start, and after a lost disk everything that the leader had when it
     /// admitted the node.
     pub fn caught_up(&self) -> bool {

@@ -49,7 +49,7 @@ pub(crate) struct RaftInstance {
     /// applied it.
     pub(crate) committed_at_start: Option<LogId>,
     caught_up: AtomicBool,
-    /// Whether the state is current enough to serve people.
+    /// Whether the state is current enough to serve users.
     ready: AtomicBool,
     /// When Raft's core last made progress.
     pub(crate) core_watch: Arc<CoreWatch>,
@@ -209,7 +209,7 @@ impl RaftInstance {
         caught_up
     }
 
-    /// Records that the state is current enough to serve people: it belongs to the right cluster and contains
+    /// Records that the state is current enough to serve users: it belongs to the right cluster and contains
     /// everything that this disk knew to be committed and, on an admitted node, everything that the leader
     /// had.
     pub(crate) fn mark_ready(&self) {

@@ -83,7 +83,7 @@ pub(crate) struct StateAnswer {
 /// A difference between this node and other members.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct StateDifference {
-    /// A text for people. It is public.
+    /// A text for human readers. It is public.
     pub(crate) detail: String,
     /// Whether this node is in the minority, so that it must not serve.
     pub(crate) is_outvoted: bool,

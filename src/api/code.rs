@@ -149,7 +149,7 @@ codes! {
     ProviderNotAllowed = "provider_not_allowed", 3010, 403, 400 "unauthorized_client", "The client does not allow this way of logging in";
     /// Only administrators create accounts in this tenant.
     RegistrationClosed = "registration_closed", 3011, 403, 400 "invalid_grant", "New accounts are made by an administrator here";
-    /// The client lets people in only once they have confirmed their address. Only told after the right password.
+    /// The client lets users in only once they have confirmed their address. Only told after the right password.
     EmailUnverified = "email_unverified", 3012, 403, 400 "interaction_required", "The e-mail address must be confirmed first";
     /// Another site sent a request that the browser authenticated with a cookie.
     CsrfRefused = "csrf_refused", 3020, 403, 400 "invalid_request", "The request comes from another site";
@@ -182,7 +182,7 @@ codes! {
     ExpiredToken = "expired_token", 3083, 400, 400 "expired_token", "The device code has expired: start a new login";
     /// Nobody is logged in, and the request forbids to ask (OpenID Connect Core §3.1.2.6).
     LoginRequired = "login_required", 3049, 401, 401 "login_required", "Somebody must log in";
-    /// The person has not consented, and the request forbids to ask (OpenID Connect Core §3.1.2.6).
+    /// The user has not consented, and the request forbids to ask (OpenID Connect Core §3.1.2.6).
     ConsentRequired = "consent_required", 3050, 400, 400 "consent_required", "The user must consent";
     /// Request objects are not supported (OpenID Connect Core §3.1.2.6).
     RequestNotSupported = "request_not_supported", 3051, 400, 400 "request_not_supported", "Request objects are not supported";

@@ -116,7 +116,7 @@ impl CommandError {
     }
 }
 
-/// For people: several lines; control characters in the texts are escaped.
+/// For human readers: several lines; control characters in the texts are escaped.
 impl fmt::Display for CommandError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "error: {}", printable(&self.what))?;

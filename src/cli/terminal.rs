@@ -1,4 +1,4 @@
-//! What a command prints: small aligned tables for people, one JSON document for programs.
+//! What a command prints: small aligned tables for human readers, one JSON document for programs.
 //!
 //! Results go to standard output and everything else to standard error, so that the output can be piped. Control
 //! characters in text from a server or file are escaped.
@@ -44,7 +44,7 @@ impl<'a> Terminal<'a> {
         self.output
     }
 
-    /// Writes the result: `human` for people, `json` for programs.
+    /// Writes the result: `human` for readers, `json` for programs.
     pub fn show(&mut self, json: &Value, human: impl FnOnce() -> String) -> Result<(), CommandError> {
         let mut text = match self.output {
             Output::Human => human(),

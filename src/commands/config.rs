@@ -65,7 +65,7 @@ impl ConfigCommand {
     }
 }
 
-/// What a command shows, for programs and for people, and how it ends.
+/// What a command shows, for programs and for human readers, and how it ends.
 type ConfigReport = (Value, String, ExitKind);
 
 /// Whether the configuration is valid, with all problems or warnings.

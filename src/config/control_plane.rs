@@ -1,4 +1,4 @@
-//! `control_plane`: the directory of the catalogue's files, and how long rotated keys stay published.
+//! `control_plane`: the directory of the control plane's files, and how long rotated keys stay published.
 
 use std::path::PathBuf;
 use std::time::Duration;

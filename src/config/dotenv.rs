@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_read_as_people_write_them() {
+    fn values_are_read_as_operators_write_them() {
         let text = "A=10.0.0.0/8, 192.0.2.7\r\nB=Acme <a@b>\nC=DOMAIN\\user\nD=pa'ss\nE='x y' # why\n# it's\n\
                     export F=\"one\ntwo\"\nG=${E}z\nH=it's\n";
         let (variables, errors, _) = read(Path::new(".env"), text);

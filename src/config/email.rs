@@ -1,4 +1,4 @@
-//! `email`: the links and templates of mails to people.
+//! `email`: the links and templates of mails to users.
 
 use std::path::PathBuf;
 

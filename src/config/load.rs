@@ -96,7 +96,7 @@ pub struct Config {
     pub keys: KeysConfig,
     /// Global database.
     pub storage: StorageConfig,
-    /// Catalogue and files.
+    /// Control plane and files.
     pub control_plane: ControlPlaneConfig,
     /// Membership and replication.
     pub cluster: ClusterConfig,
@@ -110,7 +110,7 @@ pub struct Config {
     pub oauth: OAuthConfig,
     /// Login with accounts of other providers.
     pub social: SocialConfig,
-    /// Mails to people.
+    /// Mails to users.
     pub email: EmailConfig,
     /// Mail server of tenants that have none of their own.
     pub smtp: SmtpConfig,

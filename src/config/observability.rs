@@ -16,7 +16,7 @@ use super::value::{Invalid, each, quoted, whole};
 pub enum LogFormat {
     /// One JSON object a line.
     Json,
-    /// Lines for people.
+    /// Lines for human readers.
     Text,
 }
 

@@ -1,4 +1,4 @@
-//! `register`: self-registration of people.
+//! `register`: self-registration of users.
 
 use super::section_reader::SectionReader;
 use super::setting::section;

@@ -1,4 +1,4 @@
-//! `server`: the public listener and the addresses that people and proxies use.
+//! `server`: the public listener and the addresses that users and proxies use.
 
 use std::path::PathBuf;
 

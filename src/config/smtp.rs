@@ -53,7 +53,7 @@ section! {
 }
 
 impl SmtpConfig {
-    /// `people` is true when the node has a user database.
+    /// `users` is true when the node has a user database.
     pub(super) fn validate(&self, users: bool, intake: &mut SectionReader<'_>) {
         let Some(host) = &self.host else {
             if users {

@@ -1,4 +1,4 @@
-//! Reads text files as people save them: UTF-8 with or without a byte-order mark, or UTF-16 with one, as `>` of Windows
+//! Reads text files as operators save them: UTF-8 with or without a byte-order mark, or UTF-16 with one, as `>` of Windows
 //! PowerShell writes it.
 
 use std::fs::File;

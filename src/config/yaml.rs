@@ -1,4 +1,4 @@
-//! Reads YAML: a configuration file into texts by key, and other files (seeds, the catalogue's files) into types. No
+//! Reads YAML: a configuration file into texts by key, and other files (seeds, the control plane's files) into types. No
 //! other module of this crate parses YAML.
 
 use std::collections::BTreeMap;

@@ -7,7 +7,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::secret::SecretString;
 
-/// 32 characters, without those that people mix up.
+/// 32 characters, without those that users mix up.
 const ALPHABET: &[u8; 32] = b"ABCDEFGHJKLMNPQRSTUVWXYZ23456789";
 
 /// 40 bits in two groups: `ABCD-EFGH`.

@@ -43,7 +43,7 @@ enum CodeValue {
 pub enum RecoveryCodeForm {
     /// 24 characters of base32, which programs expect of the API.
     Letters,
-    /// 12 digits, which people can type.
+    /// 12 digits, which users can type.
     Digits,
 }
 

@@ -1,4 +1,4 @@
-//! Pseudonyms for people and addresses in rate-limit counters. A keyed hash hides e-mail and IP addresses from
+//! Pseudonyms for users and addresses in rate-limit counters. A keyed hash hides e-mail and IP addresses from
 //! readers of the counters, who cannot test candidates without the key.
 //!
 //! HMAC-SHA256 under HKDF-SHA256 of the secretbox master key, info `hellojohn/counter-subject/v1`, cut to 16 bytes.

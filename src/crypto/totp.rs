@@ -89,7 +89,7 @@ impl TotpSecret {
         self.0.as_slice()
     }
 
-    /// The secret as people type it: base32 without padding.
+    /// The secret as users type it: base32 without padding.
     pub fn base32(&self) -> SecretString {
         SecretString::from(BASE32_NOPAD.encode(self.expose()))
     }

@@ -1,6 +1,6 @@
 //! Security events as they are stored: who did what to whom, from where, with which outcome.
 //!
-//! Must never hold a password, a token or an e-mail address. A person is named by the account's id; somebody without an
+//! Must never hold a password, a token or an e-mail address. A user is named by the account's id; somebody without an
 //! account is not named.
 
 use super::pasted::is_invisible;

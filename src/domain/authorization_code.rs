@@ -1,4 +1,4 @@
-//! Authorization codes (RFC 6749 §4.1.2): what a person granted a client, until the client redeems the code. Knows no
+//! Authorization codes (RFC 6749 §4.1.2): what a user granted a client, until the client redeems the code. Knows no
 //! storage and no crypto.
 
 use std::time::Duration;
@@ -12,7 +12,7 @@ use super::user::UserId;
 /// How long a code can be redeemed. RFC 6749 §4.1.2 allows ten minutes; clients redeem at once.
 pub const CODE_TTL: Duration = Duration::from_secs(60);
 
-/// The session in which a person authorized a client.
+/// The session in which a user authorized a client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AuthorizingSession {
     /// The session of their browser.
@@ -24,7 +24,7 @@ pub enum AuthorizingSession {
 /// What a code stands for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AuthorizationCode {
-    /// The person who authorized the client.
+    /// The user who authorized the client.
     pub user_id: UserId,
     /// The session in which they did. It says how and when they were authenticated. When it ends, the code ends.
     pub authorizer: AuthorizingSession,

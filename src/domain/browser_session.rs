@@ -23,14 +23,14 @@ pub struct ClientRef {
 pub struct BrowserSession {
     /// Identifier. Token families use the same type, because both are sessions of an account.
     pub id: FamilyId,
-    /// The `sid` that clients see. If the same person logs in again in the same browser, the new session keeps the old `sid`,
+    /// The `sid` that clients see. If the same user logs in again in the same browser, the new session keeps the old `sid`,
     /// so that a logout also ends what was opened before.
     pub sid: FamilyId,
     /// The tenant. The session is valid in this tenant only.
     pub tenant: Slug,
     /// Whose it is.
     pub user_id: UserId,
-    /// The client that the person logged in to; `None` for a login to the tenant itself.
+    /// The client that the user logged in to; `None` for a login to the tenant itself.
     pub client: Option<ClientRef>,
     /// How its owner was authenticated (RFC 8176).
     pub amr: Vec<String>,

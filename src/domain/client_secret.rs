@@ -1,6 +1,6 @@
 //! Client secrets that are brought along from another system.
 //!
-//! A secret is kept as a plain SHA-256, so whoever reads the catalogue can try billions of texts a second. Secrets that
+//! A secret is kept as a plain SHA-256, so whoever reads the control plane can try billions of texts a second. Secrets that
 //! hellojohn makes have 256 random bits; one that is brought along must be far beyond trying, too.
 
 /// Fewest characters: 128 bits in hex digits.
@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_people_think_of_can_be_guessed() {
+    fn what_users_think_of_can_be_guessed() {
         for bad in [
             "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa",
             "abababababababababababababababababababab",

@@ -1,4 +1,4 @@
-//! Consents: the scopes that a person granted to a client.
+//! Consents: the scopes that a user granted to a client.
 
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
@@ -14,7 +14,7 @@ pub const ADMIN_SCOPE: &str = "sys:admin";
 /// The scope that asks for a refresh token that outlives the session (OpenID Connect Core §11).
 pub const OFFLINE_SCOPE: &str = "offline_access";
 
-/// A client that may act for a person, because they consented or because they logged in to it.
+/// A client that may act for a user, because they consented or because they logged in to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConnectedClient {
     /// Identity of the client's document.
@@ -25,7 +25,7 @@ pub struct ConnectedClient {
     pub since: Timestamp,
 }
 
-/// A consent to one client document. For a client that was deleted and created again, the person is asked again.
+/// A consent to one client document. For a client that was deleted and created again, the user is asked again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Consent {
     /// Who consented.
@@ -50,7 +50,7 @@ pub fn is_privileged_scope(name: &str) -> bool {
 }
 
 /// Which scopes are granted without asking (`CONSENT_AUTO`, `CONSENT_AUTO_SCOPES`, `first_party` of a client). Every
-/// grant uses it, except a login with a password that the person typed into the client itself.
+/// grant uses it, except a login with a password that the user typed into the client itself.
 #[derive(Debug, Clone, Default)]
 pub struct ConsentPolicy {
     /// Scopes that are granted without asking.
@@ -58,7 +58,7 @@ pub struct ConsentPolicy {
 }
 
 impl ConsentPolicy {
-    /// Whether the client gets `scope` without asking. `known` is the person's earlier consent, which may be revoked.
+    /// Whether the client gets `scope` without asking. `known` is the user's earlier consent, which may be revoked.
     pub fn allows(&self, client: &Client, known: Option<&Consent>, scope: &ScopeName) -> bool {
         if client.is_agent() {
             return false;
@@ -68,7 +68,7 @@ impl ConsentPolicy {
         }
         let revoked = known.is_some_and(|known| known.revoked_at.is_some());
         let held = !revoked && known.is_some_and(|known| known.scopes.contains(scope));
-        // After a revocation the person is asked for every scope again.
+        // After a revocation the user is asked for every scope again.
         held || (!revoked && !client.require_consent && self.auto_scopes.contains(scope))
     }
 }
@@ -93,7 +93,7 @@ mod tests {
         assert_eq!(granted(&client), [true, false, false, false, false]);
         client.first_party = true;
         assert_eq!(granted(&client), [true, true, true, false, false]);
-        // Whoever set this wants people to be asked.
+        // Whoever set this wants users to be asked.
         client.require_consent = true;
         assert_eq!(granted(&client), [false; 5]);
     }

@@ -52,7 +52,7 @@ pub enum FirstFactor {
     Provider(String),
     /// The password at the directory with this name.
     Directory(String),
-    /// A passkey whose authenticator has verified the person. It is two factors.
+    /// A passkey whose authenticator has verified the user. It is two factors.
     Passkey,
     /// A code that was mailed to the account's address.
     MailCode,
@@ -90,7 +90,7 @@ impl FirstFactor {
         *self == Self::Passkey
     }
 
-    /// Whether the application may have seen a password, with which it could do all that the person can.
+    /// Whether the application may have seen a password, with which it could do all that the user can.
     pub fn is_typed_password(&self) -> bool {
         matches!(self, Self::Password | Self::Directory(_))
     }

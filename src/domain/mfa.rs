@@ -1,6 +1,6 @@
 //! Second factors: what is stored about them, their lifetimes, and how many guesses are allowed.
 //!
-//! Owns the limits and the format of codes as people type them. Knows no storage and no crypto: secrets appear only in sealed
+//! Owns the limits and the format of codes as users type them. Knows no storage and no crypto: secrets appear only in sealed
 //! form.
 
 use std::fmt;
@@ -124,7 +124,7 @@ pub enum PendingTarget {
     Tokens(ClientRef, Option<String>),
     /// The session of a browser, and no tokens.
     Browser {
-        /// The client, if the person logs in to one.
+        /// The client, if the user logs in to one.
         client: Option<ClientRef>,
         /// The page to show afterwards.
         return_to: Option<ReturnTo>,
@@ -132,7 +132,7 @@ pub enum PendingTarget {
 }
 
 impl PendingTarget {
-    /// The client that the person logs in to.
+    /// The client that the user logs in to.
     pub fn client(&self) -> Option<&ClientRef> {
         match self {
             Self::Tokens(client, _) => Some(client),

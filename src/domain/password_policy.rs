@@ -47,7 +47,7 @@ impl Default for PasswordPolicy {
     }
 }
 
-/// One rule that a password breaks. `Display` is a sentence for the person who chose it.
+/// One rule that a password breaks. `Display` is a sentence for the user who chose it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum PasswordViolation {
     /// Fewer characters than this.

@@ -1,4 +1,4 @@
-//! Values as people paste them: web pages, chats and terminals add blanks and invisible characters at their ends.
+//! Values as administrators paste them: web pages, chats and terminals add blanks and invisible characters at their ends.
 
 /// The value without white space and invisible characters at its ends.
 pub fn trim(text: &str) -> &str {

@@ -1,4 +1,4 @@
-//! Certificates and keys as people paste them: PEM (RFC 7468) with any line breaks, or its Base64 alone.
+//! Certificates and keys as administrators paste them: PEM (RFC 7468) with any line breaks, or its Base64 alone.
 
 use super::{any_base64, pasted};
 

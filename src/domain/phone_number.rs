@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_read_as_people_write_them() {
+    fn numbers_are_read_as_users_write_them() {
         for typed in [
             "+44 7700 900123",
             "0044 (0)7700-900.123",

@@ -247,7 +247,7 @@ pub struct Session {
     pub expires_at: Timestamp,
 }
 
-/// How and when a person was authenticated.
+/// How and when a user was authenticated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Authentication {
     /// RFC 8176.

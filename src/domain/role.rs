@@ -1,7 +1,7 @@
-//! Roles of people, and permissions of roles.
+//! Roles of users, and permissions of roles.
 //!
 //! A tenant chooses the names of both. Applications take the names of roles as they are, so these can be those of other
-//! systems. Names that begin with `sys:` are reserved. `sys:admin` makes a person an administrator of the installation,
+//! systems. Names that begin with `sys:` are reserved. `sys:admin` makes a user an administrator of the installation,
 //! in the tenants of `ADMIN_TENANTS` only; the roles of [`TenantRole`] hold in all others. There are no reserved permissions.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -233,7 +233,7 @@ mod tests {
         }
     }
 
-    /// Some applications and people compare names without regard to case or width.
+    /// Some applications and users compare names without regard to case or width.
     #[test]
     fn nothing_looks_like_a_reserved_role() {
         assert!(Role::parse(Role::ADMIN).unwrap().is_system());

@@ -1,4 +1,4 @@
-//! How the two sides of a SAML login name the person and the session, and so in a logout.
+//! How the two sides of a SAML login name the user and the session, and so in a logout.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +11,7 @@ pub struct NameId {
     pub attributes: Vec<(String, String)>,
 }
 
-/// A person in one session.
+/// A user in one session.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SamlSubject {
     pub name_id: NameId,

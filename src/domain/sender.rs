@@ -10,7 +10,7 @@ const MAX_NAME: usize = 200;
 /// The `From` of a mail.
 #[derive(Debug, Clone)]
 pub struct Sender {
-    /// The name that people see.
+    /// The name that users see.
     pub name: Option<HeaderLine>,
     /// The address.
     pub address: Email,

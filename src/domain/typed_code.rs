@@ -1,4 +1,4 @@
-//! Codes as people type and paste them: authenticators and password managers show them in groups.
+//! Codes as users type and paste them: authenticators and password managers show them in groups.
 
 use super::pasted::is_invisible;
 

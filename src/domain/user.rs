@@ -1,4 +1,4 @@
-//! A person's account in one tenant.
+//! A user's account in one tenant.
 //!
 //! Owns the account's fields, its status, and the lockout after failed logins. Knows no storage and no hashing.
 
@@ -107,7 +107,7 @@ pub struct User {
     pub id: UserId,
     /// Address. Its key is unique in the tenant.
     pub email: Email,
-    /// The name by which applications know the person; unique in the tenant. An account gets one at its first login at
+    /// The name by which applications know the user; unique in the tenant. An account gets one at its first login at
     /// the latest.
     pub username: Option<String>,
     /// The id of the directory that checks its password.

@@ -1,4 +1,4 @@
-//! Usernames: the names by which applications know people.
+//! Usernames: the names by which applications know users.
 //!
 //! A username is made from the address when the account needs one, and never changes. Whoever can choose an address
 //! could choose somebody else's name with it. So only accounts that the tenant vouches for get the plain name, and

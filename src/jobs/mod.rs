@@ -39,7 +39,7 @@ pub struct JobParts {
     pub control_plane: ControlPlaneService,
     /// Logins.
     pub login_service: LoginService,
-    /// The accounts of people.
+    /// The accounts of users.
     pub users: UserService,
     /// Uploaded pictures and logos.
     pub pictures: PictureService,
@@ -137,7 +137,7 @@ pub const JOBS: &[Job] = jobs! {
     "collectors", Duration::from_millis(250), secs(30), None, |node| node.webhooks.collect_audit();
     // Deletes the messages of removed webhooks, and counts those that are switched off. The leader's duty.
     "webhook states", secs(30), minutes(10), None, |node| node.webhooks.inspect();
-    // Ends the sessions of people whom their directory has disabled. Each directory is due less often.
+    // Ends the sessions of users whom their directory has disabled. Each directory is due less often.
     "directories", secs(20), minutes(10), None, |node| node.login_service.watch_directories();
     // Fetches the metadata of SAML providers and applications, each once an hour.
     "saml metadata", minutes(5), minutes(10), None, |node| node.login_service.saml().refresh_metadata();

@@ -25,7 +25,7 @@ pub struct AccountSettings {
     pub lock_duration: Duration,
     /// Lifetime of a browser session (`AUTH_SESSION_TTL`).
     pub session_ttl: Duration,
-    /// The same for people who want to stay logged in; zero if they cannot (`AUTH_SESSION_STAY_TTL`).
+    /// The same for users who want to stay logged in; zero if they cannot (`AUTH_SESSION_STAY_TTL`).
     pub stay_ttl: Duration,
     /// Which scopes are granted without asking.
     pub consent: ConsentPolicy,

@@ -144,7 +144,7 @@ impl UserStores {
         }
     }
 
-    /// The database for the row of an event without a transaction: that of its tenant's people, else the global one.
+    /// The database for the row of an event without a transaction: that of its tenant's users, else the global one.
     fn database_for_event<E: AuditEvent>(&self, event: &E) -> Option<Database> {
         let global = self.pools().global();
         let entry = event.tenant().and_then(|slug| self.view().tenant(slug).cloned());

@@ -37,7 +37,7 @@ use crate::access::{
 };
 use crate::{break_glass, client_ip};
 
-/// The person that a verified access token speaks for.
+/// The user that a verified access token speaks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TokenUser {
     /// The tenant.
@@ -107,15 +107,15 @@ impl Authenticator {
         Self { plane, stores, clock, access, keys, logged_break_glass: Arc::default() }
     }
 
-    /// The person that a token of ours speaks for. Does not check whether the session is still live.
+    /// The user that a token of ours speaks for. Does not check whether the session is still live.
     ///
     /// # Errors
     /// `invalid_token`.
-    pub fn read_person(&self, bearer: &str) -> Result<TokenUser> {
+    pub fn read_token_user(&self, bearer: &str) -> Result<TokenUser> {
         let view = self.plane.view();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         let VerifiedToken { claims, .. } = verify_for_us(&view, token, self.clock.now())?;
-        person_in(&claims)
+        token_user_in(&claims)
     }
 
     /// The claims of an access token of ours. Does not check whether it is still live.
@@ -127,7 +127,7 @@ impl Authenticator {
         Ok(verify_for_any_audience(&self.plane.view(), token, self.clock.now())?.claims)
     }
 
-    /// The claims of an access token of ours, for any audience, and the person's account, if the token and its session,
+    /// The claims of an access token of ours, for any audience, and the user's account, if the token and its session,
     /// client and tenant are live. Only this function accepts PASETO.
     ///
     /// # Errors
@@ -180,7 +180,7 @@ impl Authenticator {
             AccessRefusal::NoAdministrator => Error::new(Code::Forbidden).context(refusal.explanation()),
             _ => invalid_token(refusal.explanation()),
         };
-        let TokenUser { tenant, user, session, token_id: jti, .. } = person_in(claims)?;
+        let TokenUser { tenant, user, session, token_id: jti, .. } = token_user_in(claims)?;
         // Before the look-up, because the database of a suspended tenant may be gone.
         check_tenant(&entry.tenant).map_err(refused)?;
         let status =
@@ -363,21 +363,21 @@ fn find_key_set<'a>(
     Ok((entry, ring, global))
 }
 
-/// The person that a principal is.
+/// The user that a principal is.
 ///
 /// # Errors
-/// `invalid_token` for a token without a person: that of a client, or a break-glass token.
-pub fn person_of(principal: &Principal) -> Result<TokenUser> {
+/// `invalid_token` for a token without a user: that of a client, or a break-glass token.
+pub fn token_user_of(principal: &Principal) -> Result<TokenUser> {
     let Principal { tenant, subject, session_id, token_id, expires_at, .. } = principal;
-    person(tenant, subject, session_id.as_deref(), token_id, *expires_at)
+    token_user(tenant, subject, session_id.as_deref(), token_id, *expires_at)
 }
 
-pub(super) fn person_in(claims: &AccessClaims) -> Result<TokenUser> {
+pub(super) fn token_user_in(claims: &AccessClaims) -> Result<TokenUser> {
     let AccessClaims { tid, sub, sid, jti, exp, .. } = claims;
-    person(tid, sub, sid.as_deref(), jti, Timestamp::from_secs(*exp))
+    token_user(tid, sub, sid.as_deref(), jti, Timestamp::from_secs(*exp))
 }
 
-fn person(
+fn token_user(
     tenant: &str,
     subject: &str,
     session: Option<&str>,

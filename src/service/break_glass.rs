@@ -53,7 +53,7 @@ pub enum MintError {
 pub struct BreakGlassRequest<'a> {
     /// The global issuer, `JWT_ISSUER`.
     pub issuer: &'a str,
-    /// Who asks, for the audit log: a person at the host, not an account.
+    /// Who asks, for the audit log: an operator at the host, not an account.
     pub subject: &'a str,
     /// How long it lives; at most [`MAX_LIFE`].
     pub life: Duration,
@@ -61,7 +61,7 @@ pub struct BreakGlassRequest<'a> {
     pub now: Timestamp,
 }
 
-/// Whether a person at a host may have this name in the audit.
+/// Whether an operator at a host may have this name in the audit.
 pub fn is_subject(name: &str) -> bool {
     (1..=MAX_SUBJECT).contains(&name.len()) && name.bytes().all(|b| b.is_ascii_graphic())
 }

@@ -1,7 +1,7 @@
-//! Whether this node can serve people.
+//! Whether this node can serve users.
 //!
 //! Anybody may read the answer, so it contains no secret, DSN or path. A node without a quorum stays ready, because
-//! people can still log in. [`QuorumWatch`] has the exceptions.
+//! users can still log in. [`QuorumWatch`] has the exceptions.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -56,11 +56,11 @@ impl Check {
 pub struct ReadinessFailure {
     /// A stable name in snake_case.
     pub code: &'static str,
-    /// A text for people. Public.
+    /// A text for human readers. Public.
     pub detail: String,
 }
 
-/// What the caller requires in addition to a node that serves people.
+/// What the caller requires in addition to a node that serves users.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RequiredRole {
     /// Nothing.
@@ -80,7 +80,7 @@ pub struct HealthReport {
     pub database_reason: Option<Outage>,
     /// Redis, if rate limits use it. It never makes the node unready.
     pub cache: Check,
-    /// Whether this node can open the active signing keys and the secrets of tenants and people.
+    /// Whether this node can open the active signing keys and the secrets of tenants and users.
     pub keystore: Check,
     /// The state of the control plane.
     pub cluster: NodeStatus,
@@ -244,7 +244,7 @@ impl HealthService {
         (u64::try_from(outbox.len()).unwrap_or(u64::MAX), outbox.dropped())
     }
 
-    /// For information only: the node can serve people without Redis, and all nodes lose it at the same time.
+    /// For information only: the node can serve users without Redis, and all nodes lose it at the same time.
     fn cache(&self) -> Check {
         match self.0.limits.redis_is_up() {
             None => Check::Disabled,

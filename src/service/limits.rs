@@ -3,10 +3,10 @@
 //! There are two kinds. The global limit counts all requests by address and route. If it counts in Redis and Redis
 //! does not answer, requests pass. Pools count guesses and costly actions, by address and by account. Without Redis
 //! they are counted in this process. A pool must be asked before a password is hashed. The store gets no names of
-//! people, only keyed hashes.
+//! users, only keyed hashes.
 //!
 //! In a pool of guesses a request is counted before it is judged, so that parallel guesses cannot pass together. The
-//! count is given back unless the guess was wrong. So many people can log in from one address, and an unavailable
+//! count is given back unless the guess was wrong. So many users can log in from one address, and an unavailable
 //! database uses up nobody's limit.
 
 use std::future::Future;
@@ -30,7 +30,7 @@ use hellojohn_store::limiter::{
 
 use super::{Code, Error, Payload, RateLimit, Result};
 
-/// An address may do this many times more than an account, because people share addresses.
+/// An address may do this many times more than an account, because users share addresses.
 pub const ADDRESS_FACTOR: u32 = 10;
 /// Counters of the global limit in memory: 2 MiB.
 const GLOBAL_PLACES: usize = 65_536;
@@ -118,7 +118,7 @@ pub enum LimitedAccount<'a> {
     /// By e-mail address, since a mailed link set a new password at this time.
     EmailSince(&'a Slug, &'a Email, Timestamp),
     User(&'a Slug, UserId),
-    /// By a directory and the name of a person there, in lower case.
+    /// By a directory and the name of a user there, in lower case.
     Name(&'a Slug, &'a str),
 }
 

@@ -24,7 +24,7 @@ use crate::{Code, Result};
 /// As long as a form works: the browser offers passkeys for as long as the login page is open.
 const CHALLENGE_TTL: Duration = Duration::from_secs(60 * 60);
 
-/// How long the browser waits for the person, in milliseconds (Web Authentication Level 3 §15.1).
+/// How long the browser waits for the user, in milliseconds (Web Authentication Level 3 §15.1).
 pub(crate) const CEREMONY_MILLIS: u32 = 300_000;
 
 /// The answer of a passkey, in the browser that got its challenge.

@@ -46,7 +46,7 @@ impl Principal {
     }
 
     /// The name of this principal in commands and audit records: `tenant/subject`, or `tenant/client:name` for a
-    /// service account, whose name could be that of a person.
+    /// service account, whose name could be that of a user.
     pub fn actor(&self) -> String {
         let is_client = self.session_id.is_none() && self.client_id.as_ref() == Some(&self.subject);
         format!("{}/{}{}", self.tenant, if is_client { "client:" } else { "" }, self.subject)
@@ -55,7 +55,7 @@ impl Principal {
 
 /// Verifies bearer tokens for the HTTP edge.
 pub trait Authorizer: Send + Sync + Debug {
-    /// The person or client behind a live access token.
+    /// The user or client behind a live access token.
     ///
     /// # Errors
     /// `invalid_token` if the token is not a live access token, `storage_unavailable` if the deny-list cannot be
@@ -82,7 +82,7 @@ pub trait LeaderGate: Send + Sync + Debug {
         Box::pin(ready(self.check()))
     }
 
-    /// Whether this node has the catalogue. A node that has just started would call every token invalid and every
+    /// Whether this node has the control plane. A node that has just started would call every token invalid and every
     /// tenant unknown.
     ///
     /// # Errors

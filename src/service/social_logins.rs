@@ -153,7 +153,7 @@ impl SocialLogins {
         })
     }
 
-    /// What people read of the provider with this name, also after it was removed.
+    /// The display name of the provider with this name, also after it was removed.
     pub(crate) fn label(&self, entry: &TenantEntry, name: &str) -> String {
         let own =
             entry.tenant.settings.social_providers.get(name).and_then(|own| own.display_name.as_deref());

@@ -1,6 +1,6 @@
 //! The user databases of tenants, and what administrators can do with them.
 //!
-//! The people of a tenant with its own DSN are in that database only; all others are in the global one. Must never
+//! The users of a tenant with its own DSN are in that database only; all others are in the global one. Must never
 //! fall back from one to the other, and never put a DSN or a part of it into an answer.
 
 use std::sync::Arc;
@@ -75,7 +75,7 @@ impl UserStores {
         &self.pools
     }
 
-    /// The database that holds the tenant's people.
+    /// The database that holds the tenant's users.
     ///
     /// # Errors
     /// `storage_unavailable` when no global database is configured or too many tenant databases are in use;
@@ -103,15 +103,15 @@ impl UserStores {
         })
     }
 
-    /// Whether no database is configured for the tenant's people.
+    /// Whether no database is configured for the tenant's users.
     pub(super) fn has_no_database(&self, tenant: &Tenant) -> bool {
         tenant.settings.user_store.is_none() && self.pools.global().is_none()
     }
 
-    /// Begins the one transaction of a request on the tenant's people.
+    /// Begins the one transaction of a request on the tenant's users.
     ///
     /// # Errors
-    /// As [`Self::database`], and `storage_unavailable` when the database does not answer or has people of another
+    /// As [`Self::database`], and `storage_unavailable` when the database does not answer or has users of another
     /// generation of the tenant.
     pub async fn begin(&self, tenant: &Tenant) -> Result<UnitOfWork> {
         let mut work =
@@ -137,7 +137,7 @@ impl UserStores {
         Ok(self.checked_database(tenant).await?.token_status(claimed).await?)
     }
 
-    /// The database with the tenant's people, for a single statement.
+    /// The database with the tenant's users, for a single statement.
     pub(super) async fn checked_database(&self, tenant: &Tenant) -> Result<Database> {
         let database = self.database_for_request(tenant)?;
         match database.check_generation(&tenant.slug, &self.generation(tenant)).await {
@@ -166,12 +166,12 @@ impl UserStores {
         }
     }
 
-    /// The database for a request on the tenant's people.
+    /// The database for a request on the tenant's users.
     fn database_for_request(&self, tenant: &Tenant) -> Result<Database> {
         self.database_by(tenant, |dsn| self.pools.tenant_for_request(&tenant.slug, dsn))
     }
 
-    /// Checks that `database` has no people of a deleted tenant with the same slug.
+    /// Checks that `database` has no users of a deleted tenant with the same slug.
     pub async fn check_generation(&self, database: &Database, tenant: &Tenant) -> Result<()> {
         Ok(database.check_generation(&tenant.slug, &self.generation(tenant)).await?)
     }

@@ -1,7 +1,7 @@
 //! Gives accounts their usernames.
 //!
 //! Accounts that administrators make, and those whose verified address lies in a domain of the tenant, get the part
-//! before the `@`. All others get it with a random suffix: applications that know people by name would otherwise open
+//! before the `@`. All others get it with a random suffix: applications that know users by name would otherwise open
 //! somebody's account to a stranger who registers with the same name at another domain.
 
 use std::collections::HashMap;

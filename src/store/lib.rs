@@ -1,7 +1,7 @@
 //! The user plane in PostgreSQL, and the counters of rate limits in memory or in Redis.
 //!
 //! Contains every statement on a user database. Must never decide what a request means or touch the control plane.
-//! Every statement on a person's data must name the tenant.
+//! Every statement on a user's data must name the tenant.
 
 mod circuit_breaker;
 mod connect;

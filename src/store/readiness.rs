@@ -1,4 +1,4 @@
-//! Whether people can log in with a user database: it accepts connections, commits, and has space.
+//! Whether users can log in with a user database: it accepts connections, commits, and has space.
 
 use std::time::{Duration, Instant};
 
@@ -24,7 +24,7 @@ pub(super) const WORKED: Duration = Duration::from_secs(2);
 const WRITE_FILE: &str = "SET LOCAL work_mem = '64kB'; SELECT count(*) FROM generate_series(1, 50000)";
 
 impl Database {
-    /// Whether people can log in, within `deadline`.
+    /// Whether users can log in, within `deadline`.
     ///
     /// # Errors
     /// `Unavailable` with the reason.

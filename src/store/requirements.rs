@@ -14,7 +14,7 @@ pub(super) const TEST: Duration = Duration::from_secs(5);
 const ASK: &str =
     "SELECT current_setting('server_version_num')::int / 10000, current_setting('server_encoding')";
 
-/// Why hellojohn cannot keep people in a database.
+/// Why hellojohn cannot keep users in a database.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum UnsuitableDatabase {
     /// The server's major version.

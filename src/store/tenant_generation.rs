@@ -1,4 +1,4 @@
-//! Generations of tenants. A tenant that is deleted and made again under the same slug finds no people of the old
+//! Generations of tenants. A tenant that is deleted and made again under the same slug finds no users of the old
 //! one.
 //!
 //! A deletion revokes the tokens and leaves the rows. The table `tenant_lives` stores which generation of a tenant
@@ -6,7 +6,7 @@
 //! always in memory.
 //!
 //! That memory can be out of date: a node that lags goes on with the generation that it knows. This does no harm,
-//! because every row about a person depends on an account, and a transaction that makes an account reads the table
+//! because every row about a user depends on an account, and a transaction that makes an account reads the table
 //! again under the row's lock ([`UnitOfWork::hold_life`]).
 
 use std::fmt;
@@ -61,7 +61,7 @@ enum GenerationMatch {
     Newer,
     /// An earlier one: this node has not received the present one yet.
     Older,
-    /// Another one, and the database knows of no deletion, so its people may still be wanted. It belongs to another
+    /// Another one, and the database knows of no deletion, so its users may still be wanted. It belongs to another
     /// cluster, or the control plane was restored from an older snapshot, or the database was down when the tenant
     /// was deleted.
     Foreign,

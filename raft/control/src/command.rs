@@ -135,11 +135,11 @@ pub enum Command {
     },
     /// Changes a tenant's scope catalogue.
     PutScopes {
-        /// Whose catalogue.
+        /// Whose scope catalogue.
         slug: Slug,
         /// The scopes.
         scopes: Vec<Scope>,
-        /// Whether they replace the catalogue or are merged into it.
+        /// Whether they replace the scope catalogue or are merged into it.
         mode: ScopesMode,
     },
     /// Adds the global keys that are missing. A new cluster's leader proposes it first.

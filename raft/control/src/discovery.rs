@@ -63,7 +63,7 @@ pub struct Discovery<'a> {
 
 /// Values of `prompt` (OpenID Connect Core §3.1.2.1).
 const PROMPTS: [&str; 5] = ["none", "login", "consent", "select_account", REGISTRATION];
-/// Listed only where people may register (Initiating User Registration 1.0 §4).
+/// Listed only where users may register (Initiating User Registration 1.0 §4).
 const REGISTRATION: &str = "create";
 
 // The members that are the same for every tenant.

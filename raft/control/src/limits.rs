@@ -1,10 +1,10 @@
-//! Limits of the catalogue and its documents. Checked when a command is applied.
+//! Limits of the control plane and its documents. Checked when a command is applied.
 
 /// Tenants in a cluster.
 pub const TENANTS: usize = 100_000;
 /// Clients of a tenant.
 pub const CLIENTS_PER_TENANT: usize = 10_000;
-/// Scopes in a tenant's catalogue.
+/// Scopes in a tenant's scope catalogue.
 pub const SCOPES_PER_TENANT: usize = 500;
 /// Groups of a tenant.
 pub const GROUPS_PER_TENANT: usize = 5_000;

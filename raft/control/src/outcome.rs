@@ -62,9 +62,9 @@ pub enum Outcome {
         /// Its id, to which old tokens are bound.
         id: uuid::Uuid,
     },
-    /// The catalogue is as asked.
+    /// The scope catalogue is as asked.
     Scopes {
-        /// The catalogue after the command.
+        /// The scope catalogue after the command.
         scopes: Arc<ScopeCatalogue>,
     },
     /// The request was done before. Nothing changed now.

@@ -18,7 +18,7 @@ pub struct DocumentError {
     pub field: String,
     /// Stable snake_case code.
     pub code: String,
-    /// What is wrong and what would be right, for a person.
+    /// What is wrong and what would be right, for human readers.
     pub message: String,
 }
 

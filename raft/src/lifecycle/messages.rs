@@ -14,7 +14,7 @@ use crate::settings::KeyFingerprints;
 pub(crate) enum ReportedState {
     /// Its `raft/` is empty and it is ready to found a cluster.
     Pristine,
-    /// Its `raft/` is empty but `tenants/` or `keys/` are not, so it founds nothing: its catalogue would be
+    /// Its `raft/` is empty but `tenants/` or `keys/` are not, so it founds nothing: its control plane would be
     /// lost.
     Orphaned,
     /// It has promised to join a cluster that is being formed.

@@ -62,7 +62,7 @@ pub(crate) struct OpenDisk {
     pub(crate) raft_dir: PathBuf,
     pub(crate) identity: IdentityStore,
     state: LifecycleState,
-    /// Its `raft/` is empty, but it has files of a catalogue.
+    /// Its `raft/` is empty, but it has files of a control plane.
     pub(crate) orphaned: bool,
     /// It records the fingerprints of its master keys, and they match this node's.
     pub(crate) master_keys_recorded: bool,

@@ -36,7 +36,7 @@ impl AppliedState {
         }
     }
 
-    /// SHA-256 of the state. Computed once, which takes long for a large catalogue; concurrent callers wait
+    /// SHA-256 of the state. Computed once, which takes long for a large control plane; concurrent callers wait
     /// for it.
     ///
     /// # Errors

@@ -33,7 +33,7 @@ pub struct Hello {
     /// Its Raft id there. A node that lost its disk comes back under another one.
     #[serde(default)]
     pub raft_id: Option<u64>,
-    /// Release of the sender, for people.
+    /// Release of the sender, for human readers.
     pub software: String,
     /// Versions of the formats the sender writes, by name (`log`, `snapshot`, …).
     pub formats: BTreeMap<String, u32>,

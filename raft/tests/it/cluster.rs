@@ -128,7 +128,7 @@ async fn two_flagged_nodes_wait_and_name_each_other() {
     cluster.stop_all().await;
 }
 
-/// The files are all that is left of its catalogue.
+/// The files are all that is left of its control plane.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_node_that_lost_its_raft_directory_stops_and_keeps_its_files() {
     let dir = tempfile::tempdir().unwrap();

@@ -118,7 +118,7 @@ fn claim_source(text: &str) -> Result<(String, ClaimSource), String> {
     Ok((claim.to_owned(), source))
 }
 
-/// Adds those of the scopes to the tenant's catalogue that it lacks.
+/// Adds those of the scopes to the tenant's scope catalogue that it lacks.
 pub(super) async fn add_missing(api: &ApiClient, tenant: &Slug, wanted: &[&str]) -> Result<(), CommandError> {
     let missing = missing_scopes(&api.send(GetScopes::call(tenant)).await?.json, wanted);
     if !missing.is_empty() {

@@ -1,4 +1,4 @@
-//! `hellojohn users import`: people of another system, from a file.
+//! `hellojohn users import`: users of another system, from a file.
 
 use std::collections::VecDeque;
 use std::fs::File;

@@ -40,7 +40,7 @@ impl Guide<'_> {
         })
     }
 
-    /// For people.
+    /// For human readers.
     pub(super) fn to_text(&self) -> String {
         let Self { url, console, certificate, place, secrets } = self;
         let trust = certificate.map(|file| {

@@ -37,7 +37,7 @@ const PORT: u16 = 8080;
 const CONSOLE_PORT: u16 = 9080;
 /// Name of the database.
 const DATABASE: &str = "hellojohn";
-/// How long the node may take until it serves people.
+/// How long the node may take until it serves users.
 const READY: Duration = Duration::from_secs(60);
 /// Pause between two looks at a node that is starting.
 const PAUSE: Duration = Duration::from_millis(50);

@@ -1,4 +1,4 @@
-//! Reads certificates or a private key out of a PEM file as people save it (RFC 7468).
+//! Reads certificates or a private key out of a PEM file as operators save it (RFC 7468).
 //!
 //! Editors, shells and consoles write such files with a byte-order mark, in UTF-16, with comments in any encoding,
 //! without a line end between two certificates, or as one line for an environment variable. TLS libraries skip

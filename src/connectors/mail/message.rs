@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::smtp::SendError;
 use super::templates::RenderedMail;
 
-/// A mail to one person.
+/// A mail to one recipient.
 #[derive(Debug)]
 pub struct Message<'a> {
     /// The id. It is the same for each attempt, so that a mail program can recognise a duplicate.

@@ -86,7 +86,7 @@ pub struct MailBranding {
     pub logo_url: Option<String>,
     /// The colour of buttons.
     pub color: Color,
-    /// Where people get help.
+    /// Where users get help.
     pub support_url: Option<String>,
 }
 
@@ -110,7 +110,7 @@ impl MailBranding {
 pub struct MailValues {
     /// The reader's language.
     pub language: Language,
-    /// The person's given name.
+    /// The user's given name.
     pub name: Option<HeaderLine>,
     pub link: Option<String>,
     /// How long the link is valid.

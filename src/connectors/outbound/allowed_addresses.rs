@@ -6,7 +6,7 @@ use hellojohn_config::Config;
 use hellojohn_config::value::net::Network;
 use url::Host;
 
-/// The addresses that may be called: public ones, the networks that the operator names, and this machine if people
+/// The addresses that may be called: public ones, the networks that the operator names, and this machine if users
 /// reach this server only on their own machine.
 #[derive(Debug, Clone, Default)]
 pub struct AllowedAddresses {

@@ -53,7 +53,7 @@ pub struct OutboundResponse {
 #[derive(Debug, Clone)]
 pub struct OutboundClient {
     reach: Arc<AllowedAddresses>,
-    /// Or why there is none. A machine without certificate authorities can still serve people.
+    /// Or why there is none. A machine without certificate authorities can still serve users.
     client: Result<Client, String>,
 }
 

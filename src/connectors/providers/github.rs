@@ -1,4 +1,4 @@
-//! GitHub, Enterprise Cloud and Enterprise Server: OAuth 2.0, and the user API for the person's identity.
+//! GitHub, Enterprise Cloud and Enterprise Server: OAuth 2.0, and the user API for the user's identity.
 
 use hellojohn_crypto::secret::SecretString;
 use serde::Deserialize;

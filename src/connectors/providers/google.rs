@@ -25,7 +25,7 @@ pub(super) fn parameters<'a>(provider: &'a Provider, request: &ProviderRequest<'
 }
 
 impl ProviderClient {
-    /// The domain is that of the person's organisation (`hd`), not that of the address.
+    /// The domain is that of the user's organisation (`hd`), not that of the address.
     pub(super) async fn identify_google(
         &self,
         provider: &Provider,

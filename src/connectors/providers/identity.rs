@@ -1,4 +1,4 @@
-//! What a provider says of a person, and whether its word on their address counts.
+//! What a provider says of a user, and whether its word on their address counts.
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::role::Role;
@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::{Provider, lists};
 
-/// A person's account at a provider.
+/// A user's account at a provider.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProviderIdentity {
     /// The issuer of `subject`.
@@ -27,15 +27,15 @@ pub struct ProviderIdentity {
     pub picture: Option<String>,
     /// OpenID Connect Core §5.1.
     pub locale: Option<String>,
-    /// When the person logged in there, if the provider says so (OpenID Connect Core §2).
+    /// When the user logged in there, if the provider says so (OpenID Connect Core §2).
     pub auth_time: Option<Timestamp>,
-    /// The roles that the person's groups give, if the provider tells groups.
+    /// The roles that the user's groups give, if the provider tells groups.
     pub roles: Option<Vec<Role>>,
     /// How a SAML provider names the login in a logout.
     pub saml_session: Option<SamlSubject>,
 }
 
-/// A person's e-mail address at a provider.
+/// A user's e-mail address at a provider.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum ProviderAddress {
     /// The provider tells none.

@@ -225,7 +225,7 @@ impl ProviderClient {
                 );
                 return Err(ProviderError::invalid_answer(WHAT, why));
             }
-            // People type their password there, so it must be https unless the issuer itself is http.
+            // Users type their password there, so it must be https unless the issuer itself is http.
             let secure = Url::parse(&metadata.authorization_endpoint).is_ok_and(|url| {
                 url.scheme() == "https" || (url.scheme() == "http" && issuer.starts_with("http:"))
             });

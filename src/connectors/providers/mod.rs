@@ -68,7 +68,7 @@ pub struct Provider {
     pub settings: SocialProvider,
     /// Our client secret there, opened; none for a public client.
     pub client_secret: Option<SecretString>,
-    /// The address that it sends people back to.
+    /// The address that it sends users back to.
     pub redirect_uri: String,
     /// The tenant that it belongs to; `None` for the installation's provider. The redirect URI has the tenant in its path
     /// (RFC 9700 §4.4.2.2), so that responses of two tenants' providers cannot be mixed up.
@@ -81,7 +81,7 @@ impl Provider {
         self.settings.issuer.as_deref().unwrap_or(defaults_of(self.settings.kind).issuer)
     }
 
-    /// Whether the domain of a person's account may log in.
+    /// Whether the domain of a user's account may log in.
     pub fn allows_domain_of(&self, identity: &ProviderIdentity) -> bool {
         let domains = &self.settings.hosted_domains;
         domains.is_empty() || identity.domain.as_deref().is_some_and(|domain| lists(domains, domain))
@@ -113,13 +113,13 @@ pub struct ProviderRequest<'a> {
     pub nonce: &'a str,
     /// The PKCE verifier (RFC 7636), secret until the code is redeemed.
     pub verifier: &'a SecretString,
-    /// The person's presumed login name.
+    /// The user's presumed login name.
     pub login_hint: Option<&'a str>,
-    /// Whether the provider must ask the person to log in, even if they have a session there.
+    /// Whether the provider must ask the user to log in, even if they have a session there.
     pub new_login: bool,
-    /// Whether the person must be able to choose another account there.
+    /// Whether the user must be able to choose another account there.
     pub choose_account: bool,
-    /// How many seconds ago the person may have logged in there (`max_age`, OpenID Connect Core §3.1.2.1).
+    /// How many seconds ago the user may have logged in there (`max_age`, OpenID Connect Core §3.1.2.1).
     pub max_age: Option<&'a str>,
 }
 
@@ -252,7 +252,7 @@ impl ProviderClient {
         Ok(format!("{endpoint}{joint}{}", query.finish()))
     }
 
-    /// Redeems the code of an authorization response and returns the person's identity.
+    /// Redeems the code of an authorization response and returns the user's identity.
     pub async fn identify(
         &self,
         provider: &Provider,

@@ -1,4 +1,4 @@
-//! A plain OAuth 2 server: the person is whom its API names to the access token.
+//! A plain OAuth 2 server: the user is whom its API names to the access token.
 
 use serde_json::Value;
 
@@ -30,15 +30,15 @@ impl ProviderClient {
         let tokens = self.redeem(provider, (endpoint, SecretPlace::Header), response).await?;
         let token =
             tokens.access_token.ok_or_else(|| ProviderError::invalid_answer("tokens", "no access token"))?;
-        let mut person =
+        let mut profile =
             self.userinfo(settings.userinfo_endpoint.as_deref().unwrap_or_default(), &token).await?;
-        // With `data.id` the person is the object `data`.
+        // With `data.id` the user is the object `data`.
         let mut path: Vec<&str> = settings.subject_member.as_deref().unwrap_or("id").split('.').collect();
         let member = path.pop().unwrap_or_default();
         for step in path {
-            person = person.get(step).and_then(Value::as_object).cloned().unwrap_or_default();
+            profile = profile.get(step).and_then(Value::as_object).cloned().unwrap_or_default();
         }
-        let subject = match person.get(member) {
+        let subject = match profile.get(member) {
             Some(Value::String(id)) => id.clone(),
             Some(Value::Number(id)) if !id.is_f64() => id.to_string(),
             _ => String::new(),
@@ -48,17 +48,17 @@ impl ProviderClient {
             return Err(ProviderError::invalid_answer("userinfo", why));
         }
         for (claim, other) in OTHER_NAMES {
-            if let Some(value) = person.remove(other) {
-                person.entry(claim).or_insert(value);
+            if let Some(value) = profile.remove(other) {
+                profile.entry(claim).or_insert(value);
             }
         }
-        // The prefix keeps it apart from every issuer that signs, whose people it could otherwise name.
+        // The prefix keeps it apart from every issuer that signs, whose users it could otherwise name.
         let issuer = format!("oauth2:{endpoint}");
         Ok(ProviderIdentity {
             issuer,
             subject,
             auth_time: None,
-            ..ProviderIdentity::of_claims(provider, &person)
+            ..ProviderIdentity::of_claims(provider, &profile)
         })
     }
 }

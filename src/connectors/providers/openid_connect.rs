@@ -24,7 +24,7 @@ const OPTIONAL: Duration = Duration::from_secs(3);
 type Claims = Map<String, Value>;
 
 pub(super) fn parameters<'a>(metadata: &IssuerMetadata, request: &ProviderRequest<'a>) -> Parameters<'a> {
-    // Many issuers refuse `select_account`. At all of them a new login lets people choose.
+    // Many issuers refuse `select_account`. At all of them a new login lets users choose.
     let prompt = match (request.new_login, request.choose_account) {
         (false, true) if metadata.offers_accounts() => Some("select_account"),
         (false, false) => None,
@@ -135,7 +135,7 @@ impl ProviderClient {
         } else {
             return Ok(());
         };
-        // OpenID Connect Core §5.3.2: otherwise the claims may be another person's.
+        // OpenID Connect Core §5.3.2: otherwise the claims may be another user's.
         if more.get("sub") != claims.get("sub") {
             let foreign = ProviderError::invalid_answer("userinfo", "the claims belong to another user");
             return if is_needed { Err(foreign) } else { Ok(()) };

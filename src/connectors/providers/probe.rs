@@ -1,4 +1,4 @@
-//! Tests the settings of a provider without a person: it is asked to redeem a code that it never issued.
+//! Tests the settings of a provider without a user: it is asked to redeem a code that it never issued.
 //!
 //! A server authenticates the client before it looks at the code (RFC 6749 §4.1.3), so its error tells whether our
 //! credentials are right.

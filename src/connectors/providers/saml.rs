@@ -1,4 +1,4 @@
-//! What the assertion of a SAML provider says of a person.
+//! What the assertion of a SAML provider says of a user.
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::SamlProvider;

@@ -1,4 +1,4 @@
-//! Redeems a code (RFC 6749 §4.1.3), and asks who the person is.
+//! Redeems a code (RFC 6749 §4.1.3), and asks who the user is.
 //!
 //! A client is registered for one way of sending its secret, and no document tells which. So a refusal of the client
 //! is followed by the other way, and the way that worked is remembered.

@@ -32,7 +32,7 @@ pub struct AuthnRequest {
     /// Names the ACS by its index in the metadata.
     #[serde(skip)]
     pub acs_index: Option<u16>,
-    /// Whether the person must log in again.
+    /// Whether the user must log in again.
     pub force: bool,
     /// Whether no page may be shown.
     pub passive: bool,
@@ -87,7 +87,7 @@ impl SamlMessage {
     }
 }
 
-/// What we say of a person.
+/// What we say of a user.
 #[derive(Debug, Clone)]
 pub struct NewAssertion<'a> {
     pub id: &'a str,

@@ -15,7 +15,7 @@ use super::{ASSERTION, MessageHeader, PROTOCOL, SKEW, STATUS, SamlError, SamlRes
 /// How long after it was made a request is taken. It stands in histories of browsers.
 const REQUEST_LIFE: Duration = Duration::from_secs(5 * 60);
 
-/// A request to end a person's sessions.
+/// A request to end a user's sessions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogoutRequest {
     pub id: String,

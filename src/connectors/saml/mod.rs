@@ -1,7 +1,7 @@
 //! The messages of SAML 2.0, for both of its sides.
 //!
 //! Libraries parse and canonicalise XML. Signatures are verified here, in the one form that SAML uses (Core §5.4), and a
-//! verification returns the very bytes that were signed, parsed anew. Nothing about a person may be read from anything else.
+//! verification returns the very bytes that were signed, parsed anew. Nothing about a user may be read from anything else.
 
 pub mod binding;
 pub mod context_class;

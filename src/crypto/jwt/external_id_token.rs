@@ -1,4 +1,4 @@
-//! ID tokens of other issuers, whose accounts people log in with (OpenID Connect Core §3.1.3.7).
+//! ID tokens of other issuers, whose accounts users log in with (OpenID Connect Core §3.1.3.7).
 //!
 //! Unknown header members are ignored. The key must be one that the issuer publishes, and the kind of key
 //! determines the algorithm. `none` and HMAC are not supported.
@@ -17,7 +17,7 @@ use super::assertion::names_algorithm;
 use super::{SKEW_SECS, strict_json};
 use crate::keys::{jwk_members, verify_signature};
 
-/// Longest accepted token, in bytes. Some issuers put a person's groups into it.
+/// Longest accepted token, in bytes. Some issuers put a user's groups into it.
 const MAX_ID_TOKEN_BYTES: usize = 32 * 1024;
 /// Most keys of an issuer that are read.
 const MAX_KEYS: usize = 100;

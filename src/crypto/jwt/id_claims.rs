@@ -12,7 +12,7 @@ use sha2::{Digest as _, Sha256, Sha512};
 pub struct IdClaims {
     /// Issuer, the same as in the access token.
     pub iss: String,
-    /// The person's id.
+    /// The user's id.
     pub sub: String,
     /// The client.
     pub aud: String,
@@ -22,14 +22,14 @@ pub struct IdClaims {
     pub exp: i64,
     /// Time of issue, seconds since the epoch.
     pub iat: i64,
-    /// When the person was authenticated, seconds since the epoch.
+    /// When the user was authenticated, seconds since the epoch.
     pub auth_time: i64,
     /// The `nonce` of the authorization request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub nonce: Option<String>,
     /// `loa:1`, or `loa:2` with a second factor.
     pub acr: String,
-    /// How the person was authenticated (RFC 8176).
+    /// How the user was authenticated (RFC 8176).
     pub amr: Vec<String>,
     /// Binds the access token to this ID token; see [`at_hash`].
     pub at_hash: String,
@@ -40,7 +40,7 @@ pub struct IdClaims {
     pub tid: String,
     /// Claims of the granted scopes (§5.4).
     #[serde(flatten)]
-    pub person: Map<String, Value>,
+    pub scope_claims: Map<String, Value>,
 }
 
 /// The left half of the access token's hash (OpenID Connect Core §3.1.3.6). The ID token's algorithm decides the

@@ -1,5 +1,5 @@
 //! ID tokens that come back as `id_token_hint` (OpenID Connect Core §3.1.2.1, RP-Initiated Logout §2). A hint names
-//! the expected person. It does not authenticate the sender, and it may have expired: callers judge `exp`.
+//! the expected user. It does not authenticate the sender, and it may have expired: callers judge `exp`.
 
 use hellojohn_control::Kid;
 use hellojohn_control::documents::{Alg, PublicJwk};
@@ -13,7 +13,7 @@ use super::{TokenError, TokenType, strict_json};
 pub struct IdTokenHint {
     /// Issuer.
     pub iss: String,
-    /// The person.
+    /// The user.
     pub sub: String,
     /// The client that it was made for.
     pub aud: String,

@@ -16,7 +16,7 @@ pub struct LogoutClaims {
     pub exp: i64,
     /// Id of the token.
     pub jti: String,
-    /// The person's id.
+    /// The user's id.
     pub sub: String,
     /// The ended session, by the `sid` of its ID tokens.
     pub sid: String,

@@ -66,7 +66,7 @@ fn a_code_of_another_secret_is_none() {
 }
 
 #[test]
-fn the_url_says_everything_and_escapes_what_people_chose() {
+fn the_url_says_everything_and_escapes_what_users_chose() {
     let url = rfc().otpauth_url("Acme: Söhne & Co/?#", "ann+x@example.com");
     assert_eq!(
         url.expose(),

@@ -16,7 +16,7 @@ pub use self::saml_presets::{SAML_PRESETS, SamlPreset};
 /// Stands for a client's secret that is not known here.
 pub const SECRET: &str = "YOUR-SECRET";
 
-/// The claims by which applications know people, by scope.
+/// The claims by which applications know users, by scope.
 const CLAIMS: [(&str, &str); 4] = [
     ("openid", "sub"),
     ("profile", "preferred_username name given_name family_name"),
@@ -38,9 +38,9 @@ pub static APPLICATIONS: LazyLock<Vec<Application>> =
 pub struct Application {
     /// What `--for` calls it.
     pub name: &'static str,
-    /// What people call it.
+    /// Its display name.
     pub title: &'static str,
-    /// The release that logged people in with these lines; `None` if they follow its documentation alone.
+    /// The release that logged users in with these lines; `None` if they follow its documentation alone.
     pub tested_with: Option<&'static str>,
     /// An example of its address.
     pub url: &'static str,
@@ -50,7 +50,7 @@ pub struct Application {
     pub agent: Option<AgentIdentity>,
     /// Where it wants authorization responses.
     pub redirect_uris: Vec<&'static str>,
-    /// Where it wants people after a logout.
+    /// Where it wants users after a logout.
     pub logout_uris: Vec<&'static str>,
     /// Whether its pages call the API from the browser.
     pub calls_from_browser: bool,
@@ -58,7 +58,7 @@ pub struct Application {
     pub backchannel_logout_uri: Option<&'static str>,
     /// The scopes that it asks for.
     pub scopes: Vec<&'static str>,
-    /// Whether it finds accounts by the address of the person, which must then be confirmed.
+    /// Whether it finds accounts by the address of the user, which must then be confirmed.
     pub knows_addresses: bool,
     /// What roles do there; empty if nothing.
     pub rights: &'static str,
@@ -95,7 +95,7 @@ pub struct Step {
 pub struct ProviderMetadata {
     issuer: String,
     /// The address above the tenant's own endpoints. The shared ones answer for every tenant, so an application that
-    /// asks them about a token would let in the people of another.
+    /// asks them about a token would let in the users of another.
     endpoints: String,
     /// Whether its discovery document names the shared endpoints.
     pub names_shared_endpoints: bool,
@@ -130,7 +130,7 @@ fn text_at<'a>(document: &'a Value, pointer: &str) -> &'a str {
     document.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// The scopes that a client needs and the catalogue lacks, as the API takes them.
+/// The scopes that a client needs and the tenant lacks, as the API takes them.
 pub fn missing_scopes(scope_list: &Value, wanted: &[&str]) -> Vec<Value> {
     let known = scope_list.get("scopes").and_then(Value::as_array).into_iter().flatten();
     let known: Vec<&str> = known.map(|scope| text_at(scope, "/name")).collect();
@@ -226,7 +226,7 @@ impl Application {
         self.redirect_uris.iter().copied().chain(steps).any(|text| text.contains("<url>"))
     }
 
-    /// What to enter there, for people.
+    /// What to enter there, for human readers.
     pub fn instructions(&self, values: &ApplicationValues<'_>) -> String {
         let claims = CLAIMS.iter().filter(|(scope, _)| values.scopes.contains(scope));
         let claims = claims.map(|(_, claims)| *claims).collect::<Vec<_>>().join(" ");

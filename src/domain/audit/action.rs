@@ -3,7 +3,7 @@
 use crate::stable_names::stable_names;
 
 stable_names! {
-    /// An action of a person or a client.
+    /// An action of a user or a client.
     pub enum AccountAction {
         /// Somebody registered.
         Register = "user.register",
@@ -25,9 +25,9 @@ stable_names! {
         CodeReuse = "code.reuse",
         /// A client revoked a token.
         RevokeToken = "token.revoke",
-        /// A person authorized a client, or refused to.
+        /// A user authorized a client, or refused to.
         Authorize = "client.authorize",
-        /// A person disconnected a client from their account.
+        /// A user disconnected a client from their account.
         DisconnectApp = "client.disconnect",
         /// Somebody logged out.
         Logout = "user.logout",

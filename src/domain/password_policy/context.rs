@@ -16,7 +16,7 @@ pub struct PasswordContext<'a> {
     pub email: Option<&'a str>,
     /// Slug of the tenant.
     pub tenant: Option<&'a str>,
-    /// Name of the tenant, as people read it.
+    /// Name of the tenant, as users read it.
     pub tenant_name: Option<&'a str>,
 }
 

@@ -1,4 +1,4 @@
-//! The attributes of people and groups (RFC 7643 §4). What a client sends is cut to them, and all others are dropped.
+//! The attributes of users and groups (RFC 7643 §4). What a client sends is cut to them, and all others are dropped.
 
 use serde_json::{Value, json};
 
@@ -42,7 +42,7 @@ const fn text(name: &'static str) -> ScimAttribute {
 
 const PRIMARY: ScimAttribute = of("primary", ScimShape::Boolean);
 const VALUES: ScimShape = ScimShape::List(&[text("value"), text("display"), text("type"), PRIMARY]);
-const PERSON: &[ScimAttribute] = &[text("value"), of("$ref", ScimShape::Reference("User"))];
+const USER_REFERENCE: &[ScimAttribute] = &[text("value"), of("$ref", ScimShape::Reference("User"))];
 const NAME: &[ScimAttribute] = &[
     text("formatted"),
     text("familyName"),
@@ -68,7 +68,7 @@ pub const EMPLOYMENT: &[ScimAttribute] = &[
     text("organization"),
     text("division"),
     text("department"),
-    of("manager", ScimShape::Object(PERSON)),
+    of("manager", ScimShape::Object(USER_REFERENCE)),
 ];
 const USER: &[ScimAttribute] = &[
     text("userName"),
@@ -91,7 +91,7 @@ const USER: &[ScimAttribute] = &[
     of(ENTERPRISE, ScimShape::Object(EMPLOYMENT)),
 ];
 const GROUP: &[ScimAttribute] =
-    &[text("displayName"), text("externalId"), of("members", ScimShape::List(PERSON))];
+    &[text("displayName"), text("externalId"), of("members", ScimShape::List(USER_REFERENCE))];
 
 impl ScimKind {
     pub const ALL: [Self; 2] = [Self::User, Self::Group];

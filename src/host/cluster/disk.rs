@@ -49,7 +49,7 @@ pub(super) fn to_json(value: &impl serde::Serialize) -> Result<Value, CommandErr
         .map_err(|error| CommandError::failed(format!("cannot write the output: {error}")))
 }
 
-/// A state, for people.
+/// A state, for human readers.
 pub(super) fn state(state: &ArchiveSummary) -> Vec<(&'static str, String)> {
     let members: Vec<String> = state
         .members

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::disk::{lines, refused, refused_archive, scratch, state, to_json};
 use super::key_check::{check_given_master_keys, key_check_line};
 
-/// Entries that are shown to people one by one.
+/// Entries that are shown to human readers one by one.
 const SHOWN: usize = 20;
 
 /// Verify an archive or the disk of a stopped node, and show its contents
@@ -81,7 +81,7 @@ fn of_disk(dir: &Path, context: &mut CommandContext<'_>) -> Result<ExitKind, Com
     Ok(if damaged { ExitKind::Failed } else { ExitKind::Ok })
 }
 
-/// A disk, for people.
+/// A disk, for human readers.
 pub(super) fn disk(report: &DiskReport) -> Vec<(&'static str, String)> {
     let node = report.node.as_ref().map_or_else(
         || "unknown: this copy has no identity.json".to_owned(),
@@ -106,7 +106,7 @@ pub(super) fn disk(report: &DiskReport) -> Vec<(&'static str, String)> {
     shown
 }
 
-/// Entries that may or may not be committed, for people.
+/// Entries that may or may not be committed, for human readers.
 pub(super) fn tail(entries: &[TailEntry]) -> String {
     if entries.is_empty() {
         return String::new();

@@ -14,7 +14,7 @@ use crate::node::node_config;
 
 /// How long the end of the connections may take.
 const CLOSE: Duration = Duration::from_secs(5);
-/// Writes that are shown to people.
+/// Writes that are shown to human readers.
 const SHOWN: usize = 50;
 
 /// What the database says.
@@ -73,7 +73,7 @@ impl LostWrites {
         }
     }
 
-    /// For people.
+    /// For human readers.
     pub(super) fn to_text(&self) -> String {
         let records = match self {
             Self::Unknown(why) => {

@@ -35,7 +35,7 @@ pub struct SeedFile {
 pub struct SeedTenant {
     /// Identifier.
     pub slug: Slug,
-    /// Name for people.
+    /// The display name.
     #[serde(default)]
     pub name: Option<String>,
     /// Settings, as the API takes them.
@@ -47,7 +47,7 @@ pub struct SeedTenant {
     /// Clients.
     #[serde(default)]
     pub clients: Vec<SeedClient>,
-    /// People.
+    /// Users.
     #[serde(default)]
     pub users: Vec<SeedUser>,
 }
@@ -69,7 +69,7 @@ pub struct SeedClient {
     pub document: Map<String, Value>,
 }
 
-/// A person.
+/// A user.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SeedUser {

@@ -1,6 +1,6 @@
-//! `hellojohn seed [FILE]`: makes tenants, clients and people that are missing.
+//! `hellojohn seed [FILE]`: makes tenants, clients and users that are missing.
 //!
-//! The whole file is checked first. Then tenants, scopes and clients are written through the leader's API, and people
+//! The whole file is checked first. Then tenants, scopes and clients are written through the leader's API, and users
 //! into PostgreSQL. Nothing that exists is changed, so a seed may run any number of times.
 
 mod control_plane;
@@ -143,14 +143,14 @@ impl Seeder<'_> {
         } else {
             None
         };
-        let result = self.seed_people_into(seed, global.as_ref(), report).await;
+        let result = self.seed_users_into(seed, global.as_ref(), report).await;
         if let Some(pools) = global {
             pools.close(CLOSE).await;
         }
         result
     }
 
-    async fn seed_people_into(
+    async fn seed_users_into(
         self,
         seed: &SeedFile,
         global: Option<&Pools>,
@@ -196,7 +196,7 @@ impl Seeder<'_> {
                         users::check_schema(database, &remedy).await?;
                     }
                     let generation = read_generation(&sown.document, cluster)?;
-                    seed_people(database, tenant, &generation, &sown, &mut means, report).await
+                    seed_users(database, tenant, &generation, &sown, &mut means, report).await
                 }
                 None => Ok(()),
             };
@@ -231,7 +231,7 @@ impl Seeder<'_> {
     }
 }
 
-async fn seed_people(
+async fn seed_users(
     database: &Database,
     tenant: &file::SeedTenant,
     life: &TenantGeneration,
@@ -250,7 +250,7 @@ async fn seed_people(
         policy,
     };
     for user in &tenant.users {
-        users::seed_person(&place, user, means, report).await?;
+        users::seed_user(&place, user, means, report).await?;
     }
     Ok(())
 }

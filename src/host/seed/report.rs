@@ -63,7 +63,7 @@ impl SeedReport {
         })
     }
 
-    /// For people; with the secrets, which are shown nowhere else.
+    /// For human readers; with the secrets, which are shown nowhere else.
     pub fn to_text(&self) -> String {
         let rows: Vec<Vec<String>> = self
             .items

@@ -1,4 +1,4 @@
-//! The people of a seed, straight into their database.
+//! The users of a seed, straight into their database.
 
 use std::sync::Arc;
 
@@ -32,7 +32,7 @@ pub(super) struct UserSeeder {
     pub(super) admin_password: Option<SecretString>,
 }
 
-/// Where the people of a tenant are.
+/// Where the users of a tenant are.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct TenantUsers<'a> {
     pub(super) database: &'a Database,
@@ -62,7 +62,7 @@ pub(super) async fn check_schema(database: &Database, migrate: &str) -> Result<(
 }
 
 /// Makes the account unless the tenant has it.
-pub(super) async fn seed_person(
+pub(super) async fn seed_user(
     users: &TenantUsers<'_>,
     user: &SeedUser,
     means: &mut UserSeeder,
@@ -91,7 +91,7 @@ pub(super) async fn seed_person(
     };
     match insert(users, &mut account, means.rng.as_ref()).await {
         Ok(()) => {}
-        // The person registered in this moment.
+        // The user registered in this moment.
         Err(store::StoreError::EmailTaken) => {
             report.add("user", &name, SeedOutcome::Kept);
             return Ok(());
@@ -119,7 +119,7 @@ async fn find(users: &TenantUsers<'_>, user: &SeedUser) -> Result<Option<User>, 
     Ok(found)
 }
 
-/// Where the file and an existing account differ. A person who registered first is not made an administrator
+/// Where the file and an existing account differ. A user who registered first is not made an administrator
 /// silently, and neither id nor address is changed, so the operator is told.
 fn describe_differences(name: &str, user: &SeedUser, found: &User) -> Vec<String> {
     let mut notes = Vec::new();

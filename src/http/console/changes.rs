@@ -16,7 +16,7 @@ use super::fields::{
     CLIENT, DIRECTORY, GROUP, PROVIDER, SCIM_SOURCE, SCOPE, SETUP_LINK, TENANT, TENANT_API, WEBHOOK, label_of,
 };
 use super::names::UserNames;
-use super::sentences::{Deed, SentencePart};
+use super::sentences::{RecordedAction, SentencePart};
 use super::visit::{Visit, go_to, with_query};
 
 #[derive(Serialize)]
@@ -47,8 +47,8 @@ pub(super) async fn list(visit: Visit) -> Shown {
     let filter =
         ChangeFilter { tenant_id: visit.given("tenant_id"), target: visit.given("target"), action: None };
     let changes = visit.read(ListChanges::call().query(&filter).cursor(visit.value("cursor"))).await?;
-    let deeds: Vec<_> = changes.items.iter().map(deed_of).collect();
-    let names = UserNames::read(&visit, &deeds).await;
+    let actions: Vec<_> = changes.items.iter().map(action_of).collect();
+    let names = UserNames::read(&visit, &actions).await;
     let numbered = changes.items.iter().enumerate();
     let items =
         numbered.map(|(index, change)| describe(change, &changes.items[index + 1..], &names)).collect();
@@ -71,12 +71,12 @@ pub(super) async fn one(visit: Visit) -> Shown {
             Err(refusal) => problem = Some(refusal),
         }
     }
-    let names = UserNames::read(&visit, &[deed_of(&change)]).await;
+    let names = UserNames::read(&visit, &[action_of(&change)]).await;
     visit.show_again("change", describe(&change, &[], &names), problem.as_ref())
 }
 
-fn deed_of(change: &ShownChange) -> Deed<'_> {
-    Deed {
+fn action_of(change: &ShownChange) -> RecordedAction<'_> {
+    RecordedAction {
         tenant: &change.tenant_id,
         actor: &change.actor,
         action: &change.action,
@@ -87,9 +87,9 @@ fn deed_of(change: &ShownChange) -> Deed<'_> {
 }
 
 fn describe<'a>(change: &'a ShownChange, earlier: &[ShownChange], names: &UserNames<'_>) -> ChangeView<'a> {
-    let mut deed = deed_of(change);
+    let mut recorded = action_of(change);
     if earlier.iter().any(|earlier| change.undoes(earlier)) {
-        deed.variant = "reverted";
+        recorded.variant = "reverted";
     }
     let labels = ChangeLabels { language: names.visit.requester.language, action: &change.action };
     let difference = |field: &ShownMember| FieldDifference {
@@ -99,7 +99,11 @@ fn describe<'a>(change: &'a ShownChange, earlier: &[ShownChange], names: &UserNa
         before: labels.lines(&field.member, &field.before),
         after: labels.lines(&field.member, &field.after),
     };
-    ChangeView { change, sentence: deed.tell(names), fields: change.members.iter().map(difference).collect() }
+    ChangeView {
+        change,
+        sentence: recorded.tell(names),
+        fields: change.members.iter().map(difference).collect(),
+    }
 }
 
 /// The labels of the document that an action writes.

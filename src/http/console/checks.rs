@@ -41,9 +41,9 @@ pub(super) async fn test(visit: Visit) -> Shown {
             (tested.map(|()| of.to_owned()), format!("/providers/{}", segment(of)))
         }
         "directory" => {
-            let person = Some(visit.value("person")).filter(|name| !name.is_empty());
+            let username = Some(visit.value("person")).filter(|name| !name.is_empty());
             (
-                app.login_service.test_directory(visit.rights(), (&tenant, of), person).await?,
+                app.login_service.test_directory(visit.rights(), (&tenant, of), username).await?,
                 format!("/directories/{}", segment(of)),
             )
         }

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::api::ApiProblem;
 use super::names::UserNames;
-use super::sentences::{Deed, SentencePart, reason_text};
+use super::sentences::{RecordedAction, SentencePart, reason_text};
 use super::visit::Visit;
 
 #[derive(Debug, Default, Serialize)]
@@ -33,11 +33,11 @@ pub(super) async fn read_events(
 ) -> Result<EventList, ApiProblem> {
     query.quick = Some(true);
     let page = visit.read(ListAuditEvents::call().query(&query).limit(limit).cursor(cursor)).await?;
-    let deeds: Vec<_> = page.items.iter().map(deed_of).collect();
-    let names = UserNames::read(visit, &deeds).await;
+    let actions: Vec<_> = page.items.iter().map(action_of).collect();
+    let names = UserNames::read(visit, &actions).await;
     let language = visit.requester.language;
     let line = |event: AuditItem| {
-        let sentence = deed_of(&event).tell(&names);
+        let sentence = action_of(&event).tell(&names);
         let reason = event.reason.as_deref().map(|reason| reason_text(language, reason));
         let device = event.user_agent.as_deref().map(|agent| device(language, Some(agent)));
         EventLine { sentence, reason, device, event }
@@ -49,8 +49,8 @@ pub(super) async fn read_events(
     })
 }
 
-fn deed_of(event: &AuditItem) -> Deed<'_> {
-    Deed {
+fn action_of(event: &AuditItem) -> RecordedAction<'_> {
+    RecordedAction {
         tenant: &event.tenant_id,
         actor: event.actor.as_deref().unwrap_or_default(),
         action: &event.action,

@@ -1,4 +1,4 @@
-//! Imports a file of people: first a preview, which changes nothing, then the import.
+//! Imports a file of users: first a preview, which changes nothing, then the import.
 
 use std::io::Cursor;
 
@@ -17,10 +17,10 @@ use super::visit::Visit;
 const MAX_BYTES: usize = 1000 * 1024;
 /// Longest field in which the preview carries the file. A larger file is chosen again.
 const MAX_CARRIED: usize = 100 * 1024;
-/// Most people, so that the import ends within a request's time.
-const MAX_PEOPLE: usize = 5000;
-/// People and refused lines that a page shows.
-const SHOWN_PEOPLE: usize = 10;
+/// Most users, so that the import ends within a request's time.
+const MAX_USERS: usize = 5000;
+/// Users and refused lines that a page shows.
+const SHOWN_USERS: usize = 10;
 const SHOWN_REFUSALS: usize = 50;
 
 pub(super) async fn import(visit: Visit) -> Shown {
@@ -73,7 +73,7 @@ async fn run(visit: &Visit) -> Result<Value, ApiProblem> {
     Ok(json!({
         "counts": [["new", new.len()], ["unchanged", unchanged], ["refused", refused.len()]],
         "is_preview": is_preview,
-        "people": new.iter().take(SHOWN_PEOPLE).copied().map(preview_of).collect::<Vec<_>>(),
+        "people": new.iter().take(SHOWN_USERS).copied().map(preview_of).collect::<Vec<_>>(),
         "refused": refused.iter().take(SHOWN_REFUSALS).collect::<Vec<_>>(),
         "left_out": left_out,
         "file": Some(visit.value("file")).filter(|file| is_preview && file.len() <= MAX_CARRIED),
@@ -97,7 +97,7 @@ fn read(file: Vec<u8>, now: Timestamp) -> Result<(Vec<UserRecord>, Vec<String>),
     let unusable = |why: String| Error::invalid_field("file", "unreadable", why);
     let too_large = || {
         let why = format!(
-            "has more than {MAX_PEOPLE} users or {} KiB; use `hellojohn users import`",
+            "has more than {MAX_USERS} users or {} KiB; use `hellojohn users import`",
             MAX_BYTES / 1024
         );
         Error::invalid_field("file", "too_large", why)
@@ -109,7 +109,7 @@ fn read(file: Vec<u8>, now: Timestamp) -> Result<(Vec<UserRecord>, Vec<String>),
     let (mut file, mut records) = (opened.map_err(|error| unusable(error.to_string()))?, Vec::new());
     while let Some(record) = file.next_record().map_err(|error| unusable(error.to_string()))? {
         records.push(record);
-        if records.len() > MAX_PEOPLE {
+        if records.len() > MAX_USERS {
             return Err(too_large());
         }
     }

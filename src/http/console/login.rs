@@ -88,7 +88,7 @@ pub(super) async fn use_link(visit: Visit) -> Shown {
 }
 
 pub(super) async fn log_out(visit: Visit) -> Shown {
-    // The user of a console link may have logged in as a person, too.
+    // The user of a console link may have logged in with an account, too.
     visit.app().console.log_out(&visit.requester, &visit.cookie(Cookie::Session).unwrap_or_default()).await?;
     let mut response = go_to("/login?done=logged_out")?;
     for cookie in [Cookie::Session, Cookie::Host] {

@@ -43,7 +43,6 @@ mod offered_names;
 mod offers;
 mod overview;
 pub mod own_admin_ui;
-mod person;
 mod provider_presets;
 mod providers;
 mod render;
@@ -58,6 +57,7 @@ mod tenant_apis;
 mod tenant_database;
 mod tenant_list;
 mod trial;
+mod user_page;
 mod users;
 mod visit;
 mod webhooks;
@@ -172,7 +172,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/connect/workload", EVERY_WRITE, workloads::connect)
         .form("/tenants/{slug}/connect/{id}", EVERY_WRITE, connect::connect)
         .form("/tenants/{slug}/people", ToWrite(users::changes_access), users::list)
-        .form("/tenants/{slug}/people/{id}", ToWrite(person::changes_access), person::show)
+        .form("/tenants/{slug}/people/{id}", ToWrite(user_page::changes_access), user_page::show)
         .form("/tenants/{slug}/invite", ToWrite(invite::shows_links), invite::invite)
         .form("/tenants/{slug}/groups", Never, groups::list)
         .form("/tenants/{slug}/groups/{id}", ToWrite(groups::changes_access), groups::edit)

@@ -11,7 +11,7 @@ use hellojohn_service::AdminTask;
 use hellojohn_texts::{fill, text};
 
 use super::api::segment;
-use super::sentences::{Deed, SentencePart};
+use super::sentences::{RecordedAction, SentencePart};
 use super::visit::Visit;
 
 /// Tenants that are asked at the same time.
@@ -27,10 +27,12 @@ pub(super) struct UserNames<'a> {
 }
 
 impl<'a> UserNames<'a> {
-    pub(super) async fn read(visit: &'a Visit, deeds: &[Deed<'_>]) -> Self {
+    pub(super) async fn read(visit: &'a Visit, actions: &[RecordedAction<'_>]) -> Self {
         let mut wanted: BTreeMap<Slug, Vec<UserId>> = BTreeMap::new();
-        for deed in deeds {
-            for (tenant, id) in deed.actor.split_once('/').into_iter().chain([(deed.tenant, deed.user())]) {
+        for recorded in actions {
+            for (tenant, id) in
+                recorded.actor.split_once('/').into_iter().chain([(recorded.tenant, recorded.user())])
+            {
                 if let (Ok(tenant), Ok(id)) = (Slug::parse(tenant), id.parse()) {
                     wanted.entry(tenant).or_default().push(id);
                 }

@@ -24,7 +24,7 @@ const TENANT_WRITES: [&str; 8] = [
 ];
 
 /// Who did what. A field that the record lacks is empty.
-pub(super) struct Deed<'a> {
+pub(super) struct RecordedAction<'a> {
     pub(super) tenant: &'a str,
     pub(super) actor: &'a str,
     pub(super) action: &'a str,
@@ -51,7 +51,7 @@ impl SentencePart {
     }
 }
 
-impl Deed<'_> {
+impl RecordedAction<'_> {
     /// The target as a user. That of a consent is `user/client`.
     pub(super) fn user(&self) -> &str {
         match self.actor.split_once('/') {

@@ -61,11 +61,11 @@ struct ConsoleStep {
 }
 
 const CLUSTER: &str = "/cluster";
-const PERSON: &str = "/tenants/{slug}/people/{of}";
+const USER_PAGE: &str = "/tenants/{slug}/people/{of}";
 const APPLICATION: &str = "/tenants/{slug}/applications/{of}";
 
 const fn harmless(name: &'static str, call: StepCall) -> ConsoleStep {
-    ConsoleStep { name, subject: User, call, then: PERSON, is_destructive: false }
+    ConsoleStep { name, subject: User, call, then: USER_PAGE, is_destructive: false }
 }
 
 const fn destructive(
@@ -81,18 +81,18 @@ static STEPS: [ConsoleStep; 25] = [
     harmless("unlock", |at| UnlockUser::call(at.of).tenant(at.slug).untyped),
     harmless("enable", |at| EnableUser::call(at.of).tenant(at.slug).untyped),
     harmless("invite", |at| InviteUser::call(at.of).tenant(at.slug).untyped),
-    destructive("end_sessions", User, PERSON, |at| EndUserSessions::call(at.of).tenant(at.slug).untyped),
-    destructive("end_session", User, PERSON, |at| {
+    destructive("end_sessions", User, USER_PAGE, |at| EndUserSessions::call(at.of).tenant(at.slug).untyped),
+    destructive("end_session", User, USER_PAGE, |at| {
         EndUserSession::call(at.of, at.link).tenant(at.slug).untyped
     }),
-    destructive("remove_passkey", User, PERSON, |at| {
+    destructive("remove_passkey", User, USER_PAGE, |at| {
         RemoveUserPasskey::call(at.of, at.link).tenant(at.slug).untyped
     }),
-    destructive("reset_factors", User, PERSON, |at| ResetUserMfa::call(at.of).tenant(at.slug).untyped),
-    destructive("remove_link", User, PERSON, |at| {
+    destructive("reset_factors", User, USER_PAGE, |at| ResetUserMfa::call(at.of).tenant(at.slug).untyped),
+    destructive("remove_link", User, USER_PAGE, |at| {
         RemoveUserLink::call(at.of, at.link).tenant(at.slug).untyped
     }),
-    destructive("disable", User, PERSON, |at| DisableUser::call(at.of).tenant(at.slug).untyped),
+    destructive("disable", User, USER_PAGE, |at| DisableUser::call(at.of).tenant(at.slug).untyped),
     destructive("delete_person", User, "/tenants/{slug}/people", |at| {
         DeleteUser::call(at.of).tenant(at.slug).untyped
     }),
@@ -173,7 +173,7 @@ pub(super) async fn take(visit: Visit) -> Shown {
             Err(refusal) => problem = Some(refusal),
         }
     }
-    // The name comes from the account, so that no link can make one person pass for another.
+    // The name comes from the account, so that no link can make one user pass for another.
     let subject = match step.subject {
         User => visit.read(GetUser::call(of).tenant(&visit.slug)).await?.user.email,
         Named if !of.is_empty() => of.to_owned(),

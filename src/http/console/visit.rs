@@ -43,7 +43,7 @@ const PAGE_PARAMETERS: [&str; 7] = ["cursor", "kind", "link", "new", "of", "only
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Audience {
     Anybody(CredentialFlow),
-    /// A person who is logged in. The API decides what they may do.
+    /// A user who is logged in. The API decides what they may do.
     Administrator,
     /// The same, or the user of a console link.
     Operator,
@@ -65,7 +65,7 @@ pub(super) enum RecentLogin {
 /// The cookies of the console.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cookie {
-    /// A person's session.
+    /// A user's session.
     Session,
     /// The session of a console link, which begins at a node's own address and so may lack TLS.
     Host,
@@ -240,7 +240,7 @@ impl VisitParts {
 
     async fn find_user(&self, audience: Audience) -> Result<ConsoleUser, Error> {
         let console = &self.app().console;
-        // First, because it is for the times when a person's session cannot be looked up.
+        // First, because it is for the times when a user's session cannot be looked up.
         if let Some(cookie) = self.cookie(Cookie::Host).filter(|_| audience == Audience::Operator)
             && let Ok(user) = console.user(&cookie).await
             && user.login.is_none()

@@ -1,4 +1,4 @@
-//! `/consent`: shows what a client asks for and takes the person's answer. `return_to` holds the whole
+//! `/consent`: shows what a client asks for and takes the user's answer. `return_to` holds the whole
 //! authorization request, so the answer is for exactly what the page showed.
 
 use axum::http::{StatusCode, Uri};
@@ -90,7 +90,7 @@ impl ConsentPage {
         self.visit.return_to.as_ref().map(ReturnTo::as_str).unwrap_or_default()
     }
 
-    /// Repeats the authorization request, with the person's answer if there is one.
+    /// Repeats the authorization request, with the user's answer if there is one.
     async fn authorize(&self, requester: &Requester, answered: Option<bool>) -> Result<AuthorizeOutcome> {
         let (path, params) = (self.path.clone(), &self.params);
         let (sessions, browser) = (&self.visit.sessions(), self.visit.form_cookie.cookie());
@@ -165,7 +165,7 @@ fn describe_receiver(language: Language, redirect_uri: &str) -> String {
     fill(language, name, &[("host", host)])
 }
 
-/// The descriptions of scopes: our own texts for standard scopes, otherwise the tenant's. Who the person is comes first,
+/// The descriptions of scopes: our own texts for standard scopes, otherwise the tenant's. Who the user is comes first,
 /// and how long the access lasts comes last.
 pub(super) fn describe_scopes(language: Language, scopes: &[(ScopeName, String)]) -> Vec<String> {
     const ORDER: [&str; 5] = ["openid", "profile", "email", "", "offline_access"];

@@ -1,4 +1,4 @@
-//! `/t/{slug}/login/console`: hands a person's login over to the console. It leads to `CONSOLE_PUBLIC_URL` only.
+//! `/t/{slug}/login/console`: hands a user's login over to the console. It leads to `CONSOLE_PUBLIC_URL` only.
 
 use axum::extract::{RawQuery, State};
 use axum::response::Response;

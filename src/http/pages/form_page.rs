@@ -162,7 +162,7 @@ impl FormPage {
     }
 
     /// The page after the form `name` has sent a mail to the address in `login_hint`. The mail's link leads to where the
-    /// person is going.
+    /// user is going.
     pub(super) fn show_mailed(&self, name: &str, words: &str) -> Result<Response> {
         let Self { request: visit, tenant } = self;
         let email = visit.login_hint.as_deref().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! `/` and `/t/{slug}` lead people to their account.
+//! `/` and `/t/{slug}` lead users to their account.
 
 use axum::response::Response;
 use hellojohn_texts::text;

@@ -1,5 +1,5 @@
 //! The language of a page. The first of these counts: the switch at the foot of the pages, `ui_locales`, the profile of
-//! the person, `Accept-Language`, English.
+//! the user, `Accept-Language`, English.
 
 use axum::http::{HeaderMap, HeaderValue, Uri, header};
 use hellojohn_texts::Language;

@@ -172,7 +172,7 @@ fn values(login_service: &LoginService, form_page: &FormPage, email: Option<&str
     }
 }
 
-/// As [`go_to_target`], for a person who may want to stay logged in.
+/// As [`go_to_target`], for a user who may want to stay logged in.
 pub(super) async fn finish(
     login_service: &LoginService,
     form_page: &FormPage,
@@ -239,7 +239,7 @@ pub(super) fn go_to_target(form_page: &FormPage, start: &NewBrowserSession) -> R
     Ok(response)
 }
 
-/// Sends a person who is logged in to the page's target. Another tab may have begun the login that ends here, so its own
+/// Sends a user who is logged in to the page's target. Another tab may have begun the login that ends here, so its own
 /// target does not count.
 pub(super) fn lead_on(form_page: &FormPage) -> Result<Response> {
     let FormPage { request: visit, tenant } = form_page;

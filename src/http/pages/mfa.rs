@@ -27,12 +27,12 @@ pub(super) async fn show(
     if pending_login_cookie::read(&form_page).is_some() {
         return Ok(form_page.show("mfa", values(&login_service, &form_page, None, false).await?)?);
     }
-    let Some(person) = find_person(&login_service, &form_page).await? else {
+    let Some(logged_in) = find_user(&login_service, &form_page).await? else {
         return Ok(begin_again(&login_service, &form_page)?);
     };
-    // Leading on by itself would hold people here who use the back button.
+    // Leading on by itself would hold users here who use the back button.
     let (visit, language) = (&form_page.request, form_page.request.language);
-    let words = text(language, "account_as").replace("{email}", person.user.label());
+    let words = text(language, "account_as").replace("{email}", logged_in.user.label());
     let page = HtmlPage::new(language, Some(&form_page.tenant), text(language, "login_title"));
     Ok(page.show_link(&words, &visit.target(), text(language, "go_on"))?)
 }
@@ -156,16 +156,16 @@ fn proof(form_page: &FormPage, params: &Params) -> Option<SecondFactorProof> {
     }
 }
 
-/// No login waits for a second factor. It was finished in another tab, or the person must begin again.
+/// No login waits for a second factor. It was finished in another tab, or the user must begin again.
 async fn no_pending_login(login_service: &LoginService, form_page: &FormPage) -> Result<Response> {
-    match find_person(login_service, form_page).await? {
+    match find_user(login_service, form_page).await? {
         Some(_) => login::lead_on(form_page),
         None => begin_again(login_service, form_page),
     }
 }
 
-/// The person who is logged in at this browser.
-async fn find_person(login_service: &LoginService, form_page: &FormPage) -> Result<Option<BrowserUser>> {
+/// The user who is logged in at this browser.
+async fn find_user(login_service: &LoginService, form_page: &FormPage) -> Result<Option<BrowserUser>> {
     match form_page.request.sessions().of(form_page.tenant.slug()) {
         Some(token) => login_service.sessions().browser_user(token).await,
         None => Ok(None),

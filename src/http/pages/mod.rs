@@ -83,7 +83,7 @@ pub(crate) fn is_page_path(path: &str) -> bool {
     home || area_of(path).is_some_and(|area| AREAS.contains(&area)) || path.ends_with("/oauth2/logout")
 }
 
-/// Whether a person has asked for `path`, which has no route. Some libraries accept HTML, too, but they call the API.
+/// Whether a browser has asked for `path`, which has no route. Some libraries accept HTML, too, but they call the API.
 pub(crate) fn is_missing_page(path: &str, headers: &HeaderMap) -> bool {
     let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
     accepted.is_some_and(|accepted| accepted.contains("text/html"))

@@ -50,7 +50,7 @@ pub(super) struct PageRequest {
     ui_locales: Option<String>,
     /// Whether trusted devices must show the second factor, too.
     pub(super) two_factors: bool,
-    /// Whether the person wants to stay logged in. The page of the second factor keeps it in its address.
+    /// Whether the user wants to stay logged in. The page of the second factor keeps it in its address.
     pub(super) stays: bool,
     pub(super) language: Language,
     /// Whether the language comes before that of the profile.
@@ -156,13 +156,13 @@ impl PageRequest {
         Self { tenant_id: named.or(self.tenant_id), ..self }
     }
 
-    /// The same request, by a person whose profile has this language.
+    /// The same request, by a user whose profile has this language.
     pub(super) fn for_reader(self, locale: Option<&str>) -> Self {
         let own = locale.and_then(Language::parse).filter(|_| !self.is_language_asked);
         Self { language: own.unwrap_or(self.language), ..self }
     }
 
-    /// The same request, after the person has chosen this language for their profile. Nothing else counts then.
+    /// The same request, after the user has chosen this language for their profile. Nothing else counts then.
     pub(super) fn with_new_profile(self, locale: Option<&str>) -> Self {
         let language = Language::accepted(&self.headers);
         Self { language, ui_locales: None, is_language_asked: false, ..self }.for_reader(locale)
@@ -174,7 +174,7 @@ impl PageRequest {
         Self { login_hint: email.map(str::to_owned).or(self.login_hint), ..self }
     }
 
-    /// The request for a mailed link, on the way to where the person was going when they asked for the mail. Another
+    /// The request for a mailed link, on the way to where the user was going when they asked for the mail. Another
     /// browser knows at most the client that `asked` for it.
     pub(super) fn on_kept_way(self, tenant: &Slug, asked: Option<&ClientId>) -> Self {
         let return_to = kept_return(&self.rules, &self.headers, Some(tenant));

@@ -86,7 +86,7 @@ fn client_of(form_page: &FormPage) -> Result<hellojohn_control::ClientId> {
     form_page.request.client_id.clone().ok_or_else(missing)
 }
 
-/// Applications show people by their name, so the form must have one. A page that an older release has shown has no
+/// Applications show users by their name, so the form must have one. A page that an older release has shown has no
 /// such field.
 fn check_name(params: &Params) -> Result<()> {
     if params.iter().any(|(name, value)| name == "given_name" && value.trim().is_empty()) {
@@ -95,7 +95,7 @@ fn check_name(params: &Params) -> Result<()> {
     Ok(())
 }
 
-/// What the person has typed.
+/// What the user has typed.
 #[derive(Clone, Copy, Default)]
 struct TypedUser<'a> {
     given_name: Option<&'a str>,

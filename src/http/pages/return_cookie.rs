@@ -1,4 +1,4 @@
-//! The cookie with the page that a person was on the way to when they left for a mail or for an identity provider. The
+//! The cookie with the page that a user was on the way to when they left for a mail or for an identity provider. The
 //! pages of mailed links, and of logins that came to nothing, lead there.
 
 use std::time::Duration;

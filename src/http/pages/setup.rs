@@ -126,14 +126,14 @@ impl SetupVisit<'_> {
                 None
             }
             (Some(SetupPart::Directory), Some("test")) => {
-                let (name, person) = (
+                let (name, username) = (
                     access.name_of(SetupPart::Directory),
                     self.sent["person"].as_str().filter(|name| !name.is_empty()),
                 );
                 let tested = self
                     .state
                     .login_service
-                    .test_directory(&access.rights(), (&access.tenant, &name), person)
+                    .test_directory(&access.rights(), (&access.tenant, &name), username)
                     .await?;
                 done = tested.map(|found| fill(language, "setup_found", &[("found", &found)]));
                 None

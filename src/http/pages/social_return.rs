@@ -129,7 +129,7 @@ pub(crate) fn begin_social_login(
     Ok((visit.return_to, cookies))
 }
 
-/// The error page for a login whose state is unknown. It leads to where the person was going, if this browser knows.
+/// The error page for a login whose state is unknown. It leads to where the user was going, if this browser knows.
 pub(crate) fn unknown_social_login(
     rules: &CookieRules,
     uri: &Uri,

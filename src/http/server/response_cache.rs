@@ -1,6 +1,6 @@
 //! The service of a listener: the routes, with a cache of answers in front.
 //!
-//! Clients fetch key sets and discovery documents often, and all get the same answer until the catalogue changes. The
+//! Clients fetch key sets and discovery documents often, and all get the same answer until the control plane changes. The
 //! first answer comes from the routes and is kept. Later answers are copies with their own request id and rate-limit
 //! headers; they are logged and counted as usual. A request with a query, an `Origin` or `X-Min-Index` always goes to
 //! the routes, and so does one that has to wait or is refused.

@@ -1,5 +1,5 @@
 //! The declaration of a route, and the checks in front of its handler. Their order: the host, `SERVER_HTTPS_ONLY`,
-//! 503 while the node has no catalogue yet, 401, 403, the leader gate, the body.
+//! 503 while the node has no control plane yet, 401, 403, the leader gate, the body.
 //!
 //! Only a request that has passed the leader gate gets a [`WriteContext`], which every write to the control plane
 //! needs.

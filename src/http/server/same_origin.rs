@@ -17,7 +17,7 @@ use crate::server::state::AppState;
 
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
-/// The origins of the pages that log people in: this server's own, and `UI_PUBLIC_ORIGIN`.
+/// The origins of the pages that log users in: this server's own, and `UI_PUBLIC_ORIGIN`.
 #[derive(Debug)]
 pub(crate) struct OwnOrigins {
     origins: BTreeSet<String>,

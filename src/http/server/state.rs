@@ -37,9 +37,9 @@ pub struct AppParts {
     pub control_plane: ControlPlaneService,
     /// Registration, login, refresh, logout.
     pub login_service: LoginService,
-    /// What people do with their own account.
+    /// What users do with their own account.
     pub own_account: OwnAccountService,
-    /// Administration of people's accounts.
+    /// Administration of users' accounts.
     pub users: UserService,
     /// Uploaded pictures and logos.
     pub pictures: PictureService,

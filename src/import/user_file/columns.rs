@@ -163,7 +163,7 @@ impl Columns {
                 account.extend(cells.take(names).map(|value| (member.to_owned(), value)));
             }
         }
-        // Applications may still know the person by an id that cannot be ours.
+        // Applications may still know the user by an id that cannot be ours.
         if account.get("id").is_some_and(|id| id.as_str().is_none_or(|id| Uuid::parse_str(id).is_err())) {
             let id = account.remove("id").unwrap_or_default();
             custom.insert("former_id".to_owned(), id.get("$oid").cloned().unwrap_or(id));

@@ -7,7 +7,7 @@ use std::io::{
 
 use super::lines::{InputLine, MAX_LINE};
 
-/// The member under which Firebase and Keycloak list people.
+/// The member under which Firebase and Keycloak list users.
 const LIST: &[u8] = b"users";
 /// Most bytes of a string that are compared.
 const MAX_NAME: usize = 255;
@@ -20,7 +20,7 @@ pub(super) struct JsonRecords<R> {
     line: u64,
     /// Open brackets and braces.
     depth: usize,
-    /// The depth inside the list of people, while it is open.
+    /// The depth inside the list of users, while it is open.
     list: Option<usize>,
     /// The beginning of the last string.
     name: Vec<u8>,
@@ -81,7 +81,7 @@ impl<R: BufRead> JsonRecords<R> {
                     if *self.first_realm.get_or_insert_with(|| self.realm.clone()) != self.realm {
                         return Err(self.fault(SEVERAL_REALMS));
                     }
-                    // The object around the list is no person.
+                    // The object around the list is no user.
                     self.depth += 1;
                     (record, self.list) = (None, Some(self.depth));
                 }
@@ -150,10 +150,10 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_people_are_the_same_in_every_wrapping(names in prop::collection::vec(r#"(users|[\]\[{}"\\,é\n]{0,6})"#, 0..4)) {
+        fn the_users_are_the_same_in_every_wrapping(names in prop::collection::vec(r#"(users|[\]\[{}"\\,é\n]{0,6})"#, 0..4)) {
             let users: Vec<Value> = names.iter().map(|name| json!({"name": name, "custom": {"users": [name]}})).collect();
             let realm = json!({"clients": [{"id": 1}], "realm": "users", "users": users, "zones": [{"id": 2}]});
-            let one_after_the_other: String = users.iter().map(|person| format!("{person:#}\r")).collect();
+            let one_after_the_other: String = users.iter().map(|user| format!("{user:#}\r")).collect();
             for text in [json!(users).to_string(), format!("{realm:#}"), one_after_the_other] {
                 prop_assert_eq!(&cut(&text).unwrap(), &users, "{}", text);
             }

@@ -1,4 +1,4 @@
-//! Reads a file of people record by record: JSON Lines, other JSON, or CSV with a header. Its beginning tells which.
+//! Reads a file of users record by record: JSON Lines, other JSON, or CSV with a header. Its beginning tells which.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -34,7 +34,7 @@ const MOST_FOR_A_ROW: u64 = 1 << 20;
 type Source = Box<dyn BufRead>;
 type CsvReader = csv::Reader<io::Take<Source>>;
 
-/// One person of the file.
+/// One user of the file.
 pub struct UserRecord {
     /// Its line; its place where several stand in one line.
     pub number: u64,
@@ -90,7 +90,7 @@ impl UserRecords {
         let text = String::from_utf8_lossy(&head).into_owned();
         let mut lines = text.lines().filter(|line| !line.trim().is_empty());
         let (first, second) = (lines.next().unwrap_or("{}"), lines.next().unwrap_or_default());
-        let is_person = |line: &str| {
+        let is_user = |line: &str| {
             serde_json::from_str::<Map<String, Value>>(line).is_ok_and(|one| !one.contains_key("users"))
         };
         let header = csv_header::find(&head, |names| {
@@ -103,7 +103,7 @@ impl UserRecords {
         let mut format = match first.trim_start().bytes().next() {
             // An array may have one object a line, too. In JSON Lines the first line may be the damaged one.
             Some(b'[') => RecordFormat::Json(JsonRecords::new(source)),
-            _ if is_person(first) || (is_person(second) && !first.contains("\"users\"")) => {
+            _ if is_user(first) || (is_user(second) && !first.contains("\"users\"")) => {
                 RecordFormat::JsonLines(Lines::new(source))
             }
             Some(b'{') => RecordFormat::Json(JsonRecords::new(source)),
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_people_come_out_of_every_way_to_save_them() {
+    fn the_same_users_come_out_of_every_way_to_save_them() {
         let users = [
             json!({"email": "ann@example.com", "family_name": "Müller"}),
             json!({"email": "bob@example.com", "family_name": "Hara, Jr."}),

@@ -107,7 +107,7 @@ impl<'a> AdminEvent<'a> {
 }
 
 impl<'a> AccountEvent<'a> {
-    /// An action of a person on their own account.
+    /// An action of a user on their own account.
     pub fn on_own_account(
         requester: &'a Requester,
         action: AccountAction,
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_person_is_named_with_the_tenant() {
+    fn a_user_is_named_with_the_tenant() {
         let (requester, tenant) = (from("curl/8", "req-1"), Slug::parse("acme").unwrap());
         let event = AccountEvent {
             requester: &requester,

@@ -5,7 +5,7 @@ use hellojohn_crypto::jwt::{TokenError, UnverifiedToken};
 use hellojohn_domain::user::UserStatus;
 use hellojohn_store::pg::token_status::ClaimedSession;
 
-use super::{Authenticator, TokenUser, person_in, principal_of, token_refused, verify_for_any_audience};
+use super::{Authenticator, TokenUser, principal_of, token_refused, token_user_in, verify_for_any_audience};
 use crate::access::AccessPoint;
 use crate::{Code, Result, client_ip};
 
@@ -21,7 +21,7 @@ pub(crate) enum TokenSessionState {
 
 #[derive(Debug)]
 pub(crate) struct LiveTokenSession {
-    pub(crate) person: TokenUser,
+    pub(crate) token_user: TokenUser,
     pub(crate) client_id: String,
     /// Whether the token could list the user's sessions.
     pub(crate) is_owner: bool,
@@ -37,20 +37,20 @@ impl Authenticator {
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         let while_valid = Timestamp::from_secs(token.exp().saturating_sub(1).min(now.secs()));
         let mut verified = verify_for_any_audience(&self.plane.view(), token, while_valid)?;
-        let person = person_in(&verified.claims)?;
+        let token_user = token_user_in(&verified.claims)?;
         let checked = self.check_live(&mut verified, AccessPoint::Introspection, client_ip::current()).await;
         let refusal = match checked {
-            Ok(_) if now >= person.expires_at => return Err(token_refused(TokenError::Expired)),
+            Ok(_) if now >= token_user.expires_at => return Err(token_refused(TokenError::Expired)),
             Ok(live) => {
                 let client_id = verified.claims.client_id.clone();
                 let is_for_us = verified.claims.aud.contains(&client_id);
                 let is_owner = is_for_us && principal_of(verified.claims, live.delegated).acts_as_owner();
-                return Ok(TokenSessionState::Live(LiveTokenSession { person, client_id, is_owner }));
+                return Ok(TokenSessionState::Live(LiveTokenSession { token_user, client_id, is_owner }));
             }
             Err(error) if error.code() == Code::InvalidToken => error,
             Err(error) => return Err(error),
         };
-        let TokenUser { tenant, user, session, token_id: jti, .. } = person;
+        let TokenUser { tenant, user, session, token_id: jti, .. } = token_user;
         let claimed = ClaimedSession { tenant, jti, session, user };
         // The database of a suspended tenant may be gone.
         let Ok(status) = self.stores.token_status(&verified.entry.tenant, claimed).await else {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 const MINUTES: i64 = 60;
 /// Most changes of the leader that are kept.
 const MAX_CHANGES: usize = 20;
-/// Routes that are asked all the time, and would hide the latency that people meet.
+/// Routes that are asked all the time, and would hide the latency that users meet.
 const PROBES: [&str; 5] = ["/grpc.health.v1.Health/Check", "/readyz", "/livez", "/metrics", "/cluster/live"];
 
 /// The traffic of one minute, or the totals up to a moment in it.

@@ -1,7 +1,7 @@
 //! Sessions of the console.
 //!
-//! A person logs in at their tenant's issuer, which hands the browser session over by a code. The console keeps it in a sealed
-//! cookie of its own. Every request looks the session and the person's rights up again, so both end at once. The console
+//! A user logs in at their tenant's issuer, which hands the browser session over by a code. The console keeps it in a sealed
+//! cookie of its own. Every request looks the session and the user's rights up again, so both end at once. The console
 //! works through the administrators' API, with a token for each call.
 
 mod history;
@@ -113,7 +113,7 @@ impl ConsoleService {
         )
     }
 
-    /// The cookie for a code. If the same person had the `former` one, the forms that they have open stay valid.
+    /// The cookie for a code. If the same user had the `former` one, the forms that they have open stay valid.
     ///
     /// # Errors
     /// `invalid_token` for a code that has ended, or belongs to another browser.
@@ -167,7 +167,7 @@ impl ConsoleService {
         self.user_of(self.open(TicketPurpose::Cookie, cookie)?).await
     }
 
-    /// The tenant of a person's cookie, also after its session has ended.
+    /// The tenant of a user's cookie, also after its session has ended.
     pub fn tenant_of(&self, cookie: &str) -> Option<Slug> {
         self.tickets
             .open::<Holder>(TicketPurpose::Cookie, cookie)?
@@ -212,7 +212,7 @@ impl ConsoleService {
         Ok(Some(self.user_of(self.open(TicketPurpose::Api, token)?).await?.principal))
     }
 
-    /// Ends the session of a person's cookie, at the issuer too. Does nothing if it has ended.
+    /// Ends the session of a user's cookie, at the issuer too. Does nothing if it has ended.
     ///
     /// # Errors
     /// `storage_unavailable`.

@@ -24,7 +24,7 @@ pub const LINK_LIFE: Duration = Duration::from_secs(5 * 60);
 /// Who holds a session of the console.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Holder {
-    /// A person, for as long as their browser session at the issuer lives.
+    /// A user, for as long as their browser session at the issuer lives.
     Person { tenant: Slug, user: UserId, session: Uuid },
     /// Somebody who has the master key, by the name that they gave.
     Host(String),

@@ -39,7 +39,7 @@ pub struct StoredClient {
 
 /// The member with a secret that is brought along.
 const SECRET: &str = "client_secret";
-/// What the state machine answers for a scope that is not in the catalogue.
+/// What the state machine answers for a scope that is not in the scope catalogue.
 const UNKNOWN_SCOPE: &str = "unknown_scope";
 /// Most attempts to create a client with defaults, while its tenant changes.
 const DEFAULT_ATTEMPTS: usize = 3;
@@ -270,7 +270,7 @@ impl ControlPlaneService {
             match self.write_with(&creation, sealed.clone(), command(complete)).await {
                 // Somebody else made it in the meantime.
                 Err(ProposeError::Rejected(Reject::PreconditionFailed { .. })) if creates => {}
-                // A default scope left the catalogue in the meantime.
+                // A default scope left the scope catalogue in the meantime.
                 Err(ProposeError::Rejected(Reject::Invalid { errors }))
                     if adds_scopes && errors.iter().all(|error| error.code == UNKNOWN_SCOPE) => {}
                 written => return written.map_err(|error| self.refused(error)),

@@ -203,7 +203,7 @@ impl ControlPlaneService {
         Ok(FinishedRotation { key, retiring, index: rotated.index })
     }
 
-    /// Stores the fingerprints of this node's master keys on its disk, once the secrets in the catalogue and in the
+    /// Stores the fingerprints of this node's master keys on its disk, once the secrets in the control plane and in the
     /// global database show that they are the cluster's keys. If the database is down, a later run does it.
     ///
     /// # Errors

@@ -81,7 +81,7 @@ pub struct ControlPlaneSettings {
     pub client_defaults: Option<ClientDefaults>,
     /// `Retry-After` of refused writes.
     pub retry_after: Duration,
-    /// `ADMIN_TENANTS`: their people may administer, so they have no database of their own.
+    /// `ADMIN_TENANTS`: their users may administer, so they have no database of their own.
     pub admin_tenants: Arc<[Slug]>,
     /// `SERVER_PUBLIC_URL`, from which the defaults of passkeys and SAML follow.
     pub public_url: BaseUrl,

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use super::ControlPlaneService;
 
-/// Scopes of a new client that names none, as far as the catalogue has them.
+/// Scopes of a new client that names none, as far as the scope catalogue has them.
 const USUAL_SCOPES: [&str; 4] = ["openid", "profile", "email", "offline_access"];
 
 /// RS256 first: applications that were told nothing expect it of ID tokens (OpenID Connect Dynamic Client Registration
@@ -122,7 +122,7 @@ pub(super) fn protect_public_client(patch: ClientPatch) -> ClientPatch {
     ClientPatch { require_pkce, ..patch }
 }
 
-/// The usual scopes that the tenant's catalogue has.
+/// The usual scopes that the tenant's scope catalogue has.
 fn usual_scopes(entry: &TenantEntry) -> Vec<ScopeName> {
     let known = USUAL_SCOPES.into_iter().filter_map(|name| ScopeName::parse(name).ok());
     known.filter(|name| entry.scopes.contains(name)).collect()

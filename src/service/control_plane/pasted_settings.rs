@@ -1,4 +1,4 @@
-//! Cleans the settings of a tenant as the node's own are cleaned: people paste both from other consoles.
+//! Cleans the settings of a tenant as the node's own are cleaned: administrators paste both from other consoles.
 //!
 //! This happens before the command is made, so that the state machine decides as it did before.
 

@@ -183,7 +183,7 @@ fn with_former(mut object: Value, members: &[ChangedMember]) -> Value {
     object
 }
 
-/// The scopes of a catalogue in which `null` stands for what is not there.
+/// The scopes of a scope catalogue in which `null` stands for what is not there.
 fn former_scopes(mut scope_list: Value) -> Result<Vec<Scope>> {
     let by_name = scope_list["scopes"].as_object_mut().into_iter().flatten();
     let scopes = by_name.filter_map(|(_, scope)| scope.as_object_mut()).map(|scope| {

@@ -18,8 +18,8 @@ const ATTEMPTS: usize = 5;
 const AT_ONCE: usize = 64;
 
 impl ControlPlaneService {
-    /// Replaces the catalogue, or merges scopes into it; answers with the catalogue and the log index. A client that got
-    /// the usual scopes by default does not keep one of them in the catalogue: it loses that scope first.
+    /// Replaces the scope catalogue, or merges scopes into it; answers with the scope catalogue and the log index. A client that got
+    /// the usual scopes by default does not keep one of them in the scope catalogue: it loses that scope first.
     ///
     /// # Errors
     /// `tenant_not_found`, `validation_failed`, `scope_in_use`, `precondition_failed`, and the cluster's
@@ -95,7 +95,7 @@ impl ControlPlaneService {
     }
 
     /// A scope that is part of a consent is not removed. A consent that is given between this check and the commit has
-    /// no effect, because tokens only get scopes of the catalogue. The state machine refuses an unknown tenant or
+    /// no effect, because tokens only get scopes of the scope catalogue. The state machine refuses an unknown tenant or
     /// scope.
     pub(super) async fn check_unused(
         &self,

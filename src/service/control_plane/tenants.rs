@@ -256,7 +256,7 @@ impl ControlPlaneService {
         written.map(drop).map_err(|e| self.refused(e))
     }
 
-    /// Removes a tenant with its clients, scopes and keys, then revokes the refresh tokens of its people.
+    /// Removes a tenant with its clients, scopes and keys, then revokes the refresh tokens of its users.
     ///
     /// # Errors
     /// `tenant_not_found`, `validation_failed` for a tenant of administrators, `precondition_failed`, and the
@@ -271,7 +271,7 @@ impl ControlPlaneService {
         if !self.was_done(context) {
             self.installation(self.plane.view().global_issuer()).check_deletion(slug)?;
         }
-        // The tenant names the database of its people, so keep it.
+        // The tenant names the database of its users, so keep it.
         let entry = self.tenant_to_delete(context, slug)?;
         let command = Command::DeleteTenant { slug: slug.clone() };
         let written = self.write(context, command).await.map_err(|e| self.refused(e))?;

@@ -179,7 +179,7 @@ impl OutboxSignal {
         Arc::clone(&self.wake)
     }
 
-    /// To be called after a commit that has written messages to the tenant's people.
+    /// To be called after a commit that has written messages to the tenant's users.
     pub(crate) fn ring(&self, tenant: &Tenant) {
         if tenant.settings.user_store.is_some() {
             self.own_databases().insert(tenant.slug.clone());

@@ -64,10 +64,11 @@ impl SessionListener {
             // This node may lag behind the one that issued the token.
             TokenSessionState::Refused => return Err(ListenerEnd::InvalidToken),
         };
-        let place = hub.places.try_acquire(&session.person.tenant).ok_or(ListenerEnd::Retry("node_limit"))?;
-        let fan_out = Box::pin(hub.fan_out(&session.person.tenant)).await?;
+        let place =
+            hub.places.try_acquire(&session.token_user.tenant).ok_or(ListenerEnd::Retry("node_limit"))?;
+        let fan_out = Box::pin(hub.fan_out(&session.token_user.tenant)).await?;
         let signals = fan_out
-            .subscribe(session.person.user.0, hub.places_of_user)
+            .subscribe(session.token_user.user.0, hub.places_of_user)
             .ok_or(ListenerEnd::Retry("user_limit"))?;
         metrics::gauge!("hellojohn_event_listeners").increment(1.0);
         let listener = Self { hub, token, session, fan_out, signals, _place: place };
@@ -78,7 +79,7 @@ impl SessionListener {
 
     /// Waits for a signal. None is lost if the wait is cancelled.
     pub async fn wait(&mut self) -> Result<ListenerSignal, ListenerEnd> {
-        let left = self.session.person.expires_at.since(self.hub.feed.0.stores.now());
+        let left = self.session.token_user.expires_at.since(self.hub.feed.0.stores.now());
         tokio::select! {
             () = self.hub.leaving.cancelled() => Err(ListenerEnd::Retry("stopping")),
             () = sleep(left) => Err(ListenerEnd::InvalidToken),
@@ -104,7 +105,8 @@ impl SessionListener {
         };
         let state = timeout(CHECK_TIMEOUT, checking).await.map_err(|_| ListenerEnd::Retry("timeout"))?;
         let view = self.hub.feed.0.stores.view();
-        let entry = view.tenant(&self.session.person.tenant).ok_or(ListenerEnd::Logout("access_denied"))?;
+        let entry =
+            view.tenant(&self.session.token_user.tenant).ok_or(ListenerEnd::Logout("access_denied"))?;
         match state? {
             TokenSessionState::Live(_) if entry.tenant.settings.has_events() => Ok(()),
             TokenSessionState::Live(_) => Err(ListenerEnd::Retry(Code::EventsOff.as_str())),

@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 
 /// Claims that are seconds since 1970 (RFC 7519 §2).
 const TIMES: [&str; 5] = ["exp", "iat", "nbf", "auth_time", "updated_at"];
-/// The claims that people look for first.
+/// The claims that administrators look for first.
 const FIRST: [&str; 6] = ["iss", "sub", "aud", "exp", "scope", "email"];
 
 pub(super) fn explain_value(language: Language, name: &str, value: impl Into<String>) -> ExplainedValue {

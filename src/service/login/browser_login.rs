@@ -17,7 +17,7 @@ use crate::sessions::NewSession;
 pub struct BrowserLogin {
     /// The credentials.
     pub credentials: Credentials,
-    /// The client, if the person logs in to one.
+    /// The client, if the user logs in to one.
     pub client_id: Option<ClientId>,
     /// The page to show afterwards.
     pub return_to: Option<ReturnTo>,
@@ -29,7 +29,7 @@ pub struct BrowserLogin {
 #[derive(Debug, Clone)]
 pub struct BrowserEntry {
     pub tenant: Slug,
-    /// The client, if the person logs in to one.
+    /// The client, if the user logs in to one.
     pub client_id: Option<ClientId>,
     /// The page to show afterwards.
     pub return_to: Option<ReturnTo>,

@@ -176,7 +176,7 @@ impl LoginService {
 
     /// Whether the tenant can send mails with links.
     pub fn sends_links(&self, tenant: &Slug) -> bool {
-        self.0.plane.view().tenant(tenant).is_some_and(|entry| self.0.mails.reaches_people(&entry.tenant))
+        self.0.plane.view().tenant(tenant).is_some_and(|entry| self.0.mails.reaches_users(&entry.tenant))
     }
 
     /// Which scopes are granted without asking.

@@ -68,7 +68,7 @@ impl LoginService {
 fn device_hash(user: &User, user_agent: Option<&str>) -> [u8; 32] {
     let family = user_agent.unwrap_or_default().chars().filter(|c| !c.is_ascii_digit());
     let mut hash = Sha256::new();
-    // The account is part of the hash, so that rows do not show which people use the same program.
+    // The account is part of the hash, so that rows do not show which users use the same program.
     hash.update(user.id.0.as_bytes());
     hash.update(family.collect::<String>().as_bytes());
     hash.finalize().into()

@@ -63,7 +63,7 @@ pub enum FirstSession {
 pub enum RegistrationOutcome {
     /// An account was created.
     Made(Box<NewAccount>),
-    /// The person learns the result by mail (`REGISTER_ENUMERATION_SAFE`).
+    /// The user learns the result by mail (`REGISTER_ENUMERATION_SAFE`).
     ToldByMail,
 }
 
@@ -102,7 +102,7 @@ impl LoginService {
         let family_name = findings.name("family_name", input.family_name.as_deref());
         findings.into_result()?;
         let email = email.ok_or_else(|| Error::internal("an invalid address was accepted"))?;
-        // The account would stand in the way of the directory's person.
+        // The account would stand in the way of the directory's user.
         if super::directory::is_of_directory(tenant, &email) {
             return Err(Error::new(Code::RegistrationClosed)
                 .detail("users with such an address log in with their company's password"));

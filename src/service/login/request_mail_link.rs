@@ -16,7 +16,7 @@ use super::constant_time::with_constant_time;
 use crate::access::check_tenant;
 use crate::account_fields::FieldErrors;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::authenticator::person_of;
+use crate::authenticator::token_user_of;
 use crate::delivery::mail::Recipient;
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::principal::Authorizer as _;
@@ -58,19 +58,19 @@ impl LoginService {
     /// # Errors
     /// `invalid_token`; `too_many_requests`; `storage_unavailable`.
     pub async fn request_own_verification(&self, requester: &Requester, principal: &Principal) -> Result<()> {
-        let person = person_of(principal)?;
-        let account = LimitedAccount::User(&person.tenant, person.user);
+        let token_user = token_user_of(principal)?;
+        let account = LimitedAccount::User(&token_user.tenant, token_user.user);
         self.0.limits.count_action(LimitedAction::Verify, requester.ip, Some(account)).await?;
         let view = self.0.plane.view();
-        let tenant = &view.tenant(&person.tenant).ok_or(Code::InvalidToken)?.tenant;
+        let tenant = &view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?.tenant;
         let mut work = self.0.stores.begin(tenant).await?;
-        let user = work.users().find_by_id(person.user).await?;
+        let user = work.users().find_by_id(token_user.user).await?;
         let user = user.ok_or(Code::InvalidToken)?;
         let (kind, action) = (MailKind::Verify, AccountAction::StartVerification);
         self.issue_link(requester, work, tenant, None, Some(&user), &user.email, kind, action).await
     }
 
-    /// Sends a link that verifies the person's address, unless they have one that is still good.
+    /// Sends a link that verifies the user's address, unless they have one that is still good.
     ///
     /// # Errors
     /// `storage_unavailable`.

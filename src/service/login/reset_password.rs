@@ -48,7 +48,7 @@ pub struct CompletedReset {
 }
 
 impl LoginService {
-    /// Checks the token of a reset before the person chooses a password. The token stays valid.
+    /// Checks the token of a reset before the user chooses a password. The token stays valid.
     ///
     /// # Errors
     /// `invalid_mail_token`, `tenant_suspended`, `too_many_requests`, `storage_unavailable`.

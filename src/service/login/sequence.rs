@@ -42,7 +42,7 @@ pub(super) struct VerifiedLogin<'a> {
     /// The account. Its row must be locked.
     pub(super) user: &'a User,
     pub(super) first: &'a FirstFactor,
-    /// When the first factor was shown, if that was earlier: the person may have logged in at the provider long ago.
+    /// When the first factor was shown, if that was earlier: the user may have logged in at the provider long ago.
     pub(super) first_factor_at: Option<Timestamp>,
     pub(super) second: SecondFactorInput<'a>,
     /// An action that takes effect together with the login, such as the registration.
@@ -143,7 +143,7 @@ impl LoginService {
         let (mut account, has_factor) = self.0.factors.at_login(&mut work, tenant, user).await?;
         let methods =
             if first.is_two_factors() || !has_factor { Vec::new() } else { account.methods().await? };
-        // A browser gets its session, in which the person can set one up. No application accepts it before.
+        // A browser gets its session, in which the user can set one up. No application accepts it before.
         if is_demanded && methods.is_empty() && matches!(target, LoginTarget::Tokens(..)) {
             return Err(AccessRefusal::MfaRequired.into());
         }

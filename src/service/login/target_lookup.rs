@@ -28,7 +28,7 @@ impl LoginService {
         Ok(tenant_client)
     }
 
-    /// The client of a request, if it is for people. The caller must check whether it allows the login.
+    /// The client of a request, if it is for users. The caller must check whether it allows the login.
     ///
     /// # Errors
     /// `tenant_not_found`, `client_not_found`, `unauthorized_client`.

@@ -13,7 +13,7 @@ impl LoginService {
     /// Marks the address as verified. The token stays valid until it expires, so that opening the link twice, or after a mail
     /// scanner did, gives no error.
     ///
-    /// Sessions and password stay: the reader of the mail is nearly always the person who registered. If a stranger registered the
+    /// Sessions and password stay: the reader of the mail is nearly always the user who registered. If a stranger registered the
     /// address, its owner can reset the password. That also removes second factors and provider links from before the
     /// verification. The factors stay if `sessions` has a login to the account: then the reader of the mail is who added them.
     /// Without such a login, the account is still cleaned when a company's source takes it over.

@@ -10,7 +10,7 @@ use hellojohn_domain::user::UserId;
 
 use super::claims_parameter::{LoginConditions, parse_login_conditions};
 use super::device::device_user_code;
-use super::id_token_hint::hinted_person;
+use super::id_token_hint::hinted_user;
 use super::{Params, scope};
 use crate::access::longest_login_age;
 use crate::login_target::TenantClient;
@@ -37,9 +37,9 @@ pub(super) struct Prompt {
 pub(super) enum TwoFactors {
     /// No.
     NotRequested,
-    /// Ask for them. People without a second factor get in all the same.
+    /// Ask for them. Users without a second factor get in all the same.
     Preferred,
-    /// Refuse people without them.
+    /// Refuse users without them.
     Required,
 }
 
@@ -57,8 +57,8 @@ pub(super) struct AuthorizationRequest {
     pub(super) is_privileged: bool,
     /// Whether the client wants two factors.
     pub(super) two_factors: TwoFactors,
-    /// The person that the client expects (`id_token_hint`, or `sub` in `claims`).
-    pub(super) expected_person: Option<UserId>,
+    /// The user that the client expects (`id_token_hint`, or `sub` in `claims`).
+    pub(super) expected_user: Option<UserId>,
 }
 
 impl AuthorizationRequest {
@@ -124,7 +124,7 @@ impl AuthorizationRequest {
             max_age: longest_login_age(Some(client), max_age, is_privileged),
             is_privileged,
             two_factors: parse_two_factors(params, &asked)?,
-            expected_person: parse_expected_person(params, tenant_client, asked.sub.as_deref())?,
+            expected_user: parse_expected_user(params, tenant_client, asked.sub.as_deref())?,
         })
     }
 }
@@ -149,15 +149,15 @@ fn parse_two_factors(params: &Params, asked: &LoginConditions) -> Result<TwoFact
     Ok(if wished || names(LOA_TWO) { TwoFactors::Preferred } else { TwoFactors::NotRequested })
 }
 
-/// The person that the client expects. Both parameters must name the same one.
-fn parse_expected_person(
+/// The user that the client expects. Both parameters must name the same one.
+fn parse_expected_user(
     params: &Params,
     tenant_client: &TenantClient,
     sub: Option<&str>,
 ) -> Result<Option<UserId>> {
-    let hinted = params.get("id_token_hint").map(|token| hinted_person(tenant_client, token)).transpose()?;
+    let hinted = params.get("id_token_hint").map(|token| hinted_user(tenant_client, token)).transpose()?;
     let Some(sub) = sub else { return Ok(hinted) };
-    let named: UserId = sub.parse().map_err(|_| another_person_expected().context("sub is nobody's"))?;
+    let named: UserId = sub.parse().map_err(|_| another_user_expected().context("sub is nobody's"))?;
     match hinted {
         Some(hinted) if hinted != named => {
             let detail = "id_token_hint and claims name two users: have the application send one of them";
@@ -217,7 +217,7 @@ fn parse_prompt(params: &Params) -> Result<Prompt> {
     for name in params.get("prompt").unwrap_or_default().split(' ').filter(|name| !name.is_empty()) {
         match name {
             "none" => prompt.none = true,
-            // A login lets the person choose another account.
+            // A login lets the user choose another account.
             "login" | "select_account" => prompt.login = true,
             "consent" => prompt.consent = true,
             "create" => prompt.create = true,
@@ -237,7 +237,7 @@ fn parse_prompt(params: &Params) -> Result<Prompt> {
 }
 
 /// The error for a login as somebody else than the application expects.
-pub(super) fn another_person_expected() -> Error {
+pub(super) fn another_user_expected() -> Error {
     let detail = "the application expects another user: log in with the account that you used there";
     Error::new(Code::LoginRequired).detail(detail)
 }

@@ -1,6 +1,6 @@
 //! The authorization endpoint (RFC 6749 §4.1; OpenID Connect Core §3.1.2).
 //!
-//! First the client and its redirect URI are checked. Until then errors are shown to the person and sent nowhere.
+//! First the client and its redirect URI are checked. Until then errors are shown to the user and sent nowhere.
 //! Afterwards every answer goes to the redirect URI, with the issuer (RFC 9207) and the unchanged `state`.
 //!
 //! After a login or a consent the browser repeats the same request, with a signed mark of when it began. The mark
@@ -19,7 +19,7 @@ use hellojohn_domain::user::User;
 use url::form_urlencoded;
 
 use super::authorization_request::{
-    AuthorizationRequest, TwoFactors, another_person_expected, invalid_parameter, missing_parameter,
+    AuthorizationRequest, TwoFactors, another_user_expected, invalid_parameter, missing_parameter,
 };
 use super::authorize_outcome::ConsentPrompt;
 use super::current_login::CurrentLogin;
@@ -181,10 +181,10 @@ impl OAuthService {
         }
         let begun = self.began_at(asked, tenant_client, now);
         let login = self.current_login(asked, tenant_client).await?;
-        // The person logged in for this request as somebody else. Asking again would loop.
-        let another = |login: &CurrentLogin| request.expected_person.is_some_and(|meant| meant != login.user);
+        // The user logged in for this request as somebody else. Asking again would loop.
+        let another = |login: &CurrentLogin| request.expected_user.is_some_and(|meant| meant != login.user);
         if begun.is_some() && login.as_ref().is_some_and(another) {
-            return Err(another_person_expected());
+            return Err(another_user_expected());
         }
         let login = login.filter(|login| !another(login));
         let factors = self.0.login_service.second_factors();
@@ -198,7 +198,7 @@ impl OAuthService {
         {
             request.two_factors = TwoFactors::Required;
         }
-        // The person has just shown every factor they have. Another login would not help.
+        // The user has just shown every factor they have. Another login would not help.
         let weak = |login: &CurrentLogin| {
             request.two_factors == TwoFactors::Required && !login.has_two_factors() && !login.lacks_mfa
         };
@@ -297,7 +297,7 @@ impl OAuthService {
         })
     }
 
-    /// Issues a code if the person has consented to the scopes; otherwise asks them.
+    /// Issues a code if the user has consented to the scopes; otherwise asks them.
     async fn issue_code(
         &self,
         asked: &AuthorizeInput<'_>,

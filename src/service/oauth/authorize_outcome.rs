@@ -73,7 +73,7 @@ pub struct ConsentPrompt {
     pub apis: Vec<(String, String)>,
     /// Where the code goes, if that is an agent's redirect URI.
     pub redirect_uri: Option<String>,
-    /// The person's e-mail address.
+    /// The user's e-mail address.
     pub email: String,
     /// The language of their profile.
     pub locale: Option<String>,
@@ -92,14 +92,14 @@ pub enum AuthorizeOutcome {
     Granted(AuthorizationResponse),
     /// The client gets an error.
     Refused(AuthorizationResponse, NamedClient, Error),
-    /// The person must log in first.
+    /// The user must log in first.
     LogIn(LoginPrompt),
-    /// The person must confirm their e-mail address first.
+    /// The user must confirm their e-mail address first.
     ConfirmAddress(LoginPrompt),
     /// The user must set up or show a second factor first.
     NeedsMfa(LoginPrompt),
     /// The client does not allow the user, who can log in with another account.
     NotAllowed(LoginPrompt, Error),
-    /// The person must consent first.
+    /// The user must consent first.
     Consent(Box<ConsentPrompt>),
 }

@@ -17,7 +17,7 @@ pub(super) struct LoginConditions {
     pub(super) acr: Vec<String>,
     /// Whether `acr` is essential: a login below the level is refused.
     pub(super) essential: bool,
-    /// The `sub` of the person who must log in.
+    /// The `sub` of the user who must log in.
     pub(super) sub: Option<String>,
 }
 

@@ -93,7 +93,7 @@ impl OAuthService {
             return Err(invalid_client("its secret is wrong"));
         }
         match client.token_endpoint_auth_method {
-            // Many applications can send the secret in one way only, and few people know in which.
+            // Many applications can send the secret in one way only, and few administrators know in which.
             AuthMethod::ClientSecretBasic | AuthMethod::ClientSecretPost => Ok(()),
             AuthMethod::WorkloadJwt => Err(invalid_client("a workload has no secret")),
             // The secret was right, so the client may know why it is refused.

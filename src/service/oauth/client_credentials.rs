@@ -9,8 +9,8 @@ use crate::login_target::TenantClient;
 use crate::tokens::TokenSet;
 use crate::{Code, Error, Result, client_ip};
 
-/// Scopes about a person. This grant has none (OpenID Connect Core §3.1.2.1, §11).
-const OF_PEOPLE: [&str; 2] = ["openid", "offline_access"];
+/// Scopes about a user. This grant has none (OpenID Connect Core §3.1.2.1, §11).
+const USER_SCOPES: [&str; 2] = ["openid", "offline_access"];
 
 impl OAuthService {
     /// Issues an access token for the client itself.
@@ -30,12 +30,12 @@ impl OAuthService {
         let named = wanted.is_some();
         let resources = scope::parse_resources(params, entry, client)?;
         let mut scope = scope::check_scope(entry, client, wanted, &resources)?;
-        let of_people = scope.iter().position(|scope| OF_PEOPLE.contains(&scope.as_str()));
-        if named && let Some(of_people) = of_people.and_then(|index| scope.get(index)) {
+        let user_scope = scope.iter().position(|scope| USER_SCOPES.contains(&scope.as_str()));
+        if named && let Some(user_scope) = user_scope.and_then(|index| scope.get(index)) {
             return Err(Error::new(Code::InvalidScope)
-                .detail(format!("{of_people} is about a user, and there is none: leave it out")));
+                .detail(format!("{user_scope} is about a user, and there is none: leave it out")));
         }
-        scope.retain(|scope| !OF_PEOPLE.contains(&scope.as_str()));
+        scope.retain(|scope| !USER_SCOPES.contains(&scope.as_str()));
         let now = self.0.clock.now();
         let end = now.plus(self.0.tokens.lifetimes().access_of(entry, client));
         let grant = grant_of_client(entry, client, (&scope, &resources), (now, end), client_ip::current())?;

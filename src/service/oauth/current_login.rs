@@ -16,16 +16,16 @@ use super::OAuthService;
 use super::authorization_request::{AuthorizationRequest, TwoFactors};
 use super::authorize::AuthorizeInput;
 use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, Grant};
-use crate::authenticator::{TokenOwner, person_of};
+use crate::authenticator::{TokenOwner, token_user_of};
 use crate::login_target::TenantClient;
 use crate::second_factors::both_factors::has_both_factors;
 use crate::sessions::BrowserUser;
 use crate::{Code, Result, client_ip};
 
-/// How far a provider's clock may be behind. The provider tells when the person was authenticated.
+/// How far a provider's clock may be behind. The provider tells when the user was authenticated.
 const SKEW: Duration = Duration::from_secs(60);
 
-/// The login of a person at this browser.
+/// The login of a user at this browser.
 pub(super) struct CurrentLogin {
     pub(super) user: UserId,
     /// The account, read without a lock.
@@ -35,7 +35,7 @@ pub(super) struct CurrentLogin {
     pub(super) authorizer: AuthorizingSession,
     /// When the session began.
     began: Timestamp,
-    /// A provider may have authenticated the person before the session began.
+    /// A provider may have authenticated the user before the session began.
     pub(super) grant: Grant,
     /// Whether the user needs a second factor that the login lacks. The decision about the code then asks for it.
     pub(super) lacks_mfa: bool,
@@ -75,12 +75,13 @@ impl OAuthService {
                 Err(error) if error.code() == Code::InvalidToken => return Ok(None),
                 owner => owner?,
             };
-        let person = person_of(&principal)?;
+        let token_user = token_user_of(&principal)?;
         // A token that an application got by a code must not get further codes.
-        if person.tenant != tenant.slug || principal.delegated {
+        if token_user.tenant != tenant.slug || principal.delegated {
             return Ok(None);
         }
-        let family = self.0.stores.read(tenant).await?.refresh_tokens().find_family(person.session).await?;
+        let family =
+            self.0.stores.read(tenant).await?.refresh_tokens().find_family(token_user.session).await?;
         Ok(family.map(|family| {
             let TokenFamily { id, created_at: began, .. } = family;
             let authorizer = AuthorizingSession::Family(id);
@@ -136,7 +137,7 @@ impl CurrentLogin {
         let young = request.max_age.is_none_or(|most| age <= most || shown);
         let again = !request.prompt.login || shown;
         let new = !request.prompt.create || answered;
-        // A person without a second factor was asked once and is let in.
+        // A user without a second factor was asked once and is let in.
         let strong = request.two_factors == TwoFactors::NotRequested
             || answered
             || self.lacks_mfa
@@ -144,7 +145,7 @@ impl CurrentLogin {
         young && again && new && strong
     }
 
-    /// Whether the person has logged in since the request began.
+    /// Whether the user has logged in since the request began.
     pub(super) fn began_after(&self, begun: Option<Timestamp>) -> bool {
         begun.is_some_and(|begun| self.began >= begun)
     }

@@ -241,7 +241,7 @@ fn check_parameters(
     }
 }
 
-/// The client may know what is wrong with its own request. Reasons that concern the person are not told.
+/// The client may know what is wrong with its own request. Reasons that concern the user are not told.
 fn invalid_code(why: &'static str) -> Error {
     let error = Error::new(Code::InvalidGrant).context(why);
     match why {

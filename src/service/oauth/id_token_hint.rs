@@ -11,11 +11,11 @@ use super::authorization_request::invalid_parameter;
 use crate::login_target::TenantClient;
 use crate::{Error, Result};
 
-/// The person in an ID token that this client got from this tenant.
+/// The user in an ID token that this client got from this tenant.
 ///
 /// # Errors
 /// `invalid_parameter` for any other token, so a client learns nothing from another client's.
-pub(super) fn hinted_person(tenant_client: &TenantClient, token: &str) -> Result<UserId> {
+pub(super) fn hinted_user(tenant_client: &TenantClient, token: &str) -> Result<UserId> {
     let hint = verify_hint(&tenant_client.view, &tenant_client.entry, token).ok();
     let hint = hint.filter(|hint| hint.aud == tenant_client.client.public_id());
     let user = hint.and_then(|hint| hint.sub.parse().ok());
@@ -46,13 +46,13 @@ pub(super) struct LogoutHint {
 }
 
 impl LogoutHint {
-    /// The person and the session that the token names, while it is valid.
+    /// The user and the session that the token names, while it is valid.
     pub(super) fn live_session(&self, now: Timestamp) -> Option<(UserId, FamilyId)> {
         let hint = self.proven.as_ref().filter(|hint| now.secs() < hint.exp)?;
         Some((hint.sub.parse().ok()?, FamilyId(hint.sid.parse().ok()?)))
     }
 
-    /// Whether the token was issued in this session to this person.
+    /// Whether the token was issued in this session to this user.
     pub(super) fn is_of(&self, session: &BrowserSession) -> bool {
         self.tenant == session.tenant
             && self.proven.as_ref().is_some_and(|hint| {
@@ -61,7 +61,7 @@ impl LogoutHint {
     }
 }
 
-/// Reads the ID token of a logout request. Applications keep it while their person is logged in, and its key may
+/// Reads the ID token of a logout request. Applications keep it while their user is logged in, and its key may
 /// have been retired since. Such a token names tenant and client, as parameters could, but proves nothing.
 ///
 /// # Errors

@@ -36,7 +36,7 @@ pub struct Introspection {
     /// The client that got it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_id: Option<String>,
-    /// The name by which applications know the person.
+    /// The name by which applications know the user.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub username: Option<String>,
     /// `Bearer`, for access tokens.
@@ -51,7 +51,7 @@ pub struct Introspection {
     /// Not valid before, seconds since the epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub nbf: Option<i64>,
-    /// The person, or the client.
+    /// The user, or the client.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sub: Option<String>,
     /// The audiences.

@@ -1,7 +1,7 @@
 //! RP-Initiated Logout (OpenID Connect RP-Initiated Logout 1.0).
 //!
 //! An ID token of the browser's own session ends that session at once. Without one, or with one of another session,
-//! the person is asked first (§2). Afterwards the browser goes to a registered address of the client, compared
+//! the user is asked first (§2). Afterwards the browser goes to a registered address of the client, compared
 //! like a redirect URI, or stays here (§3).
 //!
 //! Some applications call this address themselves, without the browser's cookie. Then the ID token is all there is.
@@ -31,7 +31,7 @@ pub struct LogoutInput<'a> {
     pub params: &'a Params,
     /// The sessions in the browser's cookie.
     pub sessions: &'a CookieTokens,
-    /// Whether the person has confirmed the logout on our page.
+    /// Whether the user has confirmed the logout on our page.
     pub confirmed: bool,
 }
 
@@ -40,9 +40,9 @@ pub struct LogoutInput<'a> {
 pub struct LogoutOutcome {
     /// The tenant and client, if the request or the session tells them.
     pub hosted: Option<PageTenant>,
-    /// The e-mail address of the person to ask first. None if the logout is done.
+    /// The e-mail address of the user to ask first. None if the logout is done.
     pub ask: Option<String>,
-    /// The language of that person's profile.
+    /// The language of that user's profile.
     pub locale: Option<String>,
     /// Whether a session was ended.
     pub ended: bool,
@@ -101,12 +101,12 @@ impl OAuthService {
             };
             return Ok(LogoutOutcome { hosted, ask: None, locale: None, ended, back, lost, kept });
         }
-        let person = match left.iter().next() {
+        let logged_in = match left.iter().next() {
             Some(token) => self.0.sessions.browser_user(token).await?,
             None => None,
         };
-        let locale = person.as_ref().and_then(|browser_user| browser_user.user.locale.clone());
-        let ask = person.map(|browser_user| browser_user.user.label().to_owned());
+        let locale = logged_in.as_ref().and_then(|browser_user| browser_user.user.locale.clone());
+        let ask = logged_in.map(|browser_user| browser_user.user.label().to_owned());
         Ok(LogoutOutcome { hosted, ask, locale, ended: false, back, lost, kept })
     }
 

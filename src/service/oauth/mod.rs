@@ -1,7 +1,7 @@
 //! OAuth 2.1 and OpenID Connect for clients: authorize, token, introspect, revoke, userinfo, logout.
 //!
 //! Decides what a client may ask for and which error it gets (RFC 6749 §4.1.2.1, §5.2). Answers only to registered
-//! redirect URIs. Grants without a person do not use the user database.
+//! redirect URIs. Grants without a user do not use the user database.
 
 mod agents;
 mod assertion;

@@ -51,18 +51,18 @@ impl PageTenant {
         self.entry.clients.get(client_id).map(|client| client.name.as_str())
     }
 
-    /// Whether people may register here. A registration needs a client.
+    /// Whether users may register here. A registration needs a client.
     pub fn may_register(&self) -> bool {
         self.client.is_some() && self.entry.tenant.settings.self_registration
     }
 
-    /// The client that the person comes from, by name.
+    /// The client that the user comes from, by name.
     pub fn name_client(&self) -> Option<NamedClient> {
         let client_id = self.client.as_ref()?.client_id.clone();
         Some(NamedClient { tenant: Some(self.slug().clone()), client_id })
     }
 
-    /// The client that the person comes from.
+    /// The client that the user comes from.
     pub fn client(&self) -> Option<&Client> {
         self.client.as_deref()
     }

@@ -43,7 +43,7 @@ impl std::fmt::Debug for ClientTrial<'_> {
 pub enum TrialStart {
     /// With a login at this path and query of the issuer.
     LogIn(String),
-    /// A service needs no person.
+    /// A service needs no user.
     Tokens(TokenSet),
 }
 

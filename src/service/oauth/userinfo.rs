@@ -14,7 +14,7 @@ use crate::{Code, Error, Result};
 const OPENID: &str = "openid";
 
 impl OAuthService {
-    /// The claims of the token's person: `sub`, and those of the granted scopes.
+    /// The claims of the token's user: `sub`, and those of the granted scopes.
     ///
     /// # Errors
     /// `invalid_token`; `insufficient_scope` without `openid`; `storage_unavailable`.
@@ -33,7 +33,7 @@ impl OAuthService {
         let client = principal.client_id.as_deref().and_then(|client_id| entry.clients.get(client_id));
         let client = client.ok_or_else(|| Error::internal("a live token is of an unknown client"))?;
         let claims = RightsClaims::of(&entry, client, &scope);
-        told.extend(claims.of_person(&rights));
+        told.extend(claims.of_user(&rights));
         if let Some(left_out) = claims.left_out_of(&rights) {
             let roles =
                 Box::pin(self.0.sessions.read_role_claims_alone(&entry, (user.id, &amr), &left_out)).await?;

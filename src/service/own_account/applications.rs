@@ -1,4 +1,4 @@
-//! The clients that are connected to a person's account.
+//! The clients that are connected to a user's account.
 
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
 use hellojohn_domain::refresh_token::RevocationReason;
@@ -6,10 +6,10 @@ use uuid::Uuid;
 
 use super::OwnAccountService;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::authenticator::person_of;
+use crate::authenticator::token_user_of;
 use crate::{Code, Principal, Result};
 
-/// A client that may act for a person.
+/// A client that may act for a user.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConnectedApp {
     /// Id of the client document.
@@ -36,13 +36,13 @@ impl OwnAccountService {
         after: Option<Uuid>,
         limit: usize,
     ) -> Result<Vec<ConnectedApp>> {
-        let person = person_of(principal)?;
+        let token_user = token_user_of(principal)?;
         let view = self.0.plane.view();
-        let entry = view.tenant(&person.tenant).ok_or(Code::InvalidToken)?;
+        let entry = view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?;
         let (now, mut after, mut apps) = (self.0.clock.now(), after, Vec::new());
         let mut work = self.0.stores.read(&entry.tenant).await?;
         while apps.len() < limit {
-            let found = work.consents().connections(person.user, now, after, limit).await?;
+            let found = work.consents().connections(token_user.user, now, after, limit).await?;
             let Some(last) = found.last() else { break };
             after = Some(last.client_uuid);
             for connection in found {
@@ -64,7 +64,7 @@ impl OwnAccountService {
         Ok(apps)
     }
 
-    /// Revokes the consent for a client and its refresh tokens. Idempotent; works for a deleted client, too. The person's browser
+    /// Revokes the consent for a client and its refresh tokens. Idempotent; works for a deleted client, too. The user's browser
     /// sessions stay.
     ///
     /// # Errors
@@ -75,13 +75,13 @@ impl OwnAccountService {
         principal: &Principal,
         client_id: &ClientId,
     ) -> Result<()> {
-        let (person, mut work) = self.begin(principal).await?;
+        let (token_user, mut work) = self.begin(principal).await?;
         // Locks the account first. A code that the client redeems meanwhile either finishes before, or finds no consent.
-        work.users().find_for_update(person.user).await?;
+        work.users().find_for_update(token_user.user).await?;
         let (now, reason) = (self.0.clock.now(), RevocationReason::ConsentRevoked);
-        let revoked = work.consents().revoke(person.user, client_id, now).await?;
+        let revoked = work.consents().revoke(token_user.user, client_id, now).await?;
         let ended =
-            work.refresh_tokens().revoke_families_of_pair(person.user, client_id, now, reason).await?;
+            work.refresh_tokens().revoke_families_of_pair(token_user.user, client_id, now, reason).await?;
         if !revoked && ended == 0 {
             return Ok(work.commit().await?);
         }
@@ -89,9 +89,9 @@ impl OwnAccountService {
             requester,
             action: AccountAction::DisconnectApp,
             outcome: AuditOutcome::Ok,
-            tenant: &person.tenant,
-            actor: Some(person.user),
-            target: Some(person.user.0),
+            tenant: &token_user.tenant,
+            actor: Some(token_user.user),
+            target: Some(token_user.user.0),
             client_id: Some(client_id.as_str()),
         };
         self.0.stores.commit_with_audit(work, &[event]).await

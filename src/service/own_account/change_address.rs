@@ -14,7 +14,7 @@ use hellojohn_store::UnitOfWork;
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::person_of;
+use crate::authenticator::token_user_of;
 use crate::delivery::mail::Recipient;
 use crate::delivery::sent_codes::{CodeUse, too_recent};
 use crate::limits::{LimitedAccount, LimitedAction};
@@ -26,9 +26,9 @@ impl OwnAccountService {
     /// # Errors
     /// `invalid_token`, `storage_unavailable`.
     pub async fn owns_address(&self, principal: &Principal) -> Result<bool> {
-        let (person, mut work) = self.begin(principal).await?;
-        let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
-        let user = work.users().find_by_id(person.user).await?.ok_or(Code::InvalidToken)?;
+        let (token_user, mut work) = self.begin(principal).await?;
+        let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
+        let user = work.users().find_by_id(token_user.user).await?.ok_or(Code::InvalidToken)?;
         Ok(!self.is_address_managed(&mut work, &entry.tenant, &user).await?)
     }
 
@@ -49,19 +49,20 @@ impl OwnAccountService {
         principal: &Principal,
         new: &Email,
     ) -> Result<()> {
-        let person = person_of(principal)?;
+        let token_user = token_user_of(principal)?;
         // An older node could not deliver the codes.
         if !self.0.login.all_nodes_know_codes() {
             return Err(Code::UpgradePending.into());
         }
-        for account in
-            [LimitedAccount::User(&person.tenant, person.user), LimitedAccount::Email(&person.tenant, new)]
-        {
+        for account in [
+            LimitedAccount::User(&token_user.tenant, token_user.user),
+            LimitedAccount::Email(&token_user.tenant, new),
+        ] {
             self.0.limits.count_action(LimitedAction::Verify, requester.ip, Some(account)).await?;
         }
         let FreshAccount { mut work, entry, user, .. } = self.begin_fresh(principal).await?;
         // The new mailbox could set a password.
-        self.check_may_add_method(&mut work, &entry, &person).await?;
+        self.check_may_add_method(&mut work, &entry, &token_user).await?;
         if self.is_address_managed(&mut work, &entry.tenant, &user).await? {
             return Err(Error::new(Code::Forbidden).detail("the address is set where the account comes from"));
         }
@@ -77,14 +78,14 @@ impl OwnAccountService {
         ];
         for (purpose, to) in recipients.iter().take(if user.email_verified { 2 } else { 1 }) {
             let of =
-                CodeUse { tenant, user: user.id, purpose: *purpose, within: person.session.0.as_bytes() };
+                CodeUse { tenant, user: user.id, purpose: *purpose, within: token_user.session.0.as_bytes() };
             if !self.0.codes.mail_code(&mut work, of, MailKind::AddressCode, to).await? {
                 return Err(too_recent(*purpose));
             }
         }
         self.0
             .stores
-            .commit_with_audit(work, &[event(requester, AccountAction::SendCode, &person, principal)])
+            .commit_with_audit(work, &[event(requester, AccountAction::SendCode, &token_user, principal)])
             .await?;
         self.0.codes.mails.written(tenant, MailKind::AddressCode, self.0.codes.mails.has_server(tenant));
         Ok(())
@@ -100,14 +101,14 @@ impl OwnAccountService {
         principal: &Principal,
         [old_code, new_code]: [&str; 2],
     ) -> Result<Email> {
-        let person = person_of(principal)?;
-        let event = event(requester, AccountAction::ChangeAddress, &person, principal);
+        let token_user = token_user_of(principal)?;
+        let event = event(requester, AccountAction::ChangeAddress, &token_user, principal);
         let change = Box::pin(async {
             let (_, mut work) = self.begin(principal).await?;
-            let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
-            let mut user = work.users().find_for_update(person.user).await?.ok_or(Code::InvalidToken)?;
-            let within = person.session.0.as_bytes();
-            let of = |purpose| CodeUse { tenant: &entry.tenant, user: person.user, purpose, within };
+            let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
+            let mut user = work.users().find_for_update(token_user.user).await?.ok_or(Code::InvalidToken)?;
+            let within = token_user.session.0.as_bytes();
+            let of = |purpose| CodeUse { tenant: &entry.tenant, user: token_user.user, purpose, within };
             let old = self.0.codes.use_code(&mut work, of(CodePurpose::OldAddress), old_code).await?;
             let new = self.0.codes.use_code(&mut work, of(CodePurpose::NewAddress), new_code).await?;
             let new = new.filter(|_| !user.email_verified || old.as_deref() == Some(user.email.as_str()));
@@ -118,7 +119,7 @@ impl OwnAccountService {
             work.mail_tokens().drop_all_of_user(user.id).await?;
             self.0.stores.commit_with_audit(work, &[event]).await.map(|()| user.email)
         });
-        let account = Some(LimitedAccount::User(&person.tenant, person.user));
+        let account = Some(LimitedAccount::User(&token_user.tenant, token_user.user));
         let changed =
             self.0.limits.count_guess(LimitedAction::MfaVerify, requester.ip, account, change).await;
         self.0.stores.audit_refusal(&event, changed).await

@@ -15,7 +15,7 @@ use crate::access::{
 };
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedResult, Requester};
-use crate::authenticator::{TokenUser, person_of};
+use crate::authenticator::{TokenUser, token_user_of};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::{hash_pool_error, parse_password};
 use crate::login_target::LoginTarget;
@@ -31,7 +31,7 @@ const NEW: &str = "new_password";
 
 /// Who changes the password, and in which session.
 struct PasswordOwner<'a> {
-    person: &'a TokenUser,
+    token_user: &'a TokenUser,
     goal: &'a LoginTarget,
     browser: Option<&'a BrowserSession>,
     /// The scope of their access token, which may be narrower than that of the session; empty at a browser.
@@ -51,7 +51,7 @@ pub struct PasswordChange {
 
 impl OwnAccountService {
     /// Changes the password. Every session ends, including this one, and all devices lose their trust. The answer has a new session
-    /// with the same scope and authentication, so that only the person who changed the password stays logged in.
+    /// with the same scope and authentication, so that only the user who changed the password stays logged in.
     ///
     /// # Errors
     /// `mfa_required` when the account has a second factor and neither the session nor a proof shows it;
@@ -66,14 +66,14 @@ impl OwnAccountService {
         principal: &Principal,
         change: &PasswordChange,
     ) -> Result<TokenSet> {
-        let person = person_of(principal)?;
+        let token_user = token_user_of(principal)?;
         let client_id = principal.client_id.as_deref().and_then(|id| ClientId::parse(id).ok());
         let goal = LoginTarget::Tokens(
-            self.0.login.client_for_users(&person.tenant, &client_id.ok_or(Code::InvalidToken)?)?,
+            self.0.login.client_for_users(&token_user.tenant, &client_id.ok_or(Code::InvalidToken)?)?,
             None,
         );
         let scope = principal.scopes.iter().filter_map(|scope| ScopeName::parse(scope).ok()).collect();
-        let owner = PasswordOwner { person: &person, goal: &goal, browser: None, scope };
+        let owner = PasswordOwner { token_user: &token_user, goal: &goal, browser: None, scope };
         match self.change_password_with_audit(requester, &owner, change).await? {
             NewSession::Tokens(tokens) => Ok(tokens),
             NewSession::Browser(_) => Err(Error::internal("a login for tokens started a browser session")),
@@ -89,7 +89,7 @@ impl OwnAccountService {
     ) -> Result<NewBrowserSession> {
         let goal = LoginTarget::Browser(self.0.sessions.target_of_session(&browser_user.session)?);
         let owner = PasswordOwner {
-            person: &person_of(&browser_user.principal())?,
+            token_user: &token_user_of(&browser_user.principal())?,
             goal: &goal,
             browser: Some(&browser_user.session),
             scope: Vec::new(),
@@ -106,14 +106,14 @@ impl OwnAccountService {
         owner: &PasswordOwner<'_>,
         change: &PasswordChange,
     ) -> Result<NewSession> {
-        let PasswordOwner { person, goal, .. } = owner;
+        let PasswordOwner { token_user, goal, .. } = owner;
         let event = AccountEvent {
             requester,
             action: AccountAction::ChangePassword,
             outcome: AuditOutcome::Ok,
-            tenant: &person.tenant,
-            actor: Some(person.user),
-            target: Some(person.user.0),
+            tenant: &token_user.tenant,
+            actor: Some(token_user.user),
+            target: Some(token_user.user.0),
             client_id: goal.client_id(),
         };
         let changed = self.check_and_change_password(&event, owner, change).await;
@@ -126,11 +126,11 @@ impl OwnAccountService {
         owner: &PasswordOwner<'_>,
         change: &PasswordChange,
     ) -> AuditedResult<NewSession> {
-        let PasswordOwner { person, goal, .. } = owner;
+        let PasswordOwner { token_user, goal, .. } = owner;
         let tenant = &goal.entry().tenant;
         let (current, new) = (parse_password(&change.current)?, parse_password(&change.new)?);
         let same = current.expose() == new.expose();
-        let user = self.0.login.confirm_password(event, tenant, person.user, current).await?;
+        let user = self.0.login.confirm_password(event, tenant, token_user.user, current).await?;
         let policy =
             password_policy_of(&self.0.settings.password_policy, tenant.settings.password_policy.as_ref());
         let mut findings = FieldErrors::default();
@@ -145,7 +145,7 @@ impl OwnAccountService {
         let kept = Box::pin(self.store_changed_password(event, owner, &user, proof, PasswordHash::new(hash)));
         match proof {
             Some(_) => {
-                let account = LimitedAccount::User(&person.tenant, person.user);
+                let account = LimitedAccount::User(&token_user.tenant, token_user.user);
                 self.0
                     .login
                     .guess_within_limits(LimitedAction::MfaChallenge, event.requester, account, kept)
@@ -159,7 +159,7 @@ impl OwnAccountService {
     async fn grant_after_change(
         &self,
         work: &mut UnitOfWork,
-        PasswordOwner { person, goal, browser, scope }: &PasswordOwner<'_>,
+        PasswordOwner { token_user, goal, browser, scope }: &PasswordOwner<'_>,
         user: &User,
         shown: Authentication,
     ) -> Result<(AllowedGrant, FamilyGrant)> {
@@ -169,7 +169,7 @@ impl OwnAccountService {
         let (point, parent, kind) = match browser {
             None => {
                 let family =
-                    work.refresh_tokens().find_family(person.session).await?.ok_or(Code::InvalidToken)?;
+                    work.refresh_tokens().find_family(token_user.session).await?.ok_or(Code::InvalidToken)?;
                 (AccessPoint::AccountApi, Grant::of_family(&family, scope), family.grant)
             }
             Some(session) => (AccessPoint::AccountPages, Grant::of_browser(session), FamilyGrant::Login),
@@ -192,13 +192,13 @@ impl OwnAccountService {
         proof: Option<&SecondFactorProof>,
         new: PasswordHash,
     ) -> AuditedResult<NewSession> {
-        let PasswordOwner { person, goal, .. } = owner;
+        let PasswordOwner { token_user, goal, .. } = owner;
         let mut work = self.0.stores.begin(&goal.entry().tenant).await?;
         let mut user = self.0.login.lock_verified_account(&mut work, verified).await?;
         let shown = self
             .0
             .factors
-            .check_both_factors(work, &goal.entry().tenant, person, &user, proof, event)
+            .check_both_factors(work, &goal.entry().tenant, token_user, &user, proof, event)
             .await?;
         let ShownBothFactors { mut work, authentication: was, used } = shown;
         let (grant, kind) = self.grant_after_change(&mut work, owner, &user, was).await?;

@@ -7,7 +7,7 @@ use hellojohn_domain::user::User;
 
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, AccountEvent, AuditedResult, Requester};
-use crate::authenticator::{TokenUser, person_of};
+use crate::authenticator::{TokenUser, token_user_of};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::parse_password;
 use crate::second_factors::both_factors::ShownBothFactors;
@@ -30,27 +30,30 @@ impl OwnAccountService {
         typed: &SecretString,
         proof: Option<&SecondFactorProof>,
     ) -> Result<()> {
-        let person = person_of(principal)?;
-        let event = event(requester, AccountAction::DeleteAccount, &person, principal);
-        let deleted = self.confirm_and_delete(&event, &person, typed, proof).await;
+        let token_user = token_user_of(principal)?;
+        let event = event(requester, AccountAction::DeleteAccount, &token_user, principal);
+        let deleted = self.confirm_and_delete(&event, &token_user, typed, proof).await;
         self.0.login.audit_result(&event, deleted).await
     }
 
     async fn confirm_and_delete(
         &self,
         event: &AccountEvent<'_>,
-        person: &TokenUser,
+        token_user: &TokenUser,
         typed: &SecretString,
         proof: Option<&SecondFactorProof>,
     ) -> AuditedResult<()> {
         let view = self.0.plane.view();
-        let entry = view.tenant(&person.tenant).ok_or(Code::InvalidToken)?;
-        let verified =
-            self.0.login.confirm_password(event, &entry.tenant, person.user, parse_password(typed)?).await?;
-        let ended = Box::pin(self.delete_confirmed(event, &entry.tenant, person, &verified, proof));
+        let entry = view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?;
+        let verified = self
+            .0
+            .login
+            .confirm_password(event, &entry.tenant, token_user.user, parse_password(typed)?)
+            .await?;
+        let ended = Box::pin(self.delete_confirmed(event, &entry.tenant, token_user, &verified, proof));
         match proof {
             Some(_) => {
-                let account = LimitedAccount::User(&person.tenant, person.user);
+                let account = LimitedAccount::User(&token_user.tenant, token_user.user);
                 self.0
                     .login
                     .guess_within_limits(LimitedAction::MfaChallenge, event.requester, account, ended)
@@ -65,13 +68,13 @@ impl OwnAccountService {
         &self,
         event: &AccountEvent<'_>,
         tenant: &Tenant,
-        person: &TokenUser,
+        token_user: &TokenUser,
         verified: &User,
         proof: Option<&SecondFactorProof>,
     ) -> AuditedResult<()> {
         let mut work = self.0.stores.begin(tenant).await?;
         let user = self.0.login.lock_verified_account(&mut work, verified).await?;
-        let shown = self.0.factors.check_both_factors(work, tenant, person, &user, proof, event).await?;
+        let shown = self.0.factors.check_both_factors(work, tenant, token_user, &user, proof, event).await?;
         let ShownBothFactors { mut work, used, .. } = shown;
         let (now, old) = (self.0.clock.now(), user.password_hash.as_ref());
         // Revoked before the rows are deleted with the account, so that clients are notified of the logout.

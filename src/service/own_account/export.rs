@@ -16,8 +16,8 @@ impl OwnAccountService {
     /// # Errors
     /// `invalid_token`, `too_many_requests`, `storage_unavailable`.
     pub async fn export_own_data(&self, principal: &Principal) -> Result<UserExport> {
-        let (person, mut work) = self.begin(principal).await?;
-        let (counter, now) = (format!("exports:{}", person.user), self.0.clock.now());
+        let (token_user, mut work) = self.begin(principal).await?;
+        let (counter, now) = (format!("exports:{}", token_user.user), self.0.clock.now());
         let (count, end) = work.count_message(counter.as_bytes(), WINDOW, now).await?;
         if count > i64::from(EXPORTS) {
             let reset = Duration::from_millis(end.millis().abs_diff(now.millis()));
@@ -26,11 +26,11 @@ impl OwnAccountService {
         // Committed first, so that an export that is abandoned counts too.
         work.commit().await?;
         let (_, mut work) = self.begin(principal).await?;
-        let mut export = work.export_user(person.user).await?;
+        let mut export = work.export_user(token_user.user).await?;
         work.commit().await?;
         if let Some(row) = export.picture_mut()
             && let Some(id) = row["id"].as_str().and_then(|id| id.parse().ok())
-            && let Some(file) = self.0.pictures.find(&person.tenant, id).await?
+            && let Some(file) = self.0.pictures.find(&token_user.tenant, id).await?
         {
             row["base64"] = BASE64.encode(&file.content).into();
         }

@@ -28,7 +28,7 @@ pub type NewRecoveryCodes = Vec<SecretString>;
 pub(super) struct FreshAccount {
     pub(super) work: UnitOfWork,
     pub(super) entry: Arc<TenantEntry>,
-    pub(super) person: TokenUser,
+    pub(super) token_user: TokenUser,
     pub(super) user: User,
     pub(super) had_factor: bool,
 }
@@ -37,12 +37,12 @@ impl OwnAccountService {
     /// # Errors
     /// `reauthentication_required`, `invalid_token`, `storage_unavailable`.
     pub(super) async fn begin_fresh(&self, principal: &Principal) -> Result<FreshAccount> {
-        let (person, mut work) = self.begin(principal).await?;
-        let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
-        let user = work.users().find_for_update(person.user).await?.ok_or(Code::InvalidToken)?;
+        let (token_user, mut work) = self.begin(principal).await?;
+        let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
+        let user = work.users().find_for_update(token_user.user).await?.ok_or(Code::InvalidToken)?;
         let had_factor = self.has_factor(&mut work, &entry.tenant, &user).await?;
-        self.require_fresh_login(&mut work, &person, had_factor).await?;
-        Ok(FreshAccount { work, entry, person, user, had_factor })
+        self.require_fresh_login(&mut work, &token_user, had_factor).await?;
+        Ok(FreshAccount { work, entry, token_user, user, had_factor })
     }
 
     /// # Errors
@@ -51,9 +51,9 @@ impl OwnAccountService {
         &self,
         work: &mut UnitOfWork,
         entry: &TenantEntry,
-        person: &TokenUser,
+        token_user: &TokenUser,
     ) -> Result<()> {
-        let login = self.0.factors.session_authentication(work, person, self.0.clock.now()).await?;
+        let login = self.0.factors.session_authentication(work, token_user, self.0.clock.now()).await?;
         if self.0.access.may_add_login_method(entry, &login.amr) {
             return Ok(());
         }
@@ -65,11 +65,11 @@ impl OwnAccountService {
     pub(super) async fn require_fresh_login(
         &self,
         work: &mut UnitOfWork,
-        person: &TokenUser,
+        token_user: &TokenUser,
         has_factor: bool,
     ) -> Result<()> {
         let now = self.0.clock.now();
-        let login = self.0.factors.session_authentication(work, person, now).await?;
+        let login = self.0.factors.session_authentication(work, token_user, now).await?;
         if now.since(login.auth_time) <= RECENT_LOGIN && (!has_factor || has_both_factors(&login.amr)) {
             return Ok(());
         }
@@ -97,12 +97,13 @@ impl OwnAccountService {
         requester: &Requester,
         principal: &Principal,
     ) -> Result<NewRecoveryCodes> {
-        let FreshAccount { mut work, entry, person, user, had_factor } = self.begin_fresh(principal).await?;
+        let FreshAccount { mut work, entry, token_user, user, had_factor } =
+            self.begin_fresh(principal).await?;
         if !had_factor {
             return Err(Code::MfaNotEnabled.into());
         }
         let codes = self.new_recovery_codes(&mut work, &entry.tenant, &user).await?;
-        let event = event(requester, AccountAction::RotateRecoveryCodes, &person, principal);
+        let event = event(requester, AccountAction::RotateRecoveryCodes, &token_user, principal);
         self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(codes)
     }
@@ -115,7 +116,7 @@ impl OwnAccountService {
     ) -> Result<NewRecoveryCodes> {
         let mut codes = Vec::new();
         if !account.had_factor {
-            self.end_other_logins(&mut account.work, &account.person).await?;
+            self.end_other_logins(&mut account.work, &account.token_user).await?;
             codes = self.new_recovery_codes(&mut account.work, &account.entry.tenant, &account.user).await?;
         }
         self.commit_with_notice(
@@ -133,10 +134,10 @@ impl OwnAccountService {
         &self,
         mut work: UnitOfWork,
         (tenant, user): (&Tenant, &User),
-        person: &TokenUser,
+        token_user: &TokenUser,
         events: &[AccountEvent<'_>],
     ) -> Result<()> {
-        self.end_other_logins(&mut work, person).await?;
+        self.end_other_logins(&mut work, token_user).await?;
         let has_another = self.has_factor(&mut work, tenant, user).await?;
         if !has_another {
             // The first factor alone could then set up the next one.
@@ -164,10 +165,10 @@ impl OwnAccountService {
         Ok(())
     }
 
-    pub(super) async fn end_other_logins(&self, work: &mut UnitOfWork, person: &TokenUser) -> Result<()> {
+    pub(super) async fn end_other_logins(&self, work: &mut UnitOfWork, token_user: &TokenUser) -> Result<()> {
         let (now, reason) = (self.0.clock.now(), RevocationReason::MfaChanged);
-        work.refresh_tokens().revoke_others_of_user(person.user, person.session, now, reason).await?;
-        drop_pending_logins_and_trust(work, person.user).await
+        work.refresh_tokens().revoke_others_of_user(token_user.user, token_user.session, now, reason).await?;
+        drop_pending_logins_and_trust(work, token_user.user).await
     }
 
     pub(super) async fn has_factor(

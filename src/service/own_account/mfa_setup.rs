@@ -56,11 +56,11 @@ impl OwnAccountService {
     ) -> Result<NewTotpSecret> {
         let limited = LimitedAccount::User(&login.session.tenant, login.user.id);
         self.0.limits.count_action(LimitedAction::MfaEnroll, requester.ip, Some(limited)).await?;
-        let FreshAccount { mut work, entry, person, user, .. } = self.begin_setup(login, client).await?;
+        let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_setup(login, client).await?;
         let mut account = self.0.factors.of_account(&mut work, &entry.tenant, &user).await?;
         let secret = TotpKind::enrol(&mut account, ()).await?;
         let principal = login.principal();
-        let event = event(requester, AccountAction::MfaEnrol, &person, &principal);
+        let event = event(requester, AccountAction::MfaEnrol, &token_user, &principal);
         self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(secret)
     }
@@ -94,7 +94,7 @@ impl OwnAccountService {
         // A refused answer rolls this back.
         Box::pin(self.add_factor_to_session(
             &mut account.work,
-            &account.person,
+            &account.token_user,
             &account.user,
             PasskeyKind::AMR,
         ))
@@ -107,11 +107,11 @@ impl OwnAccountService {
     pub(super) async fn add_factor_to_session(
         &self,
         work: &mut UnitOfWork,
-        person: &TokenUser,
+        token_user: &TokenUser,
         user: &User,
         amr: &'static [&'static str],
     ) -> Result<()> {
-        let session = work.browser_sessions().find_live(person.session, self.0.clock.now()).await?;
+        let session = work.browser_sessions().find_live(token_user.session, self.0.clock.now()).await?;
         let session = session.ok_or(Code::InvalidToken)?;
         let target = self.0.sessions.target_of_session(&session)?;
         let request = AccessRequest {
@@ -136,12 +136,12 @@ impl OwnAccountService {
         login: &BrowserUser,
         client: Option<&Client>,
     ) -> Result<(FreshAccount, MfaSetupStep)> {
-        let (person, mut work) = self.begin(&login.principal()).await?;
-        let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
-        let user = work.users().find_for_update(person.user).await?.ok_or(Code::InvalidToken)?;
+        let (token_user, mut work) = self.begin(&login.principal()).await?;
+        let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
+        let user = work.users().find_for_update(token_user.user).await?.ok_or(Code::InvalidToken)?;
         let now = self.0.clock.now();
         // The session may have ended while this waited for the lock.
-        self.0.factors.session_authentication(&mut work, &person, now).await?;
+        self.0.factors.session_authentication(&mut work, &token_user, now).await?;
         let had_factor = self.has_factor(&mut work, &entry.tenant, &user).await?;
         let request = login.access_request(AccessPoint::BrowserLogin, &entry, client);
         let step = if self.0.access.check(FactSource::Work(&mut work), request).await?
@@ -153,6 +153,6 @@ impl OwnAccountService {
         } else {
             MfaSetupStep::SetUp
         };
-        Ok((FreshAccount { work, entry, person, user, had_factor }, step))
+        Ok((FreshAccount { work, entry, token_user, user, had_factor }, step))
     }
 }

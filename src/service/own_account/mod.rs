@@ -1,4 +1,4 @@
-//! What people do with their own account: profile, password, second factors, sessions, connected applications, deletion.
+//! What users do with their own account: profile, password, second factors, sessions, connected applications, deletion.
 
 mod applications;
 mod change_address;
@@ -35,7 +35,7 @@ pub use tiles::ApplicationTile;
 use crate::access::AccessPolicy;
 use crate::account_settings::AccountSettings;
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::authenticator::{TokenUser, person_of};
+use crate::authenticator::{TokenUser, token_user_of};
 use crate::delivery::sent_codes::SentCodes;
 use crate::limits::RateLimiter;
 use crate::login::LoginService;
@@ -81,7 +81,7 @@ pub struct OwnAccountParts {
     pub clock: Arc<dyn Clock>,
 }
 
-/// What people do with their own account. Cheap to clone.
+/// What users do with their own account. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct OwnAccountService(Arc<OwnAccountParts>);
 
@@ -91,13 +91,13 @@ impl OwnAccountService {
         Self(Arc::new(parts))
     }
 
-    /// The person behind a token, and a unit of work in the database of their tenant.
+    /// The user behind a token, and a unit of work in the database of their tenant.
     async fn begin(&self, principal: &Principal) -> Result<(TokenUser, UnitOfWork)> {
-        let person = person_of(principal)?;
+        let token_user = token_user_of(principal)?;
         let view = self.0.plane.view();
-        let entry = view.tenant(&person.tenant).ok_or(Code::InvalidToken)?;
+        let entry = view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?;
         let work = self.0.stores.begin(&entry.tenant).await?;
-        Ok((person, work))
+        Ok((token_user, work))
     }
 }
 
@@ -105,9 +105,9 @@ impl OwnAccountService {
 fn event<'a>(
     requester: &'a Requester,
     action: AccountAction,
-    person: &'a TokenUser,
+    token_user: &'a TokenUser,
     principal: &'a Principal,
 ) -> AccountEvent<'a> {
-    let account = (&person.tenant, person.user);
+    let account = (&token_user.tenant, token_user.user);
     AccountEvent::on_own_account(requester, action, account, principal.client_id.as_deref())
 }

@@ -26,17 +26,17 @@ impl OwnAccountService {
     /// # Errors
     /// `provider_not_allowed` if the tenant has no passkeys; `invalid_token`, `storage_unavailable`.
     pub async fn list_passkeys(&self, principal: &Principal) -> Result<(Vec<Passkey>, Option<Value>)> {
-        let (person, mut work) = self.begin(principal).await?;
-        let entry = self.0.plane.view().tenant(&person.tenant).cloned();
+        let (token_user, mut work) = self.begin(principal).await?;
+        let entry = self.0.plane.view().tenant(&token_user.tenant).cloned();
         let tenant = &entry.ok_or(Code::InvalidToken)?.tenant;
-        let user = work.users().find_by_id(person.user).await?.ok_or(Code::InvalidToken)?;
+        let user = work.users().find_by_id(token_user.user).await?.ok_or(Code::InvalidToken)?;
         let known = work.passkeys().of_user(user.id).await?;
         // Tenants share the domain, so the browser offers the passkeys of all. The name tells them apart.
         let name = format!("{} · {}", user.label(), tenant.name);
         let options = json!({
             "rp": {"id": self.0.passkeys.relying_party(tenant)?.id, "name": tenant.name},
             "user": {"id": URL_SAFE_NO_PAD.encode(user.id.0), "displayName": name, "name": name},
-            "challenge": self.0.passkeys.passkey_challenge(["create", tenant.slug.as_str(), &person.session.to_string()]),
+            "challenge": self.0.passkeys.passkey_challenge(["create", tenant.slug.as_str(), &token_user.session.to_string()]),
             "pubKeyCredParams": ALGORITHMS.map(|alg| json!({"type": "public-key", "alg": alg})),
             "excludeCredentials": descriptors(&known),
             "authenticatorSelection": {"residentKey": "preferred", "userVerification": "preferred"},
@@ -74,16 +74,16 @@ impl OwnAccountService {
         let name = name
             .and_then(clean)
             .unwrap_or_else(|| device(requester.language, requester.user_agent.as_deref()));
-        let FreshAccount { work, entry, person, user, .. } = &mut account;
+        let FreshAccount { work, entry, token_user, user, .. } = &mut account;
         // Otherwise the passkey is only a second factor.
         if self.0.access.check_account_method(work, &entry.tenant, user, &FirstFactor::Passkey).await?.is_ok()
         {
-            self.check_may_add_method(work, entry, person).await?;
+            self.check_may_add_method(work, entry, token_user).await?;
         }
-        let new = NewPasskey { answer, name, session: person.session };
+        let new = NewPasskey { answer, name, session: token_user.session };
         PasskeyKind::enrol(&mut self.0.factors.of_account(work, &entry.tenant, user).await?, new).await?;
-        let person = person.clone();
-        self.commit_added(account, &event(requester, AccountAction::AddPasskey, &person, principal)).await
+        let token_user = token_user.clone();
+        self.commit_added(account, &event(requester, AccountAction::AddPasskey, &token_user, principal)).await
     }
 
     /// Gives a passkey another name.
@@ -92,8 +92,8 @@ impl OwnAccountService {
     /// `invalid_token`, `storage_unavailable`.
     pub async fn rename_passkey(&self, principal: &Principal, id: &[u8], name: &str) -> Result<()> {
         let Some(name) = clean(name) else { return Ok(()) };
-        let (person, mut work) = self.begin(principal).await?;
-        work.passkeys().rename(person.user, id, &name).await?;
+        let (token_user, mut work) = self.begin(principal).await?;
+        work.passkeys().rename(token_user.user, id, &name).await?;
         Ok(work.commit().await?)
     }
 
@@ -108,13 +108,13 @@ impl OwnAccountService {
         principal: &Principal,
         id: &[u8],
     ) -> Result<()> {
-        let FreshAccount { mut work, entry, person, user, .. } = self.begin_fresh(principal).await?;
+        let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_fresh(principal).await?;
         if !work.passkeys().delete(user.id, Some(id)).await? {
             return Ok(());
         }
         self.check_way_in_is_left(&mut work, &entry, &user).await?;
-        let event = event(requester, AccountAction::RemovePasskey, &person, principal);
-        self.commit_removed(work, (&entry.tenant, &user), &person, &[event]).await
+        let event = event(requester, AccountAction::RemovePasskey, &token_user, principal);
+        self.commit_removed(work, (&entry.tenant, &user), &token_user, &[event]).await
     }
 }
 

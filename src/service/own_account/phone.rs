@@ -6,7 +6,7 @@ use hellojohn_domain::sent_code::CodePurpose;
 use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::person_of;
+use crate::authenticator::token_user_of;
 use crate::delivery::sent_codes::CodeUse;
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::second_factors::SecondFactor;
@@ -19,8 +19,8 @@ impl OwnAccountService {
     /// # Errors
     /// `invalid_token`, `storage_unavailable`.
     pub async fn phone_number(&self, principal: &Principal) -> Result<Option<PhoneNumber>> {
-        let (person, mut work) = self.begin(principal).await?;
-        Ok(work.phone_numbers().find(person.user).await?)
+        let (token_user, mut work) = self.begin(principal).await?;
+        Ok(work.phone_numbers().find(token_user.user).await?)
     }
 
     /// Sends the code that confirms a number.
@@ -34,19 +34,19 @@ impl OwnAccountService {
         principal: &Principal,
         number: &PhoneNumber,
     ) -> Result<()> {
-        let person = person_of(principal)?;
-        let account = LimitedAccount::User(&person.tenant, person.user);
+        let token_user = token_user_of(principal)?;
+        let account = LimitedAccount::User(&token_user.tenant, token_user.user);
         self.0.limits.count_action(LimitedAction::MfaEnroll, requester.ip, Some(account)).await?;
         let FreshAccount { mut work, entry, user, .. } = self.begin_fresh(principal).await?;
         if self.0.access.is_administrator(&mut work, &user).await? {
             return Err(Error::new(Code::Forbidden).detail("administrators get no codes by SMS"));
         }
-        let within = person.session.0.as_bytes();
+        let within = token_user.session.0.as_bytes();
         let of = CodeUse { tenant: &entry.tenant, user: user.id, purpose: CodePurpose::NewNumber, within };
         self.0.codes.text_code(&mut work, of, number, requester.language).await?;
         self.0
             .stores
-            .commit_with_audit(work, &[event(requester, AccountAction::SendCode, &person, principal)])
+            .commit_with_audit(work, &[event(requester, AccountAction::SendCode, &token_user, principal)])
             .await?;
         self.0.codes.sms.written(&entry.tenant);
         Ok(())
@@ -62,14 +62,14 @@ impl OwnAccountService {
         principal: &Principal,
         code: &str,
     ) -> Result<NewRecoveryCodes> {
-        let (person, mut account) = (person_of(principal)?, self.begin_fresh(principal).await?);
+        let (token_user, mut account) = (token_user_of(principal)?, self.begin_fresh(principal).await?);
         let mut factors =
             self.0.factors.of_account(&mut account.work, &account.entry.tenant, &account.user).await?;
-        if !SmsCodeKind::enrol(&mut factors, (person.session, code)).await? {
+        if !SmsCodeKind::enrol(&mut factors, (token_user.session, code)).await? {
             account.work.commit().await?;
             return Err(Code::InvalidMfaCode.into());
         }
-        self.commit_added(account, &event(requester, AccountAction::AddPhone, &person, principal)).await
+        self.commit_added(account, &event(requester, AccountAction::AddPhone, &token_user, principal)).await
     }
 
     /// Removes the number, and ends the other sessions.
@@ -77,11 +77,11 @@ impl OwnAccountService {
     /// # Errors
     /// `reauthentication_required`, `invalid_token`, `storage_unavailable`.
     pub async fn remove_phone_number(&self, requester: &Requester, principal: &Principal) -> Result<()> {
-        let FreshAccount { mut work, entry, person, user, .. } = self.begin_fresh(principal).await?;
+        let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_fresh(principal).await?;
         if !work.phone_numbers().delete(user.id).await? {
             return Ok(());
         }
-        let event = event(requester, AccountAction::RemovePhone, &person, principal);
-        self.commit_removed(work, (&entry.tenant, &user), &person, &[event]).await
+        let event = event(requester, AccountAction::RemovePhone, &token_user, principal);
+        self.commit_removed(work, (&entry.tenant, &user), &token_user, &[event]).await
     }
 }

@@ -7,7 +7,7 @@ use hellojohn_domain::user::User;
 
 use super::{OwnAccountService, event, update_account};
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::person_of;
+use crate::authenticator::token_user_of;
 use crate::pictures::PictureShape;
 use crate::{Code, Principal, Result};
 
@@ -22,9 +22,9 @@ impl OwnAccountService {
         principal: &Principal,
         file: impl Future<Output = Result<Bytes>>,
     ) -> Result<User> {
-        let (person, view) = (person_of(principal)?, self.0.plane.view());
-        let tenant = &view.tenant(&person.tenant).ok_or(Code::InvalidToken)?.tenant;
-        let uploader = person.user.to_string();
+        let (token_user, view) = (token_user_of(principal)?, self.0.plane.view());
+        let tenant = &view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?.tenant;
+        let uploader = token_user.user.to_string();
         let (picture, url) =
             Box::pin(self.0.pictures.receive(tenant, &uploader, PictureShape::Portrait, file)).await?;
         let apply = |user: &mut User| {
@@ -32,10 +32,10 @@ impl OwnAccountService {
             Ok(())
         };
         let (mut work, user) =
-            update_account(&self.0.stores, self.0.clock.as_ref(), tenant, person.user, apply).await?;
+            update_account(&self.0.stores, self.0.clock.as_ref(), tenant, token_user.user, apply).await?;
         let user = user.ok_or(Code::InvalidToken)?;
         work.insert_picture(picture, Some(user.id), self.0.clock.now()).await?;
-        let event = event(requester, AccountAction::EditProfile, &person, principal);
+        let event = event(requester, AccountAction::EditProfile, &token_user, principal);
         self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(user)
     }

@@ -11,7 +11,7 @@ use hellojohn_store::{
 use super::{OwnAccountService, event};
 use crate::account_fields::FieldErrors;
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::person_of;
+use crate::authenticator::token_user_of;
 use crate::login::BUSY_RETRY;
 use crate::pictures::picture_id;
 use crate::user_store::UserStores;
@@ -36,10 +36,10 @@ impl OwnAccountService {
     }
 
     async fn read_account_of(&self, principal: &Principal) -> Result<User> {
-        let person = person_of(principal)?;
-        let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
+        let token_user = token_user_of(principal)?;
+        let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
         let mut work = self.0.stores.read(&entry.tenant).await?;
-        let user = work.users().find_by_id(person.user).await?;
+        let user = work.users().find_by_id(token_user.user).await?;
         work.commit().await?;
         user.ok_or_else(|| Code::InvalidToken.into())
     }
@@ -69,17 +69,18 @@ impl OwnAccountService {
         let mut findings = FieldErrors::default();
         let patch = check_profile(patch, &mut findings);
         findings.into_result()?;
-        let person = person_of(principal)?;
+        let token_user = token_user_of(principal)?;
         let view = self.0.plane.view();
-        let entry = view.tenant(&person.tenant).ok_or(Code::InvalidToken)?;
+        let entry = view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?;
         let apply = |user: &mut User| {
             patch.apply(user);
             Ok(())
         };
         let (work, user) =
-            update_account(&self.0.stores, self.0.clock.as_ref(), &entry.tenant, person.user, apply).await?;
+            update_account(&self.0.stores, self.0.clock.as_ref(), &entry.tenant, token_user.user, apply)
+                .await?;
         let user = user.ok_or(Code::InvalidToken)?;
-        let event = event(requester, AccountAction::EditProfile, &person, principal);
+        let event = event(requester, AccountAction::EditProfile, &token_user, principal);
         self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(user)
     }

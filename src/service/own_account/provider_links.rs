@@ -1,4 +1,4 @@
-//! The links between a person's account and identity providers, and the code that confirms an address from one.
+//! The links between a user's account and identity providers, and the code that confirms an address from one.
 
 use hellojohn_control::documents::{SourceKind, Tenant, source_name};
 use hellojohn_crypto::address_code;
@@ -10,7 +10,7 @@ use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
 use crate::account_linker::remove_provider_roles;
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::person_of;
+use crate::authenticator::token_user_of;
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::{ProviderRedirect, SocialStart, SocialTarget};
 use crate::sessions::drop_pending_logins_and_trust;
@@ -40,8 +40,8 @@ impl OwnAccountService {
     /// # Errors
     /// `invalid_token`, `storage_unavailable`.
     pub async fn list_provider_links(&self, principal: &Principal) -> Result<Vec<OwnProviderLink>> {
-        let (person, mut work) = self.begin(principal).await?;
-        let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
+        let (token_user, mut work) = self.begin(principal).await?;
+        let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
         let labelled = |link: ProviderLink| {
             let is_permanent = is_permanent(&entry.tenant, &link);
             let (label, provider) = match &link.provider {
@@ -54,7 +54,7 @@ impl OwnAccountService {
             };
             OwnProviderLink { label, is_permanent, link: ProviderLink { provider, ..link } }
         };
-        Ok(work.identities().links(person.user).await?.into_iter().map(labelled).collect())
+        Ok(work.identities().links(token_user.user).await?.into_iter().map(labelled).collect())
     }
 
     /// Begins to link the caller's account at a provider.
@@ -72,16 +72,16 @@ impl OwnAccountService {
         if !self.0.login.all_nodes_know_codes() {
             return Err(Code::UpgradePending.into());
         }
-        let FreshAccount { mut work, entry, person, user, .. } = self.begin_fresh(principal).await?;
-        self.check_may_add_method(&mut work, &entry, &person).await?;
+        let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_fresh(principal).await?;
+        self.check_may_add_method(&mut work, &entry, &token_user).await?;
         work.rollback();
         if user.directory.is_some() {
             return Err(Code::ProviderNotAllowed.into());
         }
-        let return_to = Some(format!("/t/{}/account/providers", person.tenant));
+        let return_to = Some(format!("/t/{}/account/providers", token_user.tenant));
         let start = SocialStart {
             provider: provider.to_owned(),
-            tenant: person.tenant,
+            tenant: token_user.tenant,
             client_id: None,
             aim: SocialTarget::Browser { return_to, ui_locales: None, two_factors: false },
             login_hint: None,
@@ -106,7 +106,7 @@ impl OwnAccountService {
         (issuer, subject): (&str, &str),
         allowed: bool,
     ) -> Result<()> {
-        let FreshAccount { mut work, entry, person, user, .. } = self.begin_fresh(principal).await?;
+        let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_fresh(principal).await?;
         let links = work.identities().links(user.id).await?;
         let named = |link: &&ProviderLink| {
             link.issuer == issuer && link.subject == subject && link.is_ended == allowed
@@ -115,7 +115,7 @@ impl OwnAccountService {
         let now = self.0.clock.now();
         if allowed {
             work.identities().allow_again(user.id, link, now).await?;
-            let event = event(requester, AccountAction::LinkProvider, &person, principal);
+            let event = event(requester, AccountAction::LinkProvider, &token_user, principal);
             return self.0.stores.commit_with_audit(work, &[event]).await;
         }
         if !self.0.login.all_nodes_know_codes() {
@@ -131,10 +131,10 @@ impl OwnAccountService {
         remove_provider_roles(&mut work, link, now).await?;
         self.check_way_in_is_left(&mut work, &entry, &user).await?;
         work.refresh_tokens()
-            .revoke_others_of_user(user.id, person.session, now, RevocationReason::LogoutAll)
+            .revoke_others_of_user(user.id, token_user.session, now, RevocationReason::LogoutAll)
             .await?;
         drop_pending_logins_and_trust(&mut work, user.id).await?;
-        let event = event(requester, AccountAction::UnlinkProvider, &person, principal);
+        let event = event(requester, AccountAction::UnlinkProvider, &token_user, principal);
         self.0.stores.commit_with_audit(work, &[event]).await
     }
 
@@ -143,8 +143,8 @@ impl OwnAccountService {
     /// # Errors
     /// `invalid_token`, `storage_unavailable`.
     pub async fn confirms_by_code(&self, principal: &Principal) -> Result<bool> {
-        let (person, mut work) = self.begin(principal).await?;
-        self.0.login.confirms_by_code(&mut work, person.user).await
+        let (token_user, mut work) = self.begin(principal).await?;
+        self.0.login.confirms_by_code(&mut work, token_user.user).await
     }
 
     /// Confirms the account's address with the mailed code.
@@ -157,22 +157,22 @@ impl OwnAccountService {
         principal: &Principal,
         code: &SecretString,
     ) -> Result<()> {
-        let person = person_of(principal)?;
-        let event = event(requester, AccountAction::VerifyEmail, &person, principal);
+        let token_user = token_user_of(principal)?;
+        let event = event(requester, AccountAction::VerifyEmail, &token_user, principal);
         let confirm = async {
             let (_, mut work) = self.begin(principal).await?;
-            let hash = address_code::hash(person.user, code);
+            let hash = address_code::hash(token_user.user, code);
             match work.mail_tokens().confirm(&hash, self.0.clock.now()).await? {
                 None => Err(Code::InvalidMailToken.into()),
                 Some(confirmed) if !confirmed.is_news => Ok(()),
                 Some(_) => {
-                    work.identities().confirm_address(person.user).await?;
-                    work.users().note_known_owner(person.user).await?;
+                    work.identities().confirm_address(token_user.user).await?;
+                    work.users().note_known_owner(token_user.user).await?;
                     self.0.stores.commit_with_audit(work, &[event]).await
                 }
             }
         };
-        let account = Some(LimitedAccount::User(&person.tenant, person.user));
+        let account = Some(LimitedAccount::User(&token_user.tenant, token_user.user));
         let confirmed =
             self.0.limits.count_guess(LimitedAction::Verify, requester.ip, account, confirm).await;
         self.0.stores.audit_refusal(&event, confirmed).await

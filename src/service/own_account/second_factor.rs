@@ -12,7 +12,7 @@ use hellojohn_store::UnitOfWork;
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedError, AuditedResult, Requester};
-use crate::authenticator::{TokenUser, person_of};
+use crate::authenticator::{TokenUser, token_user_of};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::parse_password;
 use crate::second_factors::recovery_code::RecoveryCodeKind;
@@ -21,7 +21,7 @@ use crate::second_factors::{SecondFactor as _, SecondFactorProof, VerifiedFactor
 use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Principal, Result};
 
-/// The factors that a person shows again.
+/// The factors that a user shows again.
 #[derive(Debug, Clone, Default)]
 pub struct Reauthentication {
     /// The password as typed.
@@ -56,13 +56,13 @@ impl OwnAccountService {
     /// # Errors
     /// `invalid_token`, `storage_unavailable`.
     pub async fn mfa_status(&self, principal: &Principal) -> Result<MfaStatus> {
-        let (person, mut work) = self.begin(principal).await?;
-        let entry = self.0.plane.view().tenant(&person.tenant).cloned().ok_or(Code::InvalidToken)?;
-        let user = work.users().find_by_id(person.user).await?.ok_or(Code::InvalidToken)?;
+        let (token_user, mut work) = self.begin(principal).await?;
+        let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
+        let user = work.users().find_by_id(token_user.user).await?.ok_or(Code::InvalidToken)?;
         let methods = self.0.factors.methods_of(&mut work, &entry.tenant, &user).await?;
-        let factor = work.totp().find(person.user).await?;
-        let recovery_codes_left = work.recovery_codes().count(person.user).await?;
-        let trusted_devices = work.trusted_devices().count(person.user, self.0.clock.now()).await?;
+        let factor = work.totp().find(token_user.user).await?;
+        let recovery_codes_left = work.recovery_codes().count(token_user.user).await?;
+        let trusted_devices = work.trusted_devices().count(token_user.user, self.0.clock.now()).await?;
         work.rollback();
         Ok(MfaStatus {
             totp_since: factor.as_ref().map(|factor| factor.created_at),
@@ -85,38 +85,38 @@ impl OwnAccountService {
         principal: &Principal,
         said: &Reauthentication,
     ) -> Result<NewTotpSecret> {
-        let person = person_of(principal)?;
-        let event = event(requester, AccountAction::MfaEnrol, &person, principal);
-        let enrolled = self.check_and_enrol_totp(&event, &person, said).await;
+        let token_user = token_user_of(principal)?;
+        let event = event(requester, AccountAction::MfaEnrol, &token_user, principal);
+        let enrolled = self.check_and_enrol_totp(&event, &token_user, said).await;
         self.0.login.audit_result(&event, enrolled).await
     }
 
     async fn check_and_enrol_totp(
         &self,
         event: &AccountEvent<'_>,
-        person: &TokenUser,
+        token_user: &TokenUser,
         said: &Reauthentication,
     ) -> AuditedResult<NewTotpSecret> {
-        let account = LimitedAccount::User(&person.tenant, person.user);
+        let account = LimitedAccount::User(&token_user.tenant, token_user.user);
         self.0.limits.count_action(LimitedAction::MfaEnroll, event.requester.ip, Some(account)).await?;
         let view = self.0.plane.view();
-        let tenant = &view.tenant(&person.tenant).ok_or(Code::InvalidToken)?.tenant;
+        let tenant = &view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?.tenant;
         let verified = match &said.password {
-            Some(typed) => {
-                Some(self.0.login.confirm_password(event, tenant, person.user, parse_password(typed)?).await?)
-            }
+            Some(typed) => Some(
+                self.0.login.confirm_password(event, tenant, token_user.user, parse_password(typed)?).await?,
+            ),
             None => None,
         };
         let mut work = self.0.stores.begin(tenant).await?;
         let user = match &verified {
             Some(verified) => self.0.login.lock_verified_account(&mut work, verified).await?,
-            None => work.users().find_for_update(person.user).await?.ok_or(Code::InvalidToken)?,
+            None => work.users().find_for_update(token_user.user).await?.ok_or(Code::InvalidToken)?,
         };
         let methods = self.0.factors.of_account(&mut work, tenant, &user).await?.methods().await?;
         let mut used = None;
         match (methods.is_empty(), &verified, &said.proof) {
             (true, Some(_), _) => {}
-            (true, None, _) => self.require_recent_login(&mut work, person).await?,
+            (true, None, _) => self.require_recent_login(&mut work, token_user).await?,
             (false, Some(_), Some(proof)) => {
                 let (returned, factor) =
                     self.0.factors.require_second_factor(work, tenant, &user, proof, event).await?;
@@ -124,7 +124,7 @@ impl OwnAccountService {
             }
             // A passkey or an SMS is shown at a login, and an account of a directory has no password here.
             (false, _, _) if !methods.contains(&TotpKind::NAME) || user.directory.is_some() => {
-                self.require_fresh_login(&mut work, person, true).await?;
+                self.require_fresh_login(&mut work, token_user, true).await?;
             }
             (false, _, _) => {
                 return Err(reauthentication_required(
@@ -139,9 +139,9 @@ impl OwnAccountService {
     }
 
     /// Requires a recent login, so that a stolen token alone cannot add a second factor.
-    async fn require_recent_login(&self, work: &mut UnitOfWork, person: &TokenUser) -> AuditedResult<()> {
+    async fn require_recent_login(&self, work: &mut UnitOfWork, token_user: &TokenUser) -> AuditedResult<()> {
         let now = self.0.clock.now();
-        if now.since(self.0.factors.session_authentication(work, person, now).await?.auth_time)
+        if now.since(self.0.factors.session_authentication(work, token_user, now).await?.auth_time)
             <= RECENT_LOGIN
         {
             Ok(())
@@ -175,10 +175,10 @@ impl OwnAccountService {
         form: RecoveryCodeForm,
         completes_login: bool,
     ) -> Result<Vec<SecretString>> {
-        let person = person_of(principal)?;
-        let event = event(requester, AccountAction::MfaEnable, &person, principal);
-        let account = LimitedAccount::User(&person.tenant, person.user);
-        let activated = Box::pin(self.activate_totp(&event, &person, code, form, completes_login));
+        let token_user = token_user_of(principal)?;
+        let event = event(requester, AccountAction::MfaEnable, &token_user, principal);
+        let account = LimitedAccount::User(&token_user.tenant, token_user.user);
+        let activated = Box::pin(self.activate_totp(&event, &token_user, code, form, completes_login));
         let activated =
             self.0.login.guess_within_limits(LimitedAction::MfaVerify, requester, account, activated).await;
         self.0.login.audit_result(&event, activated).await
@@ -187,17 +187,17 @@ impl OwnAccountService {
     async fn activate_totp(
         &self,
         event: &AccountEvent<'_>,
-        person: &TokenUser,
+        token_user: &TokenUser,
         code: &TotpCode,
         form: RecoveryCodeForm,
         completes_login: bool,
     ) -> AuditedResult<Vec<SecretString>> {
         let view = self.0.plane.view();
-        let tenant = &view.tenant(&person.tenant).ok_or(Code::InvalidToken)?.tenant;
+        let tenant = &view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?.tenant;
         let mut work = self.0.stores.begin(tenant).await?;
-        let user = work.users().find_for_update(person.user).await?.ok_or(Code::InvalidToken)?;
+        let user = work.users().find_for_update(token_user.user).await?.ok_or(Code::InvalidToken)?;
         let now = self.0.clock.now();
-        self.0.factors.session_authentication(&mut work, person, now).await?;
+        self.0.factors.session_authentication(&mut work, token_user, now).await?;
         let mut account = self.0.factors.of_account(&mut work, tenant, &user).await?;
         let (enrolment, step) = match TotpKind::check_first_code(&mut account, code).await? {
             Ok(first) => first,
@@ -209,9 +209,9 @@ impl OwnAccountService {
         };
         // Sessions before devices, in the same order as all other code, to prevent deadlocks.
         let reason = RevocationReason::MfaChanged;
-        work.refresh_tokens().revoke_others_of_user(user.id, person.session, now, reason).await?;
+        work.refresh_tokens().revoke_others_of_user(user.id, token_user.session, now, reason).await?;
         if completes_login && !self.has_factor(&mut work, tenant, &user).await? {
-            Box::pin(self.add_factor_to_session(&mut work, person, &user, TotpKind::AMR)).await?;
+            Box::pin(self.add_factor_to_session(&mut work, token_user, &user, TotpKind::AMR)).await?;
         }
         work.totp().activate(user.id, enrolment.id, &enrolment.secret, step, now).await?;
         drop_pending_logins_and_trust(&mut work, user.id).await?;
@@ -236,19 +236,19 @@ impl OwnAccountService {
         typed: &SecretString,
         proof: &SecondFactorProof,
     ) -> Result<()> {
-        let person = person_of(principal)?;
-        let event = event(requester, AccountAction::MfaDisable, &person, principal);
+        let token_user = token_user_of(principal)?;
+        let event = event(requester, AccountAction::MfaDisable, &token_user, principal);
         let disable = async {
             let ConfirmedAccount { mut work, user, used } =
-                self.confirm_both_factors(&event, &person, typed, proof).await?;
+                self.confirm_both_factors(&event, &token_user, typed, proof).await?;
             work.totp().delete(user.id).await?;
             let view = self.0.plane.view();
-            let tenant = &view.tenant(&person.tenant).ok_or(Code::InvalidToken)?.tenant;
+            let tenant = &view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?.tenant;
             Ok(self
-                .commit_removed(work, (tenant, &user), &person, &events_with_factor(&event, Some(used)))
+                .commit_removed(work, (tenant, &user), &token_user, &events_with_factor(&event, Some(used)))
                 .await?)
         };
-        let account = LimitedAccount::User(&person.tenant, person.user);
+        let account = LimitedAccount::User(&token_user.tenant, token_user.user);
         let disabled = self
             .0
             .login
@@ -262,13 +262,13 @@ impl OwnAccountService {
     /// # Errors
     /// `reauthentication_required`, `invalid_token`, `storage_unavailable`.
     pub async fn remove_totp(&self, requester: &Requester, principal: &Principal) -> Result<()> {
-        let FreshAccount { mut work, entry, person, user, .. } = self.begin_fresh(principal).await?;
+        let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_fresh(principal).await?;
         if user.password_hash.is_some() {
             return Err(Code::ReauthenticationRequired.into());
         }
         work.totp().delete(user.id).await?;
-        let event = event(requester, AccountAction::MfaDisable, &person, principal);
-        self.commit_removed(work, (&entry.tenant, &user), &person, &[event]).await
+        let event = event(requester, AccountAction::MfaDisable, &token_user, principal);
+        self.commit_removed(work, (&entry.tenant, &user), &token_user, &[event]).await
     }
 
     /// Replaces all recovery codes and returns the new ones.
@@ -280,19 +280,19 @@ impl OwnAccountService {
         proof: &SecondFactorProof,
         form: RecoveryCodeForm,
     ) -> Result<Vec<SecretString>> {
-        let person = person_of(principal)?;
-        let event = event(requester, AccountAction::RotateRecoveryCodes, &person, principal);
+        let token_user = token_user_of(principal)?;
+        let event = event(requester, AccountAction::RotateRecoveryCodes, &token_user, principal);
         let rotate = async {
             let view = self.0.plane.view();
-            let tenant = &view.tenant(&person.tenant).ok_or(Code::InvalidToken)?.tenant;
+            let tenant = &view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?.tenant;
             let ConfirmedAccount { mut work, user, used } =
-                self.confirm_both_factors(&event, &person, typed, proof).await?;
+                self.confirm_both_factors(&event, &token_user, typed, proof).await?;
             let mut account = self.0.factors.of_account(&mut work, tenant, &user).await?;
             let codes = RecoveryCodeKind::enrol(&mut account, form).await?;
             self.0.stores.commit_with_audit(work, &events_with_factor(&event, Some(used))).await?;
             Ok(codes)
         };
-        let account = LimitedAccount::User(&person.tenant, person.user);
+        let account = LimitedAccount::User(&token_user.tenant, token_user.user);
         let rotated = self
             .0
             .login
@@ -305,14 +305,14 @@ impl OwnAccountService {
     async fn confirm_both_factors(
         &self,
         event: &AccountEvent<'_>,
-        person: &TokenUser,
+        token_user: &TokenUser,
         typed: &SecretString,
         proof: &SecondFactorProof,
     ) -> AuditedResult<ConfirmedAccount> {
         let view = self.0.plane.view();
-        let tenant = &view.tenant(&person.tenant).ok_or(Code::InvalidToken)?.tenant;
+        let tenant = &view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?.tenant;
         let verified =
-            self.0.login.confirm_password(event, tenant, person.user, parse_password(typed)?).await?;
+            self.0.login.confirm_password(event, tenant, token_user.user, parse_password(typed)?).await?;
         let mut work = self.0.stores.begin(tenant).await?;
         let user = self.0.login.lock_verified_account(&mut work, &verified).await?;
         let (work, used) = self.0.factors.require_second_factor(work, tenant, &user, proof, event).await?;

@@ -18,8 +18,8 @@ impl OwnAccountService {
         after: Option<FamilyId>,
         limit: usize,
     ) -> Result<Vec<Session>> {
-        let (person, mut work) = self.begin(principal).await?;
-        let sessions = work.sessions().of_user(person.user, self.0.clock.now(), after, limit).await?;
+        let (token_user, mut work) = self.begin(principal).await?;
+        let sessions = work.sessions().of_user(token_user.user, self.0.clock.now(), after, limit).await?;
         work.rollback();
         Ok(sessions)
     }
@@ -35,16 +35,16 @@ impl OwnAccountService {
         principal: &Principal,
         session: FamilyId,
     ) -> Result<()> {
-        let (person, mut work) = self.begin(principal).await?;
+        let (token_user, mut work) = self.begin(principal).await?;
         let (now, reason) = (self.0.clock.now(), RevocationReason::Revoked);
         // Locks the account first. A code of this session that is redeemed meanwhile either finishes before, or fails.
-        work.users().find_for_update(person.user).await?;
-        if !work.sessions().end(person.user, session, now, reason).await? {
+        work.users().find_for_update(token_user.user).await?;
+        if !work.sessions().end(token_user.user, session, now, reason).await? {
             return Err(Code::SessionNotFound.into());
         }
         let event = AccountEvent {
             target: Some(session.0),
-            ..event(requester, AccountAction::EndSession, &person, principal)
+            ..event(requester, AccountAction::EndSession, &token_user, principal)
         };
         self.0.stores.commit_with_audit(work, &[event]).await
     }
@@ -54,12 +54,12 @@ impl OwnAccountService {
     /// # Errors
     /// `invalid_token`, `storage_unavailable`: nothing was ended.
     pub async fn end_other_sessions(&self, requester: &Requester, principal: &Principal) -> Result<()> {
-        let (person, mut work) = self.begin(principal).await?;
-        work.users().find_for_update(person.user).await?;
+        let (token_user, mut work) = self.begin(principal).await?;
+        work.users().find_for_update(token_user.user).await?;
         let (now, reason) = (self.0.clock.now(), RevocationReason::LogoutAll);
-        work.refresh_tokens().revoke_others_of_user(person.user, person.session, now, reason).await?;
-        drop_pending_logins_and_trust(&mut work, person.user).await?;
-        let event = event(requester, AccountAction::LogoutAll, &person, principal);
+        work.refresh_tokens().revoke_others_of_user(token_user.user, token_user.session, now, reason).await?;
+        drop_pending_logins_and_trust(&mut work, token_user.user).await?;
+        let event = event(requester, AccountAction::LogoutAll, &token_user, principal);
         self.0.stores.commit_with_audit(work, &[event]).await
     }
 }

@@ -49,7 +49,7 @@ const USUAL_ATTRIBUTES: [(&str, SamlValue); 5] = [
 #[derive(Debug, Clone)]
 pub struct SsoTicket {
     pub sealed: String,
-    /// Whether the person must log in again, also at their provider.
+    /// Whether the user must log in again, also at their provider.
     pub force: bool,
 }
 
@@ -69,7 +69,7 @@ pub enum SsoOutcome {
     Answer { acs_url: String, fields: Vec<(&'static str, String)> },
     /// It comes back after a login.
     LogIn { client_id: ClientId, two_factors: bool },
-    /// It comes back after the person has confirmed their address.
+    /// It comes back after the user has confirmed their address.
     ConfirmAddress(ClientId),
     /// It comes back after the user has set up or shown a second factor.
     NeedsMfa(ClientId),
@@ -118,7 +118,7 @@ impl SamlService<'_> {
         Ok(SsoTicket { sealed: self.seal(["saml", "sso", entry.tenant.slug.as_str(), ""], &checked)?, force })
     }
 
-    /// Answers the request in a ticket for the person who is logged in, if anybody is.
+    /// Answers the request in a ticket for the user who is logged in, if anybody is.
     ///
     /// # Errors
     /// `invalid_login_state` for a ticket that is too old; `unmet_authentication_requirements`, `login_required` and

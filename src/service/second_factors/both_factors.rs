@@ -39,14 +39,15 @@ impl SecondFactors {
         &self,
         mut work: UnitOfWork,
         tenant: &Tenant,
-        person: &TokenUser,
+        token_user: &TokenUser,
         user: &User,
         proof: Option<&SecondFactorProof>,
         event: &AccountEvent<'_>,
     ) -> AuditedResult<ShownBothFactors> {
         // Read again, because the session may have ended while the password was compared.
         let now = self.0.clock.now();
-        let Authentication { amr, auth_time } = self.session_authentication(&mut work, person, now).await?;
+        let Authentication { amr, auth_time } =
+            self.session_authentication(&mut work, token_user, now).await?;
         if has_both_factors(&amr) {
             let authentication = Authentication { amr, auth_time };
             return Ok(ShownBothFactors { work, authentication, used: None });
@@ -87,17 +88,17 @@ impl SecondFactors {
         self.of_account(work, tenant, user).await?.methods().await
     }
 
-    /// The authentication of the person's session.
+    /// The authentication of the user's session.
     ///
     /// # Errors
     /// `invalid_token` if it has ended; `storage_unavailable`.
     pub(crate) async fn session_authentication(
         &self,
         work: &mut UnitOfWork,
-        person: &TokenUser,
+        token_user: &TokenUser,
         now: Timestamp,
     ) -> Result<Authentication> {
-        let live = work.sessions().authentication(person.user, person.session, now).await?;
+        let live = work.sessions().authentication(token_user.user, token_user.session, now).await?;
         live.ok_or_else(|| Code::InvalidToken.into())
     }
 }

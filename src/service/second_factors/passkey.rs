@@ -1,4 +1,4 @@
-//! A passkey as the second factor. Its authenticator need not verify the person then.
+//! A passkey as the second factor. Its authenticator need not verify the user then.
 
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::webauthn::PasskeyAnswer;

@@ -96,7 +96,7 @@ impl SecondFactors {
 }
 
 impl TotpKind {
-    /// Checks the first code of a waiting secret. Counts a wrong one for the enrolment only: the person knows the secret, so this is
+    /// Checks the first code of a waiting secret. Counts a wrong one for the enrolment only: the user knows the secret, so this is
     /// no guess.
     ///
     /// # Errors

@@ -62,7 +62,7 @@ impl NewBrowserSession {
     }
 }
 
-/// The person who is logged in at a browser.
+/// The user who is logged in at a browser.
 #[derive(Debug, Clone)]
 pub struct BrowserUser {
     /// Their session, which was live at `at`.
@@ -114,7 +114,7 @@ impl BrowserUser {
 }
 
 impl Sessions {
-    /// How long people can stay logged in on their device, if they can.
+    /// How long users can stay logged in on their device, if they can.
     pub fn stay_ttl(&self) -> Option<Duration> {
         // A logout at an older node would not find such a session.
         Some(self.0.settings.stay_ttl)
@@ -213,7 +213,7 @@ impl Sessions {
     }
 
     /// Ends the browser's former session in the tenant after a new login. Grants of that session stay, because nobody logged
-    /// out; they move to the new session if it is the same person's. A database error is only logged: the new session has
+    /// out; they move to the new session if it is the same user's. A database error is only logged: the new session has
     /// started, and the old one expires by itself.
     pub(crate) async fn end_former_session(
         &self,

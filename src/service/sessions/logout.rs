@@ -8,7 +8,7 @@ use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
 use hellojohn_domain::user::UserId;
 
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::authenticator::person_of;
+use crate::authenticator::token_user_of;
 use crate::sessions::{Sessions, drop_pending_logins_and_trust};
 use crate::{Code, Principal, Result};
 
@@ -44,17 +44,17 @@ impl Sessions {
     /// # Errors
     /// `storage_unavailable`: nothing was ended.
     pub async fn logout_all(&self, requester: &Requester, principal: &Principal) -> Result<()> {
-        let person = person_of(principal)?;
+        let token_user = token_user_of(principal)?;
         let view = self.0.plane.view();
-        let entry = view.tenant(&person.tenant).ok_or(Code::InvalidToken)?;
+        let entry = view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?;
         let now = self.0.clock.now();
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         // Locks the account first. A session that starts meanwhile is either ended here, or starts after this.
-        work.users().find_for_update(person.user).await?;
-        work.refresh_tokens().revoke_all_of_user(person.user, now, RevocationReason::LogoutAll).await?;
-        drop_pending_logins_and_trust(&mut work, person.user).await?;
-        work.denied_jtis().insert(&person.token_id, person.expires_at).await?;
-        let account = (&person.tenant, person.user);
+        work.users().find_for_update(token_user.user).await?;
+        work.refresh_tokens().revoke_all_of_user(token_user.user, now, RevocationReason::LogoutAll).await?;
+        drop_pending_logins_and_trust(&mut work, token_user.user).await?;
+        work.denied_jtis().insert(&token_user.token_id, token_user.expires_at).await?;
+        let account = (&token_user.tenant, token_user.user);
         let client_id = principal.client_id.as_deref();
         let event = AccountEvent::on_own_account(requester, AccountAction::LogoutAll, account, client_id);
         self.0.stores.commit_with_audit(work, &[event]).await
@@ -75,18 +75,18 @@ impl Sessions {
     }
 
     async fn deny_access_token(&self, requester: &Requester, bearer: &SecretString) -> Result<()> {
-        let Ok(person) = self.0.authenticator.read_person(bearer.expose()) else { return Ok(()) };
+        let Ok(token_user) = self.0.authenticator.read_token_user(bearer.expose()) else { return Ok(()) };
         let view = self.0.plane.view();
-        let Some(tenant) = view.tenant(&person.tenant).map(|entry| entry.tenant.as_ref()) else {
+        let Some(tenant) = view.tenant(&token_user.tenant).map(|entry| entry.tenant.as_ref()) else {
             return Ok(());
         };
         let Tenant { slug, .. } = tenant;
         let now = self.0.clock.now();
         let mut work = self.0.stores.begin(tenant).await?;
         let revoked =
-            work.refresh_tokens().revoke_family(person.session, now, RevocationReason::Logout).await?;
-        work.denied_jtis().insert(&person.token_id, person.expires_at).await?;
-        let event = revoked.then(|| logout_event(requester, slug, person.user, person.session));
+            work.refresh_tokens().revoke_family(token_user.session, now, RevocationReason::Logout).await?;
+        work.denied_jtis().insert(&token_user.token_id, token_user.expires_at).await?;
+        let event = revoked.then(|| logout_event(requester, slug, token_user.user, token_user.session));
         self.0.stores.commit_with_audit(work, event.as_slice()).await
     }
 }

@@ -34,7 +34,7 @@ pub enum NewSession {
 #[derive(Debug)]
 pub(crate) struct NewTokenFamily {
     pub(crate) grant: AllowedGrant,
-    /// The person's `User-Agent`; `None` if the request comes from the client's server.
+    /// The user's `User-Agent`; `None` if the request comes from the client's server.
     pub(crate) user_agent: Option<String>,
     pub(crate) kind: FamilyGrant,
     /// The browser session that it belongs to.
@@ -143,9 +143,9 @@ impl Sessions {
         Ok(NewSession::Tokens(tokens))
     }
 
-    /// The scope that a client gets by a login at our own API, where no consent page is shown. A client that people type their
+    /// The scope that a client gets by a login at our own API, where no consent page is shown. A client that users type their
     /// password into gets its whole scope, because it could do anything with the password. After a login at a provider, or with
-    /// `require_consent`, a client gets only what the person granted before or need not be asked for.
+    /// `require_consent`, a client gets only what the user granted before or need not be asked for.
     async fn keep_consented_scopes(
         &self,
         work: &mut UnitOfWork,

@@ -28,9 +28,9 @@ impl TokenIssuer {
         if !scope.iter().any(|scope| ScopeName::as_str(scope) == OPENID) {
             return Ok(None);
         }
-        let mut person = user_claims::standard_claims(entry, scope, user);
+        let mut scope_claims = user_claims::standard_claims(entry, scope, user);
         // Many applications read roles only from the ID token.
-        person.extend(rights);
+        scope_claims.extend(rights);
         let alg = id_alg(entry, client);
         let client_id = client.public_id().to_owned();
         let claims = IdClaims {
@@ -47,7 +47,7 @@ impl TokenIssuer {
             at_hash: at_hash(alg, access.token.expose()),
             sid: family.browser_session.unwrap_or(family.id).to_string(),
             tid: entry.tenant.slug.as_str().to_owned(),
-            person,
+            scope_claims,
         };
         let key = self.signing_key(view, entry, alg).map_err(IssueError::Key)?;
         let token = key.sign(TokenType::Id, &claims).map_err(IssueError::Sign)?;

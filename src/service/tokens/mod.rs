@@ -90,7 +90,7 @@ pub struct AuthorizedGrant<'a> {
     pub entry: &'a TenantEntry,
     /// The client.
     pub client: &'a Client,
-    /// The person.
+    /// The user.
     pub user: &'a User,
     /// The session.
     pub family: &'a TokenFamily,
@@ -104,7 +104,7 @@ pub struct AuthorizedGrant<'a> {
     pub nonce: Option<&'a str>,
 }
 
-/// A person's roles and permissions, as far as the granted scopes need them.
+/// A user's roles and permissions, as far as the granted scopes need them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RoleClaims {
     /// The roles in the tenant.
@@ -213,7 +213,7 @@ impl TokenIssuer {
             let signed = self
                 .sign_access_token(grant.view, grant.entry, grant.client, &claims, lifetime, now)
                 .and_then(|access| {
-                    Ok((self.id_token(grant, grant.rights.of_person(&claims.rights), &access, now)?, access))
+                    Ok((self.id_token(grant, grant.rights.of_user(&claims.rights), &access, now)?, access))
                 });
             match signed {
                 Ok((id, access)) => {
@@ -325,7 +325,7 @@ impl TokenIssuer {
         }
     }
 
-    /// Whether people of the tenant can be administrators. Not with a database of its own: whoever runs that could
+    /// Whether users of the tenant can be administrators. Not with a database of its own: whoever runs that could
     /// make anybody an administrator.
     pub fn has_administrators(&self, entry: &TenantEntry) -> bool {
         self.is_admin_tenant(entry) && entry.tenant.settings.user_store.is_none()

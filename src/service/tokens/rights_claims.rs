@@ -1,4 +1,4 @@
-//! Claims made of a person's roles, permissions and attributes, under the names that scopes and clients give them.
+//! Claims made of a user's roles, permissions and attributes, under the names that scopes and clients give them.
 
 use std::collections::BTreeMap;
 
@@ -10,9 +10,9 @@ use serde_json::{Map, Value, json};
 use super::RoleClaims;
 use super::keycloak_claims::keycloak_claim;
 
-/// The scope and the claim with a person's roles.
+/// The scope and the claim with a user's roles.
 const ROLES: &str = "roles";
-/// The scope and the claim with a person's permissions.
+/// The scope and the claim with a user's permissions.
 const PERMISSIONS: &str = "permissions";
 /// Longest attribute in a token, as bytes of JSON, because a token is sent with every request.
 const MAX_ATTRIBUTE: usize = 2048;
@@ -83,7 +83,7 @@ impl<'a> RightsClaims<'a> {
         claims.find_map(|(name, _)| in_access_token.get(*name)?.as_array()).map(Vec::as_slice)
     }
 
-    /// The claims for an access token. Somebody without roles has an empty list: some applications refuse a person
+    /// The claims for an access token. Somebody without roles has an empty list: some applications refuse a user
     /// without the claim.
     pub(crate) fn of_access_token(&self, user: &User, rights: &RoleClaims) -> Map<String, Value> {
         let value = |source: &ClaimSource| match source {
@@ -102,7 +102,7 @@ impl<'a> RightsClaims<'a> {
     }
 
     /// Those of the access token's claims that ID token and userinfo have, too.
-    pub(crate) fn of_person(&self, in_access_token: &Map<String, Value>) -> Map<String, Value> {
+    pub(crate) fn of_user(&self, in_access_token: &Map<String, Value>) -> Map<String, Value> {
         let names = self.claims.iter().filter(|(_, claim)| !claim.only_for_apis).map(|(name, _)| *name);
         names.filter_map(|name| Some((name.to_owned(), in_access_token.get(name)?.clone()))).collect()
     }

@@ -1,11 +1,11 @@
-//! Claims about a person, by scope (OpenID Connect Core §5.1, §5.4).
+//! Claims about a user, by scope (OpenID Connect Core §5.1, §5.4).
 
 use hellojohn_control::documents::ClientDefaults;
 use hellojohn_control::{ScopeName, TenantEntry};
 use hellojohn_domain::user::User;
 use serde_json::{Map, Value, json};
 
-/// Claims about the token itself. A person's attribute cannot replace them.
+/// Claims about the token itself. A user's attribute cannot replace them.
 const RESERVED: [&str; 22] = [
     "iss",
     "sub",
@@ -43,18 +43,18 @@ pub(super) fn standard_claims(entry: &TenantEntry, scope: &[ScopeName], user: &U
     claims_of_scopes(entry, scope, |name| standard_claim(name, entry, user))
 }
 
-/// The scope for the claims about a person's name (OpenID Connect Core §5.4).
+/// The scope for the claims about a user's name (OpenID Connect Core §5.4).
 const PROFILE: &str = "profile";
-/// Claims of the scope `profile`, whether or not the tenant's catalogue lists them: older ones do not.
+/// Claims of the scope `profile`, whether or not the tenant's scope catalogue lists them: older ones do not.
 const USERNAMES: [&str; 2] = ["preferred_username", "nickname"];
 
 /// Whether applications of the tenant hear usernames. Some take `preferred_username` as the key of an account as soon as
-/// there is one, and would give people of an older tenant new, empty accounts.
+/// there is one, and would give users of an older tenant new, empty accounts.
 fn tells_usernames(entry: &TenantEntry) -> bool {
     entry.tenant.settings.client_defaults == ClientDefaults::Compatible
 }
 
-/// The name by which applications know the person: the tenant's own attribute, otherwise the account's username.
+/// The name by which applications know the user: the tenant's own attribute, otherwise the account's username.
 pub(crate) fn preferred_username(entry: &TenantEntry, user: &User) -> Option<String> {
     user.preferred_username().filter(|_| tells_usernames(entry)).map(str::to_owned)
 }

@@ -16,12 +16,12 @@ use crate::{Code, Error, FieldError, Result};
 /// Most scopes of a consent.
 const MAX_SCOPES: usize = 256;
 
-/// A person and a client.
+/// A user and a client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsentKey {
     /// The tenant of both.
     pub tenant: Slug,
-    /// The person.
+    /// The user.
     pub user: UserId,
     /// The client.
     pub client_id: ClientId,
@@ -145,7 +145,7 @@ impl UserService {
         Ok(consents)
     }
 
-    /// Revokes a consent and the person's sessions at the client. Idempotent; works for a deleted client, too.
+    /// Revokes a consent and the user's sessions at the client. Idempotent; works for a deleted client, too.
     ///
     /// # Errors
     /// `tenant_not_found`, `user_not_found`, `storage_unavailable`.
@@ -163,7 +163,7 @@ impl UserService {
         self.end_sessions_of_pair(event, work, pair).await
     }
 
-    /// Deletes a consent and revokes the person's sessions at the client.
+    /// Deletes a consent and revokes the user's sessions at the client.
     pub async fn delete_consent(&self, by: &Administrator, pair: &ConsentKey) -> Result<()> {
         let object = pair.object();
         let event = AdminEvent::of_tenant(by, AdminAction::DeleteConsent, &pair.tenant).to(&object);

@@ -1,4 +1,4 @@
-//! Mail a person the link with which they choose a password.
+//! Mail a user the link with which they choose a password.
 
 use hellojohn_api::operations::users::Invitation;
 use hellojohn_control::documents::Client;
@@ -55,7 +55,7 @@ impl UserService {
             let why = "the user has a password or has logged in: mail the link instead";
             return Err(Error::invalid_field("show_link", "in_use", why));
         }
-        if !invitation.show_link && !self.0.mails.reaches_people(&entry.tenant) {
+        if !invitation.show_link && !self.0.mails.reaches_users(&entry.tenant) {
             let why = "there is no mail server: set settings.smtp of the tenant, or SMTP_HOST";
             return Err(Error::invalid_field("tenant_id", "no_mail_server", why));
         }

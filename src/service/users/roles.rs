@@ -1,4 +1,4 @@
-//! Administer roles of people and permissions of roles. Tokens that are issued afterwards have them. The roles of administrators
+//! Administer roles of users and permissions of roles. Tokens that are issued afterwards have them. The roles of administrators
 //! end at once, because each administrative request checks them in the database.
 
 use std::collections::BTreeSet;
@@ -100,10 +100,10 @@ impl UserService {
         Ok(roles)
     }
 
-    /// Whether people of the tenant may have a reserved role.
+    /// Whether users of the tenant may have a reserved role.
     fn may_have(&self, entry: &TenantEntry, role: &Role) -> bool {
         match role.in_tenant() {
-            // Whoever manages the people of such a tenant could become `sys:admin`.
+            // Whoever manages the users of such a tenant could become `sys:admin`.
             Some(_) => !self.0.tokens.is_admin_tenant(entry),
             None => role.as_str() == Role::ADMIN && self.0.tokens.has_administrators(entry),
         }

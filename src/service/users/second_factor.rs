@@ -1,4 +1,4 @@
-//! Tell a person's second factors, and remove them from a person who lost them.
+//! Tell a user's second factors, and remove them from a user who lost them.
 
 use hellojohn_control::Slug;
 use hellojohn_domain::mail::MailKind;

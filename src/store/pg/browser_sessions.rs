@@ -278,7 +278,7 @@ impl BrowserSessions<'_> {
         Ok(())
     }
 
-    /// Ends the session because `successor` takes its place. If both belong to the same person, the successor keeps
+    /// Ends the session because `successor` takes its place. If both belong to the same user, the successor keeps
     /// the `sid` that clients know, and its end revokes what was granted in either. Nothing may have been granted in
     /// the successor yet.
     pub async fn replace(

@@ -20,7 +20,7 @@ pub struct Consents<'a>(pub(crate) &'a mut UnitOfWork);
 pub enum ConsentsOf {
     /// Everybody's.
     Tenant,
-    /// A person's, for all clients or for one client's document.
+    /// A user's, for all clients or for one client's document.
     User(UserId, Option<Uuid>),
     /// Those for a client's document.
     Client(Uuid),
@@ -136,7 +136,7 @@ impl Consents<'_> {
         call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
-    /// The consent of the person to this client document, even if revoked.
+    /// The consent of the user to this client document, even if revoked.
     pub async fn find(&mut self, user: UserId, client: Uuid) -> Result<Option<Consent>, StoreError> {
         let (connection, tenant, call) = self.0.call("consents.find")?;
         let query = sqlx::query(FIND).bind(tenant.as_str()).bind(user.0).bind(client);
@@ -172,7 +172,7 @@ impl Consents<'_> {
         call.run(query.try_map(read_row).fetch_all(connection)).await
     }
 
-    /// At most `limit` clients that can act for the person at `now`, by document id, after `after`.
+    /// At most `limit` clients that can act for the user at `now`, by document id, after `after`.
     pub async fn connections(
         &mut self,
         user: UserId,

@@ -18,7 +18,7 @@ use crate::unit_of_work::UnitOfWork;
 #[derive(Debug)]
 pub struct Identities<'a>(pub(crate) &'a mut UnitOfWork);
 
-/// What a provider said of a person at a login.
+/// What a provider said of a user at a login.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ProviderProfile {

@@ -47,7 +47,7 @@ pub struct ExistingAccount {
     pub digest: Option<ImportDigest>,
 }
 
-// Sorted by address, so that concurrent imports of the same people wait for each other and cannot deadlock. An
+// Sorted by address, so that concurrent imports of the same users wait for each other and cannot deadlock. An
 // account whose id or address exists already, even from this statement, is skipped.
 const INSERT: &str = "INSERT INTO users (tenant, id, email, email_key, password_hash, given_name, family_name, \
     picture, locale, custom, status, email_verified, created_at, updated_at, import_digest, given_key, family_key, \

@@ -104,7 +104,7 @@ const QUEUE_NOTICE: &str = "INSERT INTO mail_outbox \
     (tenant, id, user_id, kind, sealed, created_at, expires_at, next_attempt_at) \
     VALUES ($1, $2, $3, $4, $5, $6, $7, $6)";
 
-// Mail programs and people open a link more than once, so repeating it has the same effect.
+// Mail programs and users open a link more than once, so repeating it has the same effect.
 const CONFIRM: &str = "WITH account AS ( \
         SELECT u.id, u.email_verified FROM mail_tokens t JOIN users u ON u.tenant = t.tenant AND u.id = t.user_id \
         WHERE t.tenant = $1 AND t.token_hash = $2 AND t.purpose = 'verify' AND t.expires_at > $3 \
@@ -120,7 +120,7 @@ const FIND_RESET: &str = "SELECT u.id, u.email, u.locale, t.client_id, t.shown_r
     WHERE t.tenant = $1 AND t.token_hash = $2 AND t.purpose = 'reset' AND t.expires_at > $3 \
         AND u.email_key = t.email_key AND u.status = 'active'";
 
-// The person can read the mail, so the address is verified and a lock after failed logins ends. A lock of the second
+// The user can read the mail, so the address is verified and a lock after failed logins ends. A lock of the second
 // factor stays.
 const RESET: &str = "WITH used AS ( \
         DELETE FROM mail_tokens WHERE tenant = $1 AND token_hash = $2 AND purpose = 'reset' AND expires_at > $3 \

@@ -1,5 +1,5 @@
 //! Finds out which `SECRETBOX_MASTER_KEY` sealed the secrets in a user database. The statement names no tenant. It
-//! reads only the key ids at the beginning of sealed values (`crypto::sealed`), nothing about a person.
+//! reads only the key ids at the beginning of sealed values (`crypto::sealed`), nothing about a user.
 
 use sqlx::postgres::PgConnection;
 

@@ -83,7 +83,7 @@ pub struct LogoutNotice {
     pub client_uuid: Uuid,
     /// The client's name.
     pub client_id: ClientId,
-    /// The person who is logged out.
+    /// The user who is logged out.
     pub user: UserId,
 }
 
@@ -334,7 +334,7 @@ impl Database {
 }
 
 /// The second half of a statement whose first half yields the rows `ended`. It writes the notices for clients that must
-/// be told. `$to` selects from `ended` tenant, session, client, its name, the person and twice the time. The statement
+/// be told. `$to` selects from `ended` tenant, session, client, its name, the user and twice the time. The statement
 /// yields a row for each of `ended`: whether any client must be told.
 ///
 /// A notice of the same session that is being sent at this moment is sent again, because the client may have got new

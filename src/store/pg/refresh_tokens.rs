@@ -1,4 +1,4 @@
-//! Refresh tokens and their families in PostgreSQL. A family is the session of one person at one client: all refresh
+//! Refresh tokens and their families in PostgreSQL. A family is the session of one user at one client: all refresh
 //! tokens since one login.
 //!
 //! Order of locks: family, then token; several families by id. A revocation changes only the family. A rotation is

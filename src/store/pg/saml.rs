@@ -104,7 +104,7 @@ impl SamlRows<'_> {
         }))
     }
 
-    /// The row, the account and the `sid` of the sessions that a party names; all of the person's without an index.
+    /// The row, the account and the `sid` of the sessions that a party names; all of the user's without an index.
     pub async fn named(
         &mut self,
         party: &SamlParty,

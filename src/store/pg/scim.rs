@@ -18,7 +18,7 @@ use crate::unit_of_work::UnitOfWork;
 #[derive(Debug)]
 pub struct ScimRows<'a>(pub(crate) &'a mut UnitOfWork);
 
-/// A person or a group. A person's id is that of the account.
+/// A user or a group. A user's id is that of the account.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ScimResource {
     pub id: Uuid,
@@ -37,7 +37,7 @@ pub struct ScimSearch {
     pub external_id: Option<String>,
     /// The account with the wanted address, or a member of the group.
     pub user: Option<Uuid>,
-    /// The id of a person's manager, as the source has sent it. No index has it.
+    /// The id of a user's manager, as the source has sent it. No index has it.
     pub manager: Option<String>,
 }
 
@@ -90,7 +90,7 @@ const FIND_GROUPS: [&str; 2] = searches!(
 
 // A plan for all searches alike would read the whole source for one name.
 const PLAN_EACH: &str = "SELECT set_config('plan_cache_mode', 'force_custom_plan', true) WHERE $1 <> ''";
-// Sources send the same person twice at once. With one write at a time, a check for a taken name holds.
+// Sources send the same user twice at once. With one write at a time, a check for a taken name holds.
 const LOCK: &str = "SELECT 1 FROM pg_advisory_xact_lock(hashtextextended('scim:' || $1 || ':' || $2, 0))";
 
 const SAVE_USER: &str = "INSERT INTO scim_users (tenant, source, user_id, name_key, external_id, attributes, created_at, updated_at) \
@@ -238,13 +238,13 @@ impl ScimRows<'_> {
         )
     }
 
-    /// Hides a person from the source, and has the account erased at this time unless somebody enables it.
+    /// Hides a user from the source, and has the account erased at this time unless somebody enables it.
     pub async fn delete_user(&mut self, user: UserId, erase_at: Timestamp) -> Result<(), StoreError> {
         statement!(self.0, "scim.delete_user", query(DELETE_USER), [user.0, to_db(erase_at)], execute)
             .map(drop)
     }
 
-    /// Calls off the erasure of a deleted person's account, also if it is disabled again later.
+    /// Calls off the erasure of a deleted user's account, also if it is disabled again later.
     pub async fn spare_user(&mut self, user: UserId) -> Result<(), StoreError> {
         statement!(self.0, "scim.spare_user", query(SPARE_USER), [user.0], execute).map(drop)
     }
@@ -257,7 +257,7 @@ impl ScimRows<'_> {
         statement!(self.0, "scim.members", query_scalar(MEMBERS), [group], fetch_all)
     }
 
-    /// Makes these the group's members, as far as they are people of the source.
+    /// Makes these the group's members, as far as they are users of the source.
     pub async fn set_members(
         &mut self,
         source: &str,

@@ -76,7 +76,7 @@ impl UserSessions<'_> {
         call.run(query.try_map(read_row).fetch_all(connection)).await
     }
 
-    /// How and when the person of a live session logged in, for either kind.
+    /// How and when the user of a live session logged in, for either kind.
     pub async fn authentication(
         &mut self,
         user: UserId,

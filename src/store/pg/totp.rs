@@ -35,7 +35,7 @@ pub const FIND_WITH_OTHERS: &str = concat!(
         FROM totp_factors WHERE tenant = $1 AND user_id = $2) AS f ON true"
 );
 
-// A factor that replaces another keeps its `address_verified`, because the person has shown the old factor.
+// A factor that replaces another keeps its `address_verified`, because the user has shown the old factor.
 const ACTIVATE: &str = concat!(
     "INSERT INTO totp_factors AS f (tenant, user_id, id, secret, last_step, created_at, address_verified) \
     SELECT $1, $2, $3, $4, $5, $6, email_verified AND ",

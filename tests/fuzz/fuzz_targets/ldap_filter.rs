@@ -25,7 +25,7 @@ fuzz_target!(|input: (&str, &str)| {
         return;
     }
     let shapes = |name: &str| {
-        [filter::people_named(&settings, name), groups(name).unwrap()]
+        [filter::users_named(&settings, name), groups(name).unwrap()]
             .map(|filter| filter.matches(['(', ')', '*', '\0']).collect::<String>())
     };
     assert_eq!(shapes(name), shapes("a"));

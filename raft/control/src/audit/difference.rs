@@ -133,7 +133,7 @@ impl DocumentMembers {
         parent.is_some_and(|parent| *parent.get(name).unwrap_or(&Value::Null) == member.after)
     }
 
-    /// The members as JSON. A catalogue has its scopes by name.
+    /// The members as JSON. A scope catalogue has its scopes by name.
     pub fn into_json(self) -> Value {
         self.members
     }

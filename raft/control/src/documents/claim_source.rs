@@ -1,4 +1,4 @@
-//! Claims that a scope adds to tokens, and what each of them tells about a person.
+//! Claims that a scope adds to tokens, and what each of them tells about a user.
 //!
 //! Logs and snapshots are parsed by the same rules, so a rule of [`ClaimSource::parse`] may be loosened, never tightened.
 
@@ -13,7 +13,7 @@ use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
 use crate::limits;
 use crate::validate::DocumentErrors;
 
-/// What a claim tells about a person.
+/// What a claim tells about a user.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum ClaimSource {
@@ -117,7 +117,7 @@ const PROTOCOL_CLAIMS: [&str; 33] = [
     "_claim_sources",
 ];
 
-/// Claims by which applications know a person (OpenID Connect Core §5.1).
+/// Claims by which applications know a user (OpenID Connect Core §5.1).
 const STANDARD_CLAIMS: [&str; 19] = [
     "name",
     "given_name",

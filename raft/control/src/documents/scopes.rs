@@ -105,12 +105,12 @@ impl ScopeCatalogue {
         Some(Self { revision: self.revision + 1, ..self.merged(&[scope]).ok()? })
     }
 
-    /// Whether the catalogue has a scope of that name.
+    /// Whether the scope catalogue has a scope of that name.
     pub fn contains(&self, name: &ScopeName) -> bool {
         self.scopes.binary_search_by(|scope| scope.name.cmp(name)).is_ok()
     }
 
-    /// The catalogue with exactly these scopes, sorted and with the same revision.
+    /// The scope catalogue with exactly these scopes, sorted and with the same revision.
     pub fn replaced(&self, scopes: &[Scope]) -> Result<ScopeCatalogue, Vec<DocumentError>> {
         check(scopes)?;
         let mut scopes = scopes.to_vec();
@@ -118,7 +118,7 @@ impl ScopeCatalogue {
         Ok(ScopeCatalogue { scopes, revision: self.revision })
     }
 
-    /// The catalogue with these scopes added or changed; the others stay.
+    /// The scope catalogue with these scopes added or changed; the others stay.
     pub fn merged(&self, scopes: &[Scope]) -> Result<ScopeCatalogue, Vec<DocumentError>> {
         check(scopes)?;
         let kept = self.scopes.iter().filter(|old| !scopes.iter().any(|new| new.name == old.name));

@@ -131,7 +131,7 @@ pub(super) use replaced_as_a_whole;
 /// What a text may be. The value is an example.
 #[derive(Debug, Clone, Copy)]
 pub enum TextRule {
-    /// A short text for people, or a name.
+    /// A short text for human readers, or a name.
     Short(&'static str),
     /// A text of several lines for machines, such as certificates.
     Long(&'static str),

@@ -96,7 +96,7 @@ impl Machine {
         Ok(Outcome::Tenant { created: existing.is_none(), tenant })
     }
 
-    /// Two tenants under one issuer could sign for each other's people.
+    /// Two tenants under one issuer could sign for each other's users.
     pub(super) fn check_issuer_is_free(&self, tenant: &Tenant) -> Result<(), Reject> {
         let Some(issuer) = &tenant.settings.issuer_override else { return Ok(()) };
         let mut others = self.state.tenants.values().filter(|entry| entry.tenant.slug != tenant.slug);

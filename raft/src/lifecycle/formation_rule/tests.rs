@@ -83,7 +83,7 @@ fn differing_lists_or_keys_wait_and_name_the_setting() {
     waits(decide(&probe("n1"), &answers(&[Some(other)], &["n2"])), "SECRETBOX_MASTER_KEY");
 }
 
-/// It would lose the catalogue that the files show.
+/// It would lose the control plane that the files show.
 #[test]
 fn files_without_raft_never_form() {
     let mut orphan = probe("n1");

@@ -292,7 +292,7 @@ fn show(answer: &ApiAnswer<ShownClient>, context: &mut CommandContext<'_>) -> Re
     context.terminal.show(&answer.json, || describe(answer))
 }
 
-/// A client for people.
+/// A client, for human readers.
 fn describe(answer: &ApiAnswer<ShownClient>) -> String {
     let body = &answer.json;
     let secret = field!(ShownClient.client_secret).of(body);

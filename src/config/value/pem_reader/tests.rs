@@ -22,7 +22,7 @@ fn key(file: impl AsRef<[u8]>) -> Result<String, PemFault> {
 }
 
 #[test]
-fn files_are_read_as_people_save_them() {
+fn files_are_read_as_operators_save_them() {
     let (one, two) = (pem("CERTIFICATE", "b25l"), pem("CERTIFICATE", "dHdv"));
     let both = [b"one".to_vec(), b"two".to_vec()];
     let joined = format!("{one}{two}");

@@ -123,15 +123,15 @@ impl DirectoryConnection<'_> {
         known_entry: Option<&str>,
     ) -> DirectoryResult<Vec<DirectoryUser>> {
         for name in names {
-            let mut found = self.users(&filter::people_named(&self.access.settings, name)).await?;
+            let mut found = self.users(&filter::users_named(&self.access.settings, name)).await?;
             if let Some(entry_id) = known_entry
                 && found.is_empty()
             {
                 found = self.find_entries(&[entry_id]).await?;
             }
-            let best = found.iter().map(|person| person.rank(name, known_entry)).max();
+            let best = found.iter().map(|user| user.rank(name, known_entry)).max();
             if let Some(best) = best {
-                found.retain(|person| person.rank(name, known_entry) == best);
+                found.retain(|user| user.rank(name, known_entry) == best);
                 return Ok(found);
             }
         }
@@ -139,7 +139,7 @@ impl DirectoryConnection<'_> {
     }
 
     pub(super) async fn find_entries(&mut self, entry_ids: &[&str]) -> DirectoryResult<Vec<DirectoryUser>> {
-        self.users(&filter::people_among(&self.access.settings, entry_ids)).await
+        self.users(&filter::users_among(&self.access.settings, entry_ids)).await
     }
 
     async fn users(&mut self, filter: &str) -> DirectoryResult<Vec<DirectoryUser>> {

@@ -1,4 +1,4 @@
-//! What an entry of a directory says of a person.
+//! What an entry of a directory says of a user.
 
 use data_encoding::HEXLOWER;
 use hellojohn_control::Timestamp;
@@ -30,13 +30,13 @@ const DESCRIBING: &[&str] = &[
     "pwdAccountLockedTime",
 ];
 /// `person` and its usual subclasses. OpenLDAP does not list the superclasses of an entry.
-const PERSONS: [&str; 3] = ["person", "organizationalperson", "inetorgperson"];
+const PERSON_CLASSES: [&str; 3] = ["person", "organizationalperson", "inetorgperson"];
 /// `ACCOUNTDISABLE` in `userAccountControl`.
 const DISABLED: u32 = 2;
 /// The time with which a password policy says that an administrator has locked the account.
 const LOCKED_FOR_GOOD: &str = "000001010000Z";
 
-/// A person in a directory.
+/// A user in a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DirectoryUser {
     /// The attribute that identifies the entry, and its value in hexadecimal.
@@ -86,7 +86,7 @@ impl DirectoryUser {
             has_person_class: texts(entry, "objectClass")
                 .iter()
                 .map(|class| class.to_ascii_lowercase())
-                .any(|class| PERSONS.contains(&class.as_str())),
+                .any(|class| PERSON_CLASSES.contains(&class.as_str())),
             is_disabled: flags.is_some_and(|flags| flags & DISABLED != 0)
                 || text("nsAccountLock").is_some_and(|lock| lock.eq_ignore_ascii_case("true"))
                 || text("pwdAccountLockedTime").is_some_and(|time| time == LOCKED_FOR_GOOD),

@@ -1,15 +1,15 @@
-//! Search filters (RFC 4515) and their bases. What people type is always escaped.
+//! Search filters (RFC 4515) and their bases. What users type is always escaped.
 
 use hellojohn_control::documents::Directory;
 use hellojohn_domain::distinguished_name::DistinguishedName;
 use ldap3::ldap_escape;
 
-/// Computers and contacts are persons in Active Directory. Other servers do not know these classes, which makes even their
+/// Computers and contacts have the class `person` in Active Directory. Other servers do not know these classes, which makes even their
 /// negation undefined (RFC 4511 §4.5.1.7); their entries have `entryUUID`.
 ///
 /// A user of RFC 2307 needs both of its classes: services have only `account`, and the copies in FreeIPA's `cn=compat` only
 /// `posixAccount`. Samba's computers have both, and a name that ends in `$`.
-const PEOPLE: &str = "(&(|(objectClass=person)(objectClass=nsPerson)\
+const USER_FILTER: &str = "(&(|(objectClass=person)(objectClass=nsPerson)\
     (&(objectClass=account)(objectClass=posixAccount)(!(uid=*$))))\
     (|(entryUUID=*)(&(!(objectClass=computer))(!(objectClass=contact))))\
     (|(sAMAccountName={username})(uid={username})(userPrincipalName={username})(mail={username})))";
@@ -32,19 +32,19 @@ pub fn is_valid(template: &str) -> bool {
     one != other && ldap3::parse_filter(one).is_ok()
 }
 
-/// The people with this name.
-pub(super) fn people_named(settings: &Directory, name: &str) -> String {
-    filled(settings.user_search_filter.as_deref().unwrap_or(PEOPLE), [&ldap_escape(name); 3])
+/// The users with this name.
+pub(super) fn users_named(settings: &Directory, name: &str) -> String {
+    filled(settings.user_search_filter.as_deref().unwrap_or(USER_FILTER), [&ldap_escape(name); 3])
 }
 
-/// Those of the entries that the filter for people still admits.
-pub(super) fn people_among(settings: &Directory, entry_ids: &[&str]) -> String {
+/// Those of the entries that the filter for users still admits.
+pub(super) fn users_among(settings: &Directory, entry_ids: &[&str]) -> String {
     let of_id = |id: &&str| {
         let (attribute, hex) = id.split_once(':')?;
         let pairs = hex.as_bytes().chunks(2).map(String::from_utf8_lossy);
         Some(format!("({attribute}={})", pairs.map(|pair| ["\\", &pair].concat()).collect::<String>()))
     };
-    let anybody = filled(settings.user_search_filter.as_deref().unwrap_or(PEOPLE), ["*"; 3]);
+    let anybody = filled(settings.user_search_filter.as_deref().unwrap_or(USER_FILTER), ["*"; 3]);
     format!("(&{anybody}(|{}))", entry_ids.iter().filter_map(of_id).collect::<String>())
 }
 
@@ -135,7 +135,7 @@ mod tests {
             let settings = Directory::default();
             let shape = |filter: &str| filter.matches(['(', ')', '*']).collect::<String>();
             let groups = |name: &str| groups_with(&settings, &[name.to_owned()], name, false).unwrap();
-            for (with, plain) in [(people_named(&settings, &name), people_named(&settings, "a")), (groups(&name), groups("a"))] {
+            for (with, plain) in [(users_named(&settings, &name), users_named(&settings, "a")), (groups(&name), groups("a"))] {
                 prop_assert!(ldap3::parse_filter(&with).is_ok());
                 prop_assert_eq!(shape(&with), shape(&plain));
             }

@@ -17,50 +17,46 @@ const MAX_DEPTH: usize = 16;
 
 impl DirectoryConnection<'_> {
     /// A part of the groups would take roles away, so too many are an error.
-    pub(super) async fn add_groups(&mut self, person: &mut DirectoryUser) -> DirectoryResult<()> {
+    pub(super) async fn add_groups(&mut self, user: &mut DirectoryUser) -> DirectoryResult<()> {
         let settings = &self.access.settings;
         if settings.group_roles.is_empty() {
             return Ok(());
         }
         let base = filter::base(settings, settings.group_search_base.as_ref());
-        let groups = match self.wider_base(person, &base) {
-            None => self.nested_groups(&base, person).await?,
+        let groups = match self.wider_base(user, &base) {
+            None => self.nested_groups(&base, user).await?,
             Some(wider) => {
-                let all = self.nested_groups(&wider, person).await?;
+                let all = self.nested_groups(&wider, user).await?;
                 let members: Vec<_> =
-                    all.into_iter().map(|group| group.dn).chain([person.dn.clone()]).collect();
-                self.groups_with(&base, person, &members).await?
+                    all.into_iter().map(|group| group.dn).chain([user.dn.clone()]).collect();
+                self.groups_with(&base, user, &members).await?
             }
         };
         for group in groups {
             // The name of a group must not pass for the DN of another.
-            person.groups.extend(first_text(&group, "cn").filter(|name| !name.contains('=')));
-            person.groups.push(group.dn);
+            user.groups.extend(first_text(&group, "cn").filter(|name| !name.contains('=')));
+            user.groups.push(group.dn);
         }
         Ok(())
     }
 
     /// In Active Directory, a chain also counts if it leads through groups outside the base.
-    fn wider_base(&self, person: &DirectoryUser, base: &str) -> Option<String> {
+    fn wider_base(&self, user: &DirectoryUser, base: &str) -> Option<String> {
         let settings = &self.access.settings;
-        if !person.is_of_active_directory() || settings.group_search_filter.is_some() {
+        if !user.is_of_active_directory() || settings.group_search_filter.is_some() {
             return None;
         }
         // AD LDS has neither primary groups nor a domain.
         let domain =
-            person.primary_group.as_ref().and_then(|_| DistinguishedName::parse(&settings.base_dn)?.domain());
+            user.primary_group.as_ref().and_then(|_| DistinguishedName::parse(&settings.base_dn)?.domain());
         let wider = domain.unwrap_or_else(|| settings.base_dn.clone());
         (DistinguishedName::parse(&wider) != DistinguishedName::parse(base)).then_some(wider)
     }
 
-    async fn nested_groups(
-        &mut self,
-        base: &str,
-        person: &DirectoryUser,
-    ) -> DirectoryResult<Vec<SearchEntry>> {
-        let (mut members, mut seen, mut groups) = (vec![person.dn.clone()], BTreeSet::new(), Vec::new());
+    async fn nested_groups(&mut self, base: &str, user: &DirectoryUser) -> DirectoryResult<Vec<SearchEntry>> {
+        let (mut members, mut seen, mut groups) = (vec![user.dn.clone()], BTreeSet::new(), Vec::new());
         for _ in 0..=MAX_DEPTH {
-            let mut found = self.groups_with(base, person, &members).await?;
+            let mut found = self.groups_with(base, user, &members).await?;
             found.retain(|group| seen.insert(group.dn.clone()));
             if found.is_empty() {
                 return Ok(groups);
@@ -78,15 +74,15 @@ impl DirectoryConnection<'_> {
     async fn groups_with(
         &mut self,
         base: &str,
-        person: &DirectoryUser,
+        user: &DirectoryUser,
         members: &[String],
     ) -> DirectoryResult<Vec<SearchEntry>> {
-        let (settings, name) = (&self.access.settings, person.login_name.as_ref().unwrap_or(&person.dn));
-        let listing = filter::groups_with(settings, members, name, person.is_of_active_directory())
+        let (settings, name) = (&self.access.settings, user.login_name.as_ref().unwrap_or(&user.dn));
+        let listing = filter::groups_with(settings, members, name, user.is_of_active_directory())
             .ok_or_else(too_many)?;
-        let filter = match &person.primary_group {
+        let filter = match &user.primary_group {
             // An administrator's filter may leave groups out on purpose.
-            Some(primary) if settings.group_search_filter.is_none() && members.contains(&person.dn) => {
+            Some(primary) if settings.group_search_filter.is_none() && members.contains(&user.dn) => {
                 format!("(|{listing}{primary})")
             }
             _ => listing,

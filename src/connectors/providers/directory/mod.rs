@@ -32,7 +32,7 @@ use self::connection::DirectoryConnection;
 
 /// Limit for a login, from the look-up of the host to the last group.
 const LOGIN_LIMIT: Duration = Duration::from_secs(5);
-/// Limit for a question about a batch of people.
+/// Limit for a question about a batch of users.
 const BATCH_LIMIT: Duration = Duration::from_secs(20);
 /// Limit for a batch with its groups, which take several searches for each user.
 const GROUPS_LIMIT: Duration = Duration::from_secs(60);
@@ -101,7 +101,7 @@ impl DirectoryClient {
         Self { networks, gates: Mutex::default() }
     }
 
-    /// Checks the password of the person with the first of `names` that somebody has. `known_entry` is the entry of
+    /// Checks the password of the user with the first of `names` that somebody has. `known_entry` is the entry of
     /// the account that has the first name as its email address.
     pub async fn check_password(
         &self,
@@ -122,23 +122,23 @@ impl DirectoryClient {
             let mut found = connection.find_named(names, known_entry).await?;
             if found.len() > 1 {
                 return Ok(DirectoryVerdict::Ambiguous(
-                    found.into_iter().take(2).map(|person| person.dn).collect(),
+                    found.into_iter().take(2).map(|user| user.dn).collect(),
                 ));
             }
-            let Some(mut person) = found.pop() else {
+            let Some(mut user) = found.pop() else {
                 return Ok(DirectoryVerdict::Wrong("unknown_user"));
             };
-            if let Some(refusal) = connection.bind_as(&person.dn, password).await? {
+            if let Some(refusal) = connection.bind_as(&user.dn, password).await? {
                 return Ok(refusal);
             }
-            if person.is_disabled || person.expires_at.is_some_and(|end| end <= now) {
+            if user.is_disabled || user.expires_at.is_some_and(|end| end <= now) {
                 return Ok(DirectoryVerdict::Disabled);
             }
-            if person.password_expires_at.is_some_and(|end| end <= now) {
+            if user.password_expires_at.is_some_and(|end| end <= now) {
                 return Ok(DirectoryVerdict::PasswordExpired);
             }
-            connection.add_groups(&mut person).await?;
-            Ok(DirectoryVerdict::Accepted(Box::new(person)))
+            connection.add_groups(&mut user).await?;
+            Ok(DirectoryVerdict::Accepted(Box::new(user)))
         })
         .await
     }
@@ -153,16 +153,16 @@ impl DirectoryClient {
         let limit = if with_groups { GROUPS_LIMIT } else { BATCH_LIMIT };
         self.ask(access, limit, |mut connection| async move {
             let mut users = connection.find_entries(entry_ids).await?;
-            users.retain(|person| !person.is_disabled);
-            for person in users.iter_mut().filter(|_| with_groups) {
-                connection.add_groups(person).await?;
+            users.retain(|user| !user.is_disabled);
+            for user in users.iter_mut().filter(|_| with_groups) {
+                connection.add_groups(user).await?;
             }
             Ok(users)
         })
         .await
     }
 
-    /// Tests the settings, and finds a person without their password.
+    /// Tests the settings, and finds a user without their password.
     pub async fn probe(
         &self,
         access: &DirectoryAccess,
@@ -171,11 +171,11 @@ impl DirectoryClient {
         self.ask(access, LOGIN_LIMIT, |mut connection| async move {
             let mut found =
                 connection.find_named(&[name.unwrap_or("hellojohn-test").to_owned()], None).await?;
-            let mut person = found.pop().filter(|_| found.is_empty());
-            if let Some(person) = &mut person {
-                connection.add_groups(person).await?;
+            let mut user = found.pop().filter(|_| found.is_empty());
+            if let Some(user) = &mut user {
+                connection.add_groups(user).await?;
             }
-            Ok(person)
+            Ok(user)
         })
         .await
     }

@@ -43,7 +43,7 @@ async fn get(
     let status = plane.node().status().await;
     let hashed = {
         let plane = plane.clone();
-        // Hashing a large catalogue takes long.
+        // Hashing a large control plane takes long.
         tokio::task::spawn_blocking(move || plane.node().state_hash()).await.map_err(Error::internal)?
     };
     let (applied_index, state_hash) = hashed.map_err(Error::internal)?;
@@ -148,7 +148,7 @@ async fn step_down(
     ))
 }
 
-/// Whether people can log in through this node's global database, if it has one.
+/// Whether users can log in through this node's global database, if it has one.
 async fn database_works(stores: &UserStores) -> bool {
     match stores.pools().global() {
         Some(global) => global.check_ready(Duration::from_secs(1)).await.is_ok(),

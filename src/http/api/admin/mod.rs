@@ -1,4 +1,4 @@
-//! The administrators' API: tenants, clients, scopes, keys, user databases, people, security events and the cluster.
+//! The administrators' API: tenants, clients, scopes, keys, user databases, users, security events and the cluster.
 //!
 //! A handler extracts its input, calls one service function and maps the answer. Answers never contain an encrypted
 //! value or the hash of a secret, because their types have no member for one.

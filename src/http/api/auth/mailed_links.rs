@@ -77,7 +77,7 @@ pub(super) async fn forgot(
 }
 
 /// Confirms the address for programs that ask for JSON. Browsers are sent to a page with a button, because mail
-/// scanners open links before people do.
+/// scanners open links before users do.
 pub(super) async fn verify_email(
     State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,

@@ -1,4 +1,4 @@
-//! Sets the gauges of the control plane and the connection pools when `/metrics` is read. No label names a person;
+//! Sets the gauges of the control plane and the connection pools when `/metrics` is read. No label names a user;
 //! peers are named by their node id.
 
 use hellojohn_cluster::Role;

@@ -1,4 +1,4 @@
-//! `GET /readyz`: 200 when this node can serve people, else 503 naming what fails.
+//! `GET /readyz`: 200 when this node can serve users, else 503 naming what fails.
 
 use std::collections::BTreeMap;
 

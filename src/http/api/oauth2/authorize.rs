@@ -140,7 +140,7 @@ pub(crate) fn client_response(
     }
 }
 
-/// The HTTP answer to a decision on a request for the path `from`. `reader` is the language of a person; programs have
+/// The HTTP answer to a decision on a request for the path `from`. `reader` is the language of a user; programs have
 /// none and get JSON.
 pub(crate) fn outcome_response(
     decision: AuthorizeOutcome,

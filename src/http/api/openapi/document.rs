@@ -26,7 +26,7 @@ pub enum OpenApiError {
 pub struct OpenApiDocument {
     /// For programs.
     pub json: Text,
-    /// For people.
+    /// For human readers.
     pub page: Text,
     /// The Content-Security-Policy of the page.
     pub page_policy: HeaderValue,

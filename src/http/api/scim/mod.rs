@@ -1,4 +1,4 @@
-//! `/t/{slug}/scim/v2`: people and groups by SCIM 2.0 (RFC 7644). Errors have the form of its §3.12.
+//! `/t/{slug}/scim/v2`: users and groups by SCIM 2.0 (RFC 7644). Errors have the form of its §3.12.
 
 mod discovery;
 

@@ -1,4 +1,4 @@
-//! Remembers whether the next login at a provider must let the person choose an account.
+//! Remembers whether the next login at a provider must let the user choose an account.
 //!
 //! The session at the provider outlives a refusal and a logout here, so its button would bring the same account again.
 
@@ -25,7 +25,7 @@ const OF_THE_ACCOUNT: [Code; 7] = [
     Code::AccountLocked,
 ];
 
-/// Whether the person was refused, or has logged out of a session that began at a provider. A session that has only
+/// Whether the user was refused, or has logged out of a session that began at a provider. A session that has only
 /// expired is still in the cookie of sessions.
 pub(super) fn is_wanted(rules: &CookieRules, headers: &HeaderMap, tenant: &Slug) -> bool {
     let Some(last) = cookies::value_of(headers, &rules.own_name(COOKIE)) else { return false };

@@ -1,4 +1,4 @@
-//! The parts that all account pages share. The extractor [`AccountPage`] gives a handler the person and the page.
+//! The parts that all account pages share. The extractor [`AccountPage`] gives a handler the user and the page.
 //! Without a session it redirects to the login, which leads back.
 
 use axum::extract::FromRequestParts;
@@ -22,7 +22,7 @@ use crate::pages::page_request::PageRequest;
 use crate::pages::redirect;
 use crate::server::state::AppState;
 
-/// A page of a person's account.
+/// A page of a user's account.
 #[derive(Debug)]
 pub(super) struct AccountPage {
     pub(super) request: PageRequest,
@@ -111,7 +111,7 @@ impl FromRequestParts<AppState> for AccountPage {
 }
 
 impl AccountPage {
-    /// The person as a principal, for the services.
+    /// The user as a principal, for the services.
     pub(super) fn principal(&self) -> Principal {
         self.login.principal()
     }
@@ -190,7 +190,7 @@ impl AccountPage {
                 if visit.two_factors { login } else { format!("{login}&acr_values={LOA_TWO}") }
             }),
             shows_at_login => hosted.document().settings.passkey_domain().is_some() || hosted.document().settings.sms.is_some(),
-            // People from a provider may have no password, and only this client may allow that provider.
+            // Users from a provider may have no password, and only this client may allow that provider.
             log_in_again => here.as_ref().map(|here| visit.link_and_return("login", client_id, Some(here))),
             // A reset ends the link of a provider that has not proven the address, so that comes first.
             set_password => (browser_user.user.password_hash.is_none() && browser_user.user.directory.is_none()).then(|| {

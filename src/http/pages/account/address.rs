@@ -27,16 +27,16 @@ pub(super) async fn submit(
     mut page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let (person, typed) = (page.principal(), params.get("email").unwrap_or_default());
+    let (principal, typed) = (page.principal(), params.get("email").unwrap_or_default());
     let done = match (page.check(&params), params.get("do"), Email::parse(typed)) {
         (Err(error), ..) => Err(error),
         (Ok(()), _, Err(why)) => Err(Error::invalid_field("email", "invalid_email", why.to_string())),
         (Ok(()), Some("send"), Ok(new)) => {
-            account.begin_address_change(&requester, &person, &new).await.map(|()| None)
+            account.begin_address_change(&requester, &principal, &new).await.map(|()| None)
         }
         (Ok(()), Some("confirm"), Ok(_)) => {
             let codes = ["old_code", "new_code"].map(|name| params.get(name).unwrap_or_default());
-            account.finish_address_change(&requester, &person, codes).await.map(Some)
+            account.finish_address_change(&requester, &principal, codes).await.map(Some)
         }
         (Ok(()), ..) => return Err(nothing_to_do().into()),
     };

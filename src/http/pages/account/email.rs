@@ -1,5 +1,5 @@
 //! `/account/email`: asks to confirm the address, for an application that lets nobody in before. The page looks again
-//! by itself, because people may open the mailed link in another browser, and goes on with the login. An address
+//! by itself, because users may open the mailed link in another browser, and goes on with the login. An address
 //! that came from a provider is confirmed by a code, which is typed here.
 
 use axum::extract::State;

@@ -1,4 +1,4 @@
-//! `/account` and the pages below it, where people manage their account. The first page links to one page for each
+//! `/account` and the pages below it, where users manage their account. The first page links to one page for each
 //! subject.
 //!
 //! The pages need a browser session, and their forms are bound to it. They use the same services as `/v1/me` and

@@ -32,21 +32,21 @@ pub(super) async fn submit(
     page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let (person, name) = (page.principal(), params.get("name"));
+    let (principal, name) = (page.principal(), params.get("name"));
     let done = match (page.check(&params), params.get("do"), params.get("id").and_then(any_base64::decode)) {
         (Err(error), ..) => Err(error),
         (Ok(()), None, _) => match params.get("passkey").and_then(PasskeyAnswer::parse) {
             Some(answer) => account
-                .add_passkey(&requester, &person, &answer, name)
+                .add_passkey(&requester, &principal, &answer, name)
                 .await
                 .map(|codes| (codes, "passkey_added")),
             None => Err(Code::InvalidMfaCode.into()),
         },
         (Ok(()), Some("rename"), Some(id)) => {
-            account.rename_passkey(&person, &id, name.unwrap_or_default()).await.map(|()| (Vec::new(), ""))
+            account.rename_passkey(&principal, &id, name.unwrap_or_default()).await.map(|()| (Vec::new(), ""))
         }
         (Ok(()), Some("remove"), Some(id)) => {
-            account.remove_passkey(&requester, &person, &id).await.map(|()| (Vec::new(), "factor_removed"))
+            account.remove_passkey(&requester, &principal, &id).await.map(|()| (Vec::new(), "factor_removed"))
         }
         (Ok(()), Some(_), _) => return Err(nothing_to_do().into()),
     };

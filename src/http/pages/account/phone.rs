@@ -28,22 +28,25 @@ pub(super) async fn submit(
     page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let (person, wanted, typed) =
+    let (principal, wanted, typed) =
         (page.principal(), params.get("do"), params.get("number").unwrap_or_default());
     let done = match (page.check(&params), wanted) {
         (Err(error), _) => Err(error),
         (Ok(()), Some("send")) => match typed.parse::<PhoneNumber>() {
             Ok(number) => {
-                account.begin_phone_number(&requester, &person, &number).await.map(|()| (Vec::new(), ""))
+                account.begin_phone_number(&requester, &principal, &number).await.map(|()| (Vec::new(), ""))
             }
             Err(why) => Err(Error::invalid_field("number", "invalid_value", why.to_string())),
         },
         (Ok(()), Some("confirm")) => {
             let code = params.get("code").unwrap_or_default();
-            account.confirm_phone_number(&requester, &person, code).await.map(|codes| (codes, "phone_added"))
+            account
+                .confirm_phone_number(&requester, &principal, code)
+                .await
+                .map(|codes| (codes, "phone_added"))
         }
         (Ok(()), Some("remove")) => {
-            account.remove_phone_number(&requester, &person).await.map(|()| (Vec::new(), "factor_removed"))
+            account.remove_phone_number(&requester, &principal).await.map(|()| (Vec::new(), "factor_removed"))
         }
         (Ok(()), _) => return Err(nothing_to_do().into()),
     };

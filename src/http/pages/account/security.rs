@@ -101,7 +101,7 @@ async fn submit_form(
     wanted: &str,
     params: &Params,
 ) -> Result<FormResult> {
-    let (person, password) = (page.principal(), params.secret("password").cloned());
+    let (principal, password) = (page.principal(), params.secret("password").cloned());
     let both = || {
         let proof = parse_proof(params)?.ok_or(Code::InvalidMfaCode)?;
         Ok::<_, Error>((password.clone().unwrap_or_else(|| SecretString::from("")), proof))
@@ -109,30 +109,30 @@ async fn submit_form(
     match wanted {
         "enrol" => {
             let said = Reauthentication { password, proof: parse_proof(params)? };
-            let enrolled = account.enrol_totp(requester, &person, &said).await?;
+            let enrolled = account.enrol_totp(requester, &principal, &said).await?;
             secret_values(enrolled.otpauth_url.expose(), page.login.at).map(FormResult::Secret)
         }
         "verify" => {
             let code = params.get("code").and_then(|text| text.parse::<TotpCode>().ok());
             let code = code.ok_or(Code::InvalidMfaCode)?;
             account
-                .verify_totp(requester, &person, &code, RecoveryCodeForm::Digits)
+                .verify_totp(requester, &principal, &code, RecoveryCodeForm::Digits)
                 .await
                 .map(FormResult::Codes)
         }
         "rotate" => {
             let (password, proof) = both()?;
             account
-                .rotate_recovery_codes(requester, &person, &password, &proof, RecoveryCodeForm::Digits)
+                .rotate_recovery_codes(requester, &principal, &password, &proof, RecoveryCodeForm::Digits)
                 .await
                 .map(FormResult::Codes)
         }
         "disable" => {
             let (password, proof) = both()?;
-            account.disable_totp(requester, &person, &password, &proof).await.map(|()| FormResult::Off)
+            account.disable_totp(requester, &principal, &password, &proof).await.map(|()| FormResult::Off)
         }
-        "renew" => account.renew_recovery_codes(requester, &person).await.map(FormResult::Codes),
-        "remove" => account.remove_totp(requester, &person).await.map(|()| FormResult::Off),
+        "renew" => account.renew_recovery_codes(requester, &principal).await.map(FormResult::Codes),
+        "remove" => account.remove_totp(requester, &principal).await.map(|()| FormResult::Off),
         _ => Err(nothing_to_do()),
     }
 }

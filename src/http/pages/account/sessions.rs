@@ -29,17 +29,17 @@ pub(super) async fn submit(
     page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let (person, session) = (page.principal(), params.get("session").and_then(|id| id.parse().ok()));
+    let (principal, session) = (page.principal(), params.get("session").and_then(|id| id.parse().ok()));
     let language = page.request.language;
     let ended = match (page.check(&params), params.get("do"), session.map(FamilyId)) {
         (Err(error), _, _) => Err(error),
         (Ok(()), Some("end"), Some(id)) => {
-            let live = account.list_own_sessions(&person, None, MOST).await?;
+            let live = account.list_own_sessions(&principal, None, MOST).await?;
             let name = live
                 .iter()
                 .find(|live| live.id == id)
                 .map(|live| device(language, live.user_agent.as_deref()));
-            match (account.end_own_session(&requester, &person, id).await, name) {
+            match (account.end_own_session(&requester, &principal, id).await, name) {
                 // If it is not found, it has ended already, as wanted.
                 (Err(error), _) if error.code() != Code::SessionNotFound => Err(error),
                 (_, Some(name)) => Ok(fill(language, "session_ended", &[("device", &name)])),
@@ -47,7 +47,7 @@ pub(super) async fn submit(
             }
         }
         (Ok(()), Some("end_others"), _) => {
-            let ended = account.end_other_sessions(&requester, &person).await;
+            let ended = account.end_other_sessions(&requester, &principal).await;
             ended.map(|()| text(language, "session_ended_others").to_owned())
         }
         (Ok(()), _, _) => return Err(nothing_to_do().into()),
@@ -60,7 +60,7 @@ pub(super) async fn submit(
     Ok(page.show_error(PAGE, values(&account, &page).await?, error, told)?)
 }
 
-/// Browsers, and applications in which people logged in directly. Tokens that a browser session granted belong to
+/// Browsers, and applications in which users logged in directly. Tokens that a browser session granted belong to
 /// the connected applications instead.
 async fn values(account: &OwnAccountService, page: &AccountPage) -> Result<Value> {
     let (language, now) = (page.request.language, page.login.at);

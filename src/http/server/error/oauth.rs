@@ -23,7 +23,7 @@ pub fn error_of(code: Code) -> (StatusCode, &'static str) {
     (status_from(status), name)
 }
 
-/// Whether `path` is one that clients call or send people to, below `/oauth2`. Their refusals are logged and counted
+/// Whether `path` is one that clients call or send users to, below `/oauth2`. Their refusals are logged and counted
 /// by client.
 pub fn serves_clients(path: &str) -> bool {
     area_of(path) == Some("oauth2")

@@ -1,4 +1,4 @@
-//! The tenant of an admin route about people: the query parameter `tenant_id`.
+//! The tenant of an admin route about users: the query parameter `tenant_id`.
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;

@@ -110,7 +110,7 @@ fn leave(counts: &mut Counts, origin: &str) {
     }
 }
 
-/// Whether applications call this path from a browser, to get tokens or with one. Other paths are for people, servers
+/// Whether applications call this path from a browser, to get tokens or with one. Other paths are for users, servers
 /// and operators, or take cookies.
 fn is_for_applications(path: &str) -> bool {
     let below = path.strip_prefix("/t/").and_then(|rest| rest.split_once('/')).map(|(_, path)| path);

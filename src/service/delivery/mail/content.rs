@@ -131,7 +131,7 @@ mod tests {
 
     /// Texts from outside lose their line breaks.
     #[test]
-    fn texts_of_people_are_lines_before_a_template_sees_them() {
+    fn texts_of_users_are_lines_before_a_template_sees_them() {
         let email = Email::parse("ann@example.com").unwrap();
         let content = MailContent {
             user_agent: Some("Mozilla\r\nX: y".to_owned()),

@@ -1,4 +1,4 @@
-//! Mails to people. They are written into the outbox in the transaction of the change that they report, and sent from
+//! Mails to users. They are written into the outbox in the transaction of the change that they report, and sent from
 //! there.
 //!
 //! [`MailWriter`] writes and [`MailSender`] sends, so no request waits for a mail server. Links always begin with
@@ -111,7 +111,7 @@ pub struct Recipient<'a> {
     pub user: UserId,
     /// The account's address, never one from the request.
     pub email: &'a Email,
-    /// The person's name.
+    /// The user's name.
     pub name: Option<&'a str>,
     /// The account's language, else that of the request.
     pub language: Language,
@@ -184,7 +184,7 @@ impl MailWriter {
     }
 
     /// Whether a link can reach its reader: by a server, or by the log during development.
-    pub fn reaches_people(&self, tenant: &Tenant) -> bool {
+    pub fn reaches_users(&self, tenant: &Tenant) -> bool {
         self.has_server(tenant) || self.0.settings.debug_links
     }
 

@@ -39,7 +39,7 @@ pub struct MailSamples {
 }
 
 impl MailSamples {
-    /// The mail as the tenant's people would get it.
+    /// The mail as the tenant's users would get it.
     ///
     /// # Errors
     /// `forbidden`, `tenant_not_found`.

@@ -189,7 +189,7 @@ impl MessageSender for MailSender {
     }
 }
 
-/// The server's sender, under the name that the tenant shows to people.
+/// The server's sender, under the name that the tenant shows to users.
 pub(super) fn sender_of(tenant: &Tenant, server: &MailServer) -> Sender {
     match tenant.settings.branding.as_ref().and_then(|branding| branding.display_name.as_deref()) {
         Some(name) => server.from.clone().named(HeaderLine::new(name)),

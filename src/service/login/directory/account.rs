@@ -34,18 +34,20 @@ impl LoginService {
         &self,
         target: &LoginTarget,
         access: &DirectoryAccess,
-        person: &mut DirectoryUser,
+        directory_user: &mut DirectoryUser,
         typed_name: &str,
     ) -> Result<(UnitOfWork, User, Option<AccountAction>)> {
-        let refusal = match self.lock_account_of_entry(target, access, person, typed_name).await {
+        let refusal = match self.lock_account_of_entry(target, access, directory_user, typed_name).await {
             Err(error) if error.code() == Code::EmailTaken => error,
             outcome => return outcome,
         };
-        let Some(other) = self.entry_sharing_address(target.entry(), access, person).await? else {
+        let Some(other) = self.entry_sharing_address(target.entry(), access, directory_user).await? else {
             return Err(refusal);
         };
-        person.emails.retain(|email| Email::parse(email).is_ok_and(|email| !lists_address(&other, &email)));
-        self.lock_account_of_entry(target, access, person, typed_name).await
+        directory_user
+            .emails
+            .retain(|email| Email::parse(email).is_ok_and(|email| !lists_address(&other, &email)));
+        self.lock_account_of_entry(target, access, directory_user, typed_name).await
     }
 
     /// The entry whose account has this entry's email address, if it is enabled and still lists that address. Otherwise
@@ -54,9 +56,9 @@ impl LoginService {
         &self,
         entry: &TenantEntry,
         access: &DirectoryAccess,
-        person: &DirectoryUser,
+        directory_user: &DirectoryUser,
     ) -> Result<Option<DirectoryUser>> {
-        let Some((email, _)) = address_of(access, person, None) else { return Ok(None) };
+        let Some((email, _)) = address_of(access, directory_user, None) else { return Ok(None) };
         let link = {
             let mut work = self.0.stores.read(&entry.tenant).await?;
             let Some(holder) = work.users().find_by_email(&email).await? else { return Ok(None) };
@@ -74,27 +76,31 @@ impl LoginService {
         &self,
         target: &LoginTarget,
         access: &DirectoryAccess,
-        person: &DirectoryUser,
+        directory_user: &DirectoryUser,
         typed_name: &str,
     ) -> Result<(UnitOfWork, User, Option<AccountAction>)> {
         let entry = target.entry();
-        let name = truncate_visible(person.login_name.as_deref().unwrap_or(typed_name), 256);
+        let name = truncate_visible(directory_user.login_name.as_deref().unwrap_or(typed_name), 256);
         for _ in 0..ATTEMPTS {
             let mut work = self.0.stores.begin(&entry.tenant).await?;
             work.read_roles_with_lock(target.is_restricted());
-            let found = match work.directory_entries().find(&access.id, &person.entry_id).await? {
+            let found = match work.directory_entries().find(&access.id, &directory_user.entry_id).await? {
                 Some(id) => work.users().find_for_update(id).await?.map(|user| (user, None)),
-                None => self.admit_entry(&mut work, entry, access, person, &name).await?,
+                None => self.admit_entry(&mut work, entry, access, directory_user, &name).await?,
             };
             let Some((mut user, action)) = found else { continue };
             if action.is_some() || user.login_name.as_ref() != Some(&name) {
-                if !work.directory_entries().link((&access.id, &person.entry_id), user.id, &name).await? {
+                if !work
+                    .directory_entries()
+                    .link((&access.id, &directory_user.entry_id), user.id, &name)
+                    .await?
+                {
                     continue;
                 }
                 (user.directory, user.login_name, user.password_hash) =
                     (Some(access.id.clone()), Some(name), None);
             }
-            self.follow_entry(&mut work, access, person, &mut user).await?;
+            self.follow_entry(&mut work, access, directory_user, &mut user).await?;
             return Ok((work, user, action));
         }
         Err(Error::busy(BUSY_RETRY).context("the account keeps being changed"))
@@ -106,12 +112,12 @@ impl LoginService {
         work: &mut UnitOfWork,
         entry: &TenantEntry,
         access: &DirectoryAccess,
-        person: &DirectoryUser,
+        directory_user: &DirectoryUser,
         name: &str,
     ) -> Result<Option<(User, Option<AccountAction>)>> {
         let (id, now) = (UserId(rng::uuid(self.0.rng.as_ref())), self.0.clock.now());
-        let (email, is_vouched) =
-            address_of(access, person, None).unwrap_or_else(|| (Email::placeholder(name, id.0), false));
+        let (email, is_vouched) = address_of(access, directory_user, None)
+            .unwrap_or_else(|| (Email::placeholder(name, id.0), false));
         let Some(holder) = work.users().find_by_email(&email).await? else {
             let mut user = User { email_verified: is_vouched, ..User::new(id, email, None, now) };
             // An address that its owner could choose freely gets no plain username.
@@ -130,7 +136,7 @@ impl LoginService {
         let holder =
             work.users().find_for_update(holder.id).await?.filter(|holder| holder.email.key() == email.key());
         let Some(mut holder) = holder else { return Ok(None) };
-        if work.directory_entries().find(&access.id, &person.entry_id).await?.is_some() {
+        if work.directory_entries().find(&access.id, &directory_user.entry_id).await?.is_some() {
             return Ok(None);
         }
         let claim = EmailClaim {
@@ -157,16 +163,17 @@ impl LoginService {
         &self,
         work: &mut UnitOfWork,
         access: &DirectoryAccess,
-        person: &DirectoryUser,
+        directory_user: &DirectoryUser,
         user: &mut User,
     ) -> Result<bool> {
         let (before, now) = (user.clone(), self.0.clock.now());
-        for (here, told) in
-            [(&mut user.given_name, &person.given_name), (&mut user.family_name, &person.family_name)]
-        {
+        for (here, told) in [
+            (&mut user.given_name, &directory_user.given_name),
+            (&mut user.family_name, &directory_user.family_name),
+        ] {
             *here = valid_name(told.as_deref()).or(here.take());
         }
-        if let Some((email, is_vouched)) = address_of(access, person, Some(&before.email)) {
+        if let Some((email, is_vouched)) = address_of(access, directory_user, Some(&before.email)) {
             if email.key() == user.email.key() {
                 user.email = email;
                 user.email_verified |= is_vouched;
@@ -178,7 +185,7 @@ impl LoginService {
         if *user != before || user.email.as_str() != before.email.as_str() {
             user.updated_at = work.users().update(user, now).await?;
         }
-        let roles = Role::of_groups(&access.settings.group_roles, &person.groups);
+        let roles = Role::of_groups(&access.settings.group_roles, &directory_user.groups);
         Ok(work.roles().map(user.id, &SourceKind::Directory.qualify(&access.id), &roles, now).await?)
     }
 }
@@ -187,11 +194,11 @@ impl LoginService {
 /// The values of an attribute have no order, so the present address stays while the entry lists it.
 fn address_of(
     access: &DirectoryAccess,
-    person: &DirectoryUser,
+    directory_user: &DirectoryUser,
     present: Option<&Email>,
 ) -> Option<(Email, bool)> {
     let settings = &access.settings;
-    let usable = person.emails.iter().filter_map(|email| {
+    let usable = directory_user.emails.iter().filter_map(|email| {
         let email = Email::parse(email).ok()?;
         let is_listed = has_domain(settings, email.key().rsplit('@').next()?);
         (is_listed || settings.domains.is_empty()).then_some((email, is_listed && settings.link_by_email))
@@ -199,6 +206,6 @@ fn address_of(
     usable.min_by_key(|(email, _)| Some(email) != present)
 }
 
-fn lists_address(person: &DirectoryUser, email: &Email) -> bool {
-    person.emails.iter().any(|listed| Email::parse(listed).is_ok_and(|listed| listed == *email))
+fn lists_address(directory_user: &DirectoryUser, email: &Email) -> bool {
+    directory_user.emails.iter().any(|listed| Email::parse(listed).is_ok_and(|listed| listed == *email))
 }

@@ -1,7 +1,7 @@
 //! Log in with the password of an LDAP directory.
 //!
 //! `route` decides which directory may see a password, if any. `account` finds the account of an entry. `watch` ends the
-//! sessions of people whom their directory no longer admits. Must never hold a database connection while a directory is asked.
+//! sessions of users whom their directory no longer admits. Must never hold a database connection while a directory is asked.
 
 mod account;
 mod route;
@@ -79,8 +79,8 @@ impl LoginService {
             .await;
         // The directory counts guesses, and a password there can contain a one-time code.
         RequestScope::note_effect();
-        let mut person = match verdict.map_err(|error| directory_failed(&access, &error))? {
-            DirectoryVerdict::Accepted(person) => person,
+        let mut directory_user = match verdict.map_err(|error| directory_failed(&access, &error))? {
+            DirectoryVerdict::Accepted(directory_user) => directory_user,
             DirectoryVerdict::Wrong(why) => return Err(AuditedError::new(Code::InvalidCredentials, why)),
             DirectoryVerdict::Ambiguous(entries) => {
                 let tenant = access.tenant.as_str();
@@ -97,7 +97,8 @@ impl LoginService {
             }
             DirectoryVerdict::PasswordExpired => return Err(Error::password_expired().into()),
         };
-        let (work, user, action) = self.account_of_entry(target, &access, &mut person, route.name()).await?;
+        let (work, user, action) =
+            self.account_of_entry(target, &access, &mut directory_user, route.name()).await?;
         event.actor = Some(user.id);
         let login = VerifiedLogin {
             target,
@@ -114,7 +115,7 @@ impl LoginService {
         self.complete_login(work, login).await
     }
 
-    /// Tests the stored settings of a directory, also of one that is switched off. Tells the DN and the roles of the person
+    /// Tests the stored settings of a directory, also of one that is switched off. Tells the DN and the roles of the user
     /// with this name. The inner error says what failed.
     ///
     /// # Errors
@@ -132,11 +133,11 @@ impl LoginService {
             (Err(error), _) => Err(error.to_string()),
             (Ok(_), None) => Ok(access.settings.server),
             (Ok(None), Some(name)) => Err(format!("userSearchFilter finds nobody, or several, for {name}")),
-            (Ok(Some(person)), Some(_)) => {
-                let roles = Role::of_groups(&access.settings.group_roles, &person.groups);
-                Ok([person.dn]
+            (Ok(Some(directory_user)), Some(_)) => {
+                let roles = Role::of_groups(&access.settings.group_roles, &directory_user.groups);
+                Ok([directory_user.dn]
                     .into_iter()
-                    .chain(person.emails)
+                    .chain(directory_user.emails)
                     .chain(roles.into_iter().map(String::from))
                     .collect::<Vec<_>>()
                     .join(" · "))

@@ -1,4 +1,4 @@
-//! Asks each directory about its people who are logged in here. It ends the sessions of those who are disabled or gone, and
+//! Asks each directory about its users who are logged in here. It ends the sessions of those who are disabled or gone, and
 //! lets the roles of the others follow their groups. A directory that does not answer changes nothing.
 
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::login::LoginService;
 use crate::sessions::drop_pending_logins_and_trust;
 
-/// With the time for a round, a person is out within five minutes.
+/// With the time for a round, a user is out within five minutes.
 const EVERY: Duration = Duration::from_secs(4 * 60);
 /// Directories that are asked at the same time.
 const AT_ONCE: usize = 32;
@@ -46,14 +46,14 @@ impl LoginService {
         }
         // Groups take long, and their faults must not keep anybody logged in. So they have a pass of their own.
         let access = self.directory_access(tenant, name)?;
-        if self.ask_about_people(tenant, &access, false).await? {
-            self.ask_about_people(tenant, &access, true).await?;
+        if self.ask_about_users(tenant, &access, false).await? {
+            self.ask_about_users(tenant, &access, true).await?;
         }
         Ok(())
     }
 
-    /// One pass over the people who are logged in. Whether the directory has answered.
-    async fn ask_about_people(
+    /// One pass over the users who are logged in. Whether the directory has answered.
+    async fn ask_about_users(
         &self,
         tenant: &Tenant,
         access: &DirectoryAccess,
@@ -80,10 +80,11 @@ impl LoginService {
                 Err(_) => return Ok(false),
             };
             for (entry_id, user) in &batch {
-                let person = users.iter().find(|person| person.entry_id == *entry_id);
-                let person = person.filter(|person| person.expires_at.is_none_or(|end| now < end));
-                if with_groups || person.is_none() {
-                    self.apply_entry(tenant, access, *user, person).await?;
+                let directory_user = users.iter().find(|directory_user| directory_user.entry_id == *entry_id);
+                let directory_user = directory_user
+                    .filter(|directory_user| directory_user.expires_at.is_none_or(|end| now < end));
+                if with_groups || directory_user.is_none() {
+                    self.apply_entry(tenant, access, *user, directory_user).await?;
                 }
             }
         }
@@ -94,15 +95,15 @@ impl LoginService {
         tenant: &Tenant,
         access: &DirectoryAccess,
         id: UserId,
-        person: Option<&DirectoryUser>,
+        directory_user: Option<&DirectoryUser>,
     ) -> Result<()> {
         let mut work = self.0.stores.begin(tenant).await?;
         let user = work.users().find_for_update(id).await?;
         let Some(mut user) = user.filter(|user| user.directory.as_ref() == Some(&access.id)) else {
             return Ok(());
         };
-        let action = if let Some(person) = person {
-            if !self.follow_entry(&mut work, access, person, &mut user).await? {
+        let action = if let Some(directory_user) = directory_user {
+            if !self.follow_entry(&mut work, access, directory_user, &mut user).await? {
                 return Ok(work.commit_without_waiting_for_disk().await?);
             }
             AdminAction::ChangeRoles

@@ -40,7 +40,7 @@ pub(super) struct ProviderLogin<'a> {
 }
 
 impl<'a> ProviderLogin<'a> {
-    /// Logs why the person is refused.
+    /// Logs why the user is refused.
     pub(super) fn refuse(&self, code: Code, reason: &str) -> Error {
         let (tenant, provider, subject) =
             (self.entry.tenant.slug.as_str(), &self.provider.name, &self.identity.subject);
@@ -169,7 +169,7 @@ impl LoginService {
                     self.register_by_provider(work, arrival, email, doubt.is_some()).await?
                 }
                 None => {
-                    // People register through a client only. The rate limit may call Redis, so the database connection is
+                    // Users register through a client only. The rate limit may call Redis, so the database connection is
                     // returned first.
                     arrival.client.ok_or(Code::UserNotFound)?;
                     work.commit().await?;

@@ -1,4 +1,4 @@
-//! Finish a login when the provider redirects the person back.
+//! Finish a login when the provider redirects the user back.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,7 +30,7 @@ use crate::{Code, Error, Result};
 
 /// How long a login at the provider may take.
 const PATIENCE: Duration = Duration::from_secs(10 * 60);
-/// How long the provider may take to return the person's identity.
+/// How long the provider may take to return the user's identity.
 const ANSWER: Duration = Duration::from_secs(8);
 
 /// The authorization response of a provider.
@@ -65,7 +65,7 @@ pub struct SocialReturn {
 pub struct SocialLogin {
     /// The tenant.
     pub tenant: Slug,
-    /// The client, if the person logs in to one.
+    /// The client, if the user logs in to one.
     pub client_id: Option<ClientId>,
     /// What the login leads to.
     pub aim: SocialTarget,
@@ -165,7 +165,7 @@ impl LoginService {
         let may_repeat = provider.is_sent_max_age() && !carried.is_repeated;
         let code = match (back.error.as_deref(), &back.code) {
             (None, Some(code)) => code,
-            // The answers of issuers that do not know when people logged in, or do not know `max_age`.
+            // The answers of issuers that do not know when users logged in, or do not know `max_age`.
             (Some("login_required" | "invalid_request"), _) if may_repeat => {
                 return self.ask_again(&case, &provider).await;
             }
@@ -247,7 +247,7 @@ impl LoginService {
         Ok(work.commit().await?)
     }
 
-    /// Asks the provider for the person's identity.
+    /// Asks the provider for the user's identity.
     async fn identity(
         &self,
         case: &ReturnedLogin<'_>,
@@ -344,7 +344,7 @@ impl LoginService {
     }
 }
 
-/// The provider sent the person back without a code. The log gets its explanation.
+/// The provider sent the user back without a code. The log gets its explanation.
 fn refusal(case: &ReturnedLogin<'_>, provider: &Provider, error: Option<&str>) -> Error {
     let said = oauth_error::described(error.unwrap_or("no_code"), case.back.error_description.as_deref());
     // The second is Apple's.

@@ -13,7 +13,7 @@ use crate::{Code, Result};
 
 impl LoginService {
     /// # Errors
-    /// `invalid_login_state` unless that person is still logged in at this browser; `email_taken` if the identity has another
+    /// `invalid_login_state` unless that user is still logged in at this browser; `email_taken` if the identity has another
     /// account.
     pub(super) async fn link_identity(
         &self,

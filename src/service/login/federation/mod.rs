@@ -1,6 +1,6 @@
 //! Log in with an account at an identity provider.
 //!
-//! `start` redirects the person to the provider. `finish` takes the authorization response, and `account` finds the linked
+//! `start` redirects the user to the provider. `finish` takes the authorization response, and `account` finds the linked
 //! account. A browser gets its session at once. An application with its own login page gets a code and redeems it (`login_code`).
 //! Between two requests the state is in the database or in the `state` parameter, so any node can continue. Must never hold a
 //! database connection while it calls a provider, and never link an account by an address that one side has not verified.

@@ -1,6 +1,6 @@
 //! Lets address, name and picture follow the provider.
 //!
-//! Each link remembers what the provider said last. A value follows while the account still has that one; else the person
+//! Each link remembers what the provider said last. A value follows while the account still has that one; else the user
 //! or an administrator has changed it here, and it stays.
 
 use hellojohn_connectors::providers::{ProviderAddress, ProviderIdentity};
@@ -31,7 +31,7 @@ pub(super) fn profile_of(identity: &ProviderIdentity) -> ProviderProfile {
     }
 }
 
-/// Gives a new or reclaimed account the person's profile.
+/// Gives a new or reclaimed account the user's profile.
 pub(super) fn describe(user: &mut User, identity: &ProviderIdentity) {
     let ProviderProfile { given_name, family_name, picture, .. } = profile_of(identity);
     (user.given_name, user.family_name, user.picture) = (given_name, family_name, picture);

@@ -22,11 +22,11 @@ pub struct LoginMethod {
     pub name: String,
     /// `password`, or the kind of the provider.
     pub kind: &'static str,
-    /// What people read.
+    /// Its display name.
     pub label: String,
     /// Whether everybody is shown it. The others are the providers of single companies.
     pub has_button: bool,
-    /// The domains of its people's addresses.
+    /// The domains of its users' addresses.
     domains: Vec<String>,
 }
 

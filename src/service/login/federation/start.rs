@@ -57,17 +57,17 @@ pub struct SocialStart {
     pub provider: String,
     /// The tenant.
     pub tenant: Slug,
-    /// The client, if the person logs in to one.
+    /// The client, if the user logs in to one.
     pub client_id: Option<ClientId>,
     /// What the login leads to.
     pub aim: SocialTarget,
-    /// The person's presumed login name.
+    /// The user's presumed login name.
     pub login_hint: Option<String>,
     /// The login cookie that the browser has already.
     pub cookie: Option<SecretString>,
     /// The browser's address.
     pub ip: IpAddr,
-    /// Whether the person was refused or has logged out, and so may want another account at the provider.
+    /// Whether the user was refused or has logged out, and so may want another account at the provider.
     pub choose_account: bool,
     /// The account to link the identity to, in place of a login. Its owner must have logged in just now.
     pub link_to: Option<UserId>,
@@ -85,7 +85,7 @@ pub struct ProviderRedirect {
 /// How recent the login at the provider must be.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Freshness {
-    /// Whether the person must log in again.
+    /// Whether the user must log in again.
     pub(super) new_login: bool,
     /// `max_age`, in seconds; never 0.
     pub(super) max_age: Option<u64>,

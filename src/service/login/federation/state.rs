@@ -24,7 +24,7 @@ use crate::{Code, Error, Result};
 /// Longer than a login may take, so that somebody who is late is led back to the login page.
 const KEPT: Duration = Duration::from_secs(30 * 60);
 
-/// The content of the sealed text. Neither the person nor the provider can read or change it.
+/// The content of the sealed text. Neither the user nor the provider can read or change it.
 #[derive(Serialize, Deserialize)]
 pub(super) struct SocialState {
     pub(super) tenant: Slug,
@@ -37,7 +37,7 @@ pub(super) struct SocialState {
     /// Whether this is the second request of the login. There is no third.
     #[serde(default)]
     pub(super) is_repeated: bool,
-    /// Whether the request lets the person choose an account; a second one must, too.
+    /// Whether the request lets the user choose an account; a second one must, too.
     #[serde(default)]
     pub(super) choose_account: bool,
     /// The account to link the identity to, in place of a login.

@@ -110,7 +110,7 @@ impl ProtectedSite<'_> {
             Box::pin(self.oauth.exchange_code(requester, &self.tenant_client, &params, CodeRedemption::Site))
                 .await?;
         let TokenUser { user, session, .. } =
-            parts.authenticator.read_person(tokens.access.token.expose())?;
+            parts.authenticator.read_token_user(tokens.access.token.expose())?;
 
         // No logout reaches a browser session that has expired, so the cookie must not outlive it.
         let now = parts.clock.now();

@@ -20,7 +20,7 @@ use super::{NamedClient, OAuthService, TenantHint};
 use crate::access::{
     AccessPoint, AccessRefusal, AccessRequest, AccountFacts, FactSource, Grant, check_client,
 };
-use crate::authenticator::{TokenUser, invalid_token, person_in};
+use crate::authenticator::{TokenUser, invalid_token, token_user_in};
 use crate::login_target::TenantClient;
 use crate::{Code, Error, Result, client_ip};
 
@@ -97,7 +97,7 @@ impl ProtectedSite<'_> {
     pub async fn check_bearer(&self, bearer: &str) -> Result<ProxiedUser> {
         let TenantClient { entry, client, .. } = &self.tenant_client;
         let claims = self.oauth.0.authenticator.verify(bearer)?;
-        let TokenUser { tenant, user, session, token_id: jti, .. } = person_in(&claims)?;
+        let TokenUser { tenant, user, session, token_id: jti, .. } = token_user_in(&claims)?;
         if tenant != entry.tenant.slug || !claims.aud.iter().any(|aud| aud == client.client_id.as_str()) {
             return Err(invalid_token("the token is for another audience"));
         }

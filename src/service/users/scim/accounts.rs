@@ -1,4 +1,4 @@
-//! Lets an account follow what its SCIM source says of the person.
+//! Lets an account follow what its SCIM source says of the user.
 
 use std::time::Duration;
 
@@ -20,37 +20,38 @@ use crate::usernames::AddressSource;
 use crate::users::UserService;
 use crate::{Code, Error, Result};
 
-/// How long a deleted person's account stays, disabled.
+/// How long a deleted user's account stays, disabled.
 const ERASE_AFTER: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 impl UserService {
-    /// Creates or changes the account. A new person may get the id of an account that exists.
+    /// Creates or changes the account. A new user may get the id of an account that exists.
     pub(super) async fn save_account(
         &self,
         work: &mut UnitOfWork,
         caller: &ScimCaller,
         before: Option<&ScimObject>,
-        person: &mut ScimResource,
+        scim_user: &mut ScimResource,
     ) -> Result<AdminAction> {
-        let (address, now) = (address_of(caller, person)?, self.0.clock.now());
+        let (address, now) = (address_of(caller, scim_user)?, self.0.clock.now());
         let (mut user, was_off) = match before {
             Some(before) => (
-                work.users().find_for_update(UserId(person.id)).await?.ok_or(Code::UserNotFound)?,
+                work.users().find_for_update(UserId(scim_user.id)).await?.ok_or(Code::UserNotFound)?,
                 is_off(before),
             ),
-            None => self.account_for(work, caller, person, address.as_ref()).await?,
+            None => self.account_for(work, caller, scim_user, address.as_ref()).await?,
         };
         let unchanged = user.clone();
-        person.id = user.id.0;
-        follow_profile(&mut user, before, &person.attributes);
+        scim_user.id = user.id.0;
+        follow_profile(&mut user, before, &scim_user.attributes);
         // Applications may compare email addresses exactly, so the spelling changes only when the source changes it.
         if let Some((address, before)) = address.as_ref().zip(before)
             && address.key() == user.email.key()
             && address.as_str() != user.email.as_str()
         {
-            let former = address_of(caller, &ScimResource { attributes: before.clone(), ..person.clone() })
-                .ok()
-                .flatten();
+            let former =
+                address_of(caller, &ScimResource { attributes: before.clone(), ..scim_user.clone() })
+                    .ok()
+                    .flatten();
             if former.is_none_or(|former| former.as_str() != address.as_str())
                 && !self.0.access.is_administrator(work, &user).await?
             {
@@ -64,7 +65,7 @@ impl UserService {
             } else if !user.email.is_placeholder() && !is_listed(caller, &user.email) {
                 // An administrator may have given the account to another company's user.
                 tracing::warn!(source = caller.name, user = %user.id, "SCIM does not change an address outside its domains");
-            } else if is_off(&person.attributes) && work.users().find_by_email(&address).await?.is_some() {
+            } else if is_off(&scim_user.attributes) && work.users().find_by_email(&address).await?.is_some() {
                 // Switching off must not fail for an address that another account has by now.
                 tracing::warn!(source = caller.name, user = %user.id, "the address that SCIM has sent is taken");
             } else {
@@ -75,8 +76,8 @@ impl UserService {
         if user != unchanged || user.email.as_str() != unchanged.email.as_str() {
             work.users().update(&user, now).await?;
         }
-        self.follow_names(work, caller, &user, before, person).await?;
-        let action = if is_off(&person.attributes) {
+        self.follow_names(work, caller, &user, before, scim_user).await?;
+        let action = if is_off(&scim_user.attributes) {
             if self.block(work, &user, was_off).await? {
                 AdminAction::DisableUser
             } else {
@@ -114,17 +115,18 @@ impl UserService {
         caller: &ScimCaller,
         user: &User,
         before: Option<&ScimObject>,
-        person: &ScimResource,
+        scim_user: &ScimResource,
     ) -> Result<()> {
-        let names = |person: &ScimResource| {
-            let user_name = person.text("userName").and_then(|name| Email::parse(name).ok());
-            [user_name, address_of(caller, person).ok().flatten()]
+        let names = |scim_user: &ScimResource| {
+            let user_name = scim_user.text("userName").and_then(|name| Email::parse(name).ok());
+            [user_name, address_of(caller, scim_user).ok().flatten()]
                 .map(|name| name.filter(|name| is_listed(caller, name)))
         };
-        let old = before.map(|before| names(&ScimResource { attributes: before.clone(), ..person.clone() }));
-        let (old, new) = (old.unwrap_or_default(), names(person));
+        let old =
+            before.map(|before| names(&ScimResource { attributes: before.clone(), ..scim_user.clone() }));
+        let (old, new) = (old.unwrap_or_default(), names(scim_user));
         if let Some(name) = new[0].as_ref().filter(|_| old[0] != new[0]) {
-            for id in work.scim().deleted_namesakes(&caller.id, &person.name_key(ScimKind::User)).await? {
+            for id in work.scim().deleted_namesakes(&caller.id, &scim_user.name_key(ScimKind::User)).await? {
                 if let Some(former) =
                     work.users().find_for_update(UserId(id)).await?.filter(|former| former.id != user.id)
                 {
@@ -142,16 +144,16 @@ impl UserService {
         Ok(())
     }
 
-    /// The locked account for a new person, and whether this source has deleted it before.
+    /// The locked account for a new user, and whether this source has deleted it before.
     async fn account_for(
         &self,
         work: &mut UnitOfWork,
         caller: &ScimCaller,
-        person: &ScimResource,
+        scim_user: &ScimResource,
         address: Option<&Email>,
     ) -> Result<(User, bool)> {
-        let (name, now) = (person.name_key(ScimKind::User), self.0.clock.now());
-        let email = address.cloned().unwrap_or_else(|| Email::placeholder(&name, person.id));
+        let (name, now) = (scim_user.name_key(ScimKind::User), self.0.clock.now());
+        let email = address.cloned().unwrap_or_else(|| Email::placeholder(&name, scim_user.id));
         if let Some(holder) = work.users().find_by_email(&email).await? {
             let holder = work
                 .users()
@@ -169,7 +171,7 @@ impl UserService {
                 .filter(|owner| owner.source == caller.id && owner.is_deleted)
             {
                 Some(owner)
-                    if owner.external_id.as_deref() == person.text("externalId")
+                    if owner.external_id.as_deref() == scim_user.text("externalId")
                         && owner.name_key == name =>
                 {
                     return Ok((holder, true));
@@ -201,7 +203,7 @@ impl UserService {
             }
         }
         let mut user =
-            User { email_verified: address.is_some(), ..User::new(UserId(person.id), email, None, now) };
+            User { email_verified: address.is_some(), ..User::new(UserId(scim_user.id), email, None, now) };
         // A source for some domains is one company among several, and must not take the plain names.
         let source =
             if caller.settings.domains.is_empty() { AddressSource::Tenant } else { AddressSource::Anybody };
@@ -210,10 +212,10 @@ impl UserService {
         Ok((user, false))
     }
 
-    /// Disables the account of a deleted person.
-    pub(super) async fn retire_account(&self, work: &mut UnitOfWork, person: &ScimResource) -> Result<()> {
-        let user = work.users().find_for_update(UserId(person.id)).await?.ok_or(Code::UserNotFound)?;
-        self.block(work, &user, is_off(&person.attributes)).await?;
+    /// Disables the account of a deleted user.
+    pub(super) async fn retire_account(&self, work: &mut UnitOfWork, scim_user: &ScimResource) -> Result<()> {
+        let user = work.users().find_for_update(UserId(scim_user.id)).await?.ok_or(Code::UserNotFound)?;
+        self.block(work, &user, is_off(&scim_user.attributes)).await?;
         Ok(work.scim().delete_user(user.id, self.0.clock.now().plus(ERASE_AFTER)).await?)
     }
 }
@@ -253,17 +255,18 @@ pub(super) fn check_holder(before: &ScimObject, after: &ScimObject) -> Result<()
 /// The primary address, else that of work, else any, else a `userName` that is one.
 ///
 /// # Errors
-/// `validation_failed` if none of them is in the source's domains, unless the person is switched off: that must
+/// `validation_failed` if none of them is in the source's domains, unless the user is switched off: that must
 /// never fail.
-fn address_of(caller: &ScimCaller, person: &ScimResource) -> Result<Option<Email>> {
+fn address_of(caller: &ScimCaller, scim_user: &ScimResource) -> Result<Option<Email>> {
     let mut listed: Vec<&Value> =
-        person.attributes.get("emails").and_then(Value::as_array).into_iter().flatten().collect();
+        scim_user.attributes.get("emails").and_then(Value::as_array).into_iter().flatten().collect();
     listed.sort_by_key(|email| (email["primary"] != true, email["type"] != "work"));
-    let texts = listed.into_iter().filter_map(|email| email["value"].as_str()).chain(person.text("userName"));
+    let texts =
+        listed.into_iter().filter_map(|email| email["value"].as_str()).chain(scim_user.text("userName"));
     let addresses: Vec<Email> = texts.filter_map(|text| Email::parse(text).ok()).collect();
     let domains = &caller.settings.domains;
     match addresses.iter().find(|email| is_listed(caller, email)) {
-        None if !addresses.is_empty() && !is_off(&person.attributes) => {
+        None if !addresses.is_empty() && !is_off(&scim_user.attributes) => {
             Err(ScimFault::new("invalidValue", format!("the address must lie in {}", domains.join(", ")))
                 .into())
         }

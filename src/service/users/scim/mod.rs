@@ -1,4 +1,4 @@
-//! People and groups that a company's system provisions by SCIM (RFC 7644). A source sees and changes only its own.
+//! Users and groups that a company's system provisions by SCIM (RFC 7644). A source sees and changes only its own.
 
 mod accounts;
 mod group_roles;
@@ -204,7 +204,7 @@ impl UserService {
         self.save_scim(work, caller, kind, Some(&before.attributes), after).await
     }
 
-    /// Deletes a group, or disables a person whose account is erased later: sources delete by mistake.
+    /// Deletes a group, or disables a user whose account is erased later: sources delete by mistake.
     ///
     /// # Errors
     /// As [`Self::read_scim`].

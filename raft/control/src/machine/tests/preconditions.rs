@@ -13,7 +13,7 @@ fn failed<T>(current: Option<u64>) -> Result<T, Reject> {
     Err(Reject::PreconditionFailed { current })
 }
 
-/// All commands that change one document. The tenant, the client and the catalogue are at revision 2.
+/// All commands that change one document. The tenant, the client and the scope catalogue are at revision 2.
 fn commands() -> Vec<Command> {
     let (slug, client_id) = (slug(ACME), client_id(WEB));
     vec![

@@ -148,7 +148,7 @@ fn a_provider_cannot_lose_its_kind() {
     assert_eq!(findings(result), finding("settings.socialProviders.g.kind", "required"));
 }
 
-/// Two tenants under one issuer could sign for each other's people.
+/// Two tenants under one issuer could sign for each other's users.
 #[test]
 fn an_issuer_belongs_to_one_tenant() {
     let mut bench = TestMachine::with_acme();
