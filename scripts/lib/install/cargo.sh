@@ -21,7 +21,7 @@ try_cargo() {
   cd "$work/elsewhere" || exit
   quietly timeout 3600 cargo install --locked --git "file://$HJ_ROOT" --root "$work" "${cargo_options[@]}" hellojohn
 
-  env -i PATH="$work/bin:/usr/bin:/bin" SERVER_ADDR="127.0.0.1:$HJ_INSTALL_PORT" hellojohn dev --output json \
+  env -i PATH="$work/bin:/usr/bin:/bin" hellojohn dev --port "$HJ_INSTALL_PORT" --output json \
     >"$work/dev.json" 2>"$work/dev.log" &
   dev=$!
   trap stop_dev EXIT
