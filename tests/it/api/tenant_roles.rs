@@ -20,12 +20,14 @@ const ACME: &str = "/v1/admin/tenants/acme";
 const NOBODY: &str = "6f1c2a54-0000-4000-8000-000000000001";
 
 /// Every route that a tenant role may call, and which: A for admin, S for support, R for the auditor who reads.
+/// A GET that is not listed must have the roles of the nearest path above it.
 const ALLOWED: &str = "
     ASR GET /v1/admin/ping
     ASR POST /v1/admin/explain
     AR GET /v1/admin/tenants
     AR GET /v1/admin/tenants/{slug}
     A PUT /v1/admin/tenants/{slug}
+    - GET /v1/admin/tenants/{slug}/move
     AR GET /v1/admin/tenants/{slug}/clients
     AR GET /v1/admin/tenants/{slug}/clients/{client_id}
     A PUT /v1/admin/tenants/{slug}/clients/{client_id}
@@ -90,6 +92,20 @@ const ALLOWED: &str = "
     A POST /v1/admin/consents/revoke
     A DELETE /v1/admin/consents/{user_id}/{client_id}";
 
+fn rules() -> impl Iterator<Item = (&'static str, &'static str)> {
+    ALLOWED.lines().filter_map(|line| line.trim().split_once(' '))
+}
+
+fn roles_of(route: &RouteSpec) -> &'static str {
+    let name = route.to_string();
+    let covers =
+        |listed: &str| name == listed || !route.verb.mutates() && name.starts_with(&format!("{listed}/"));
+    rules()
+        .filter(|(_, listed)| covers(listed))
+        .max_by_key(|(_, listed)| listed.len())
+        .map_or("", |(roles, _)| roles)
+}
+
 impl World {
     /// A break-glass token, which needs no account.
     pub(crate) fn root(&self) -> String {
@@ -153,16 +169,13 @@ async fn every_route_is_open_to_its_roles_in_their_own_tenant_only() {
     world.put_client("other", "web", json!({"scopes": ["openid"]})).await;
     let stranger = world.session("other", "eve@example.com").await.claims().sub;
     let routes = surface();
-    let mut allowed = 0;
     for (role, letter) in [(AUDITOR, 'R'), (SUPPORT, 'S'), (ADMIN, 'A')] {
         let token = world.holder_of(role).await.access;
         for route in routes.routes().filter(|route| route.auth.administers()) {
-            let mut lines = ALLOWED.lines().filter_map(|line| line.trim().split_once(' '));
-            let may = lines.any(|(roles, name)| name == route.to_string() && roles.contains(letter));
+            let may = roles_of(route).contains(letter);
             let own = request(&world, route, &token, "acme", NOBODY).await;
             assert_eq!(own.status != 403, may, "{role} {route}: {}", own.text());
             assert!(own.status != 401 && !own.status.is_server_error(), "{role} {route}: {}", own.text());
-            allowed += usize::from(may);
             // These name no tenant.
             if matches!(route.path, "/v1/admin/ping" | "/v1/admin/tenants")
                 || route.path.contains("{change_id}")
@@ -175,9 +188,9 @@ async fn every_route_is_open_to_its_roles_in_their_own_tenant_only() {
             }
         }
     }
-    let letters: usize =
-        ALLOWED.lines().filter_map(|line| line.split_whitespace().next()).map(str::len).sum();
-    assert_eq!(allowed, letters, "the table names a route that does not exist");
+    for (_, listed) in rules() {
+        assert!(routes.routes().any(|route| route.to_string() == listed), "there is no route {listed}");
+    }
     let foreign_rows = "SELECT count(*) FROM audit_events WHERE actor LIKE 'acme/%' AND tenant <> 'acme'";
     assert_eq!(world.count(foreign_rows).await, 0, "attempts are events of the caller's own tenant");
     assert!(world.count("SELECT count(*) FROM audit_events WHERE reason = 'forbidden'").await > 0);
