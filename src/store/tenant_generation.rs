@@ -7,7 +7,7 @@
 //!
 //! That memory can be out of date: a node that lags goes on with the generation that it knows. This does no harm,
 //! because every row about a user depends on an account, and a transaction that makes an account reads the table
-//! again under the row's lock ([`UnitOfWork::hold_life`]).
+//! again under the row's lock (`UnitOfWork::lock_generation`).
 
 use std::fmt;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
