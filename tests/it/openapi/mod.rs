@@ -6,6 +6,7 @@
 pub(crate) mod checked;
 pub(crate) mod description;
 pub(crate) mod instances;
+pub(crate) mod released;
 pub(crate) mod requests;
 mod served;
 mod structure;

@@ -1,15 +1,15 @@
 // Generates three clients from the description of the server at BASE_URL, checks the types of the programs that use
-// them, and runs these programs.
+// them, and runs these programs. DESCRIPTION names a file to generate them from instead.
 
 import { execFileSync } from 'node:child_process'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 
-const { BASE_URL } = process.env
+const { BASE_URL, DESCRIPTION } = process.env
 const run = (command, ...args) => execFileSync(command, args, { stdio: ['ignore', 'inherit', 'inherit'] })
 const tool = (name, ...args) => run(`node_modules/.bin/${name}`, ...args)
 
 const answer = await fetch(`${BASE_URL}/openapi.json`)
-writeFileSync('openapi.json', await answer.text())
+writeFileSync('openapi.json', DESCRIPTION ? readFileSync(DESCRIPTION) : await answer.text())
 
 tool('openapi-typescript', 'openapi.json', '--output', 'generated/openapi-typescript.ts')
 tool('openapi-ts', '--file', 'hey-api.config.mjs')

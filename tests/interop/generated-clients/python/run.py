@@ -1,5 +1,5 @@
 """Generates a client from the description of the server at BASE_URL, checks the types of the program that uses
-it, and runs this program."""
+it, and runs this program. DESCRIPTION names a file to generate it from instead."""
 
 import os
 import subprocess
@@ -16,7 +16,9 @@ def run(*command: str | Path) -> None:
     subprocess.run(command, env=environment, check=True)
 
 
-with urllib.request.urlopen(f"{os.environ['BASE_URL']}/openapi.json", timeout=30) as answer:
+file = os.environ.get("DESCRIPTION")
+source = Path(file).as_uri() if file else f"{os.environ['BASE_URL']}/openapi.json"
+with urllib.request.urlopen(source, timeout=30) as answer:
     Path("openapi.json").write_bytes(answer.read())
 
 options = ["--meta", "none", "--output-path", "hellojohn_client", "--fail-on-warning"]

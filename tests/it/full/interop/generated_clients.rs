@@ -9,6 +9,7 @@ use tokio::process::Command;
 
 use super::runtimes::ProgramRuntime;
 use crate::harness::cluster::ProcessCluster;
+use crate::openapi::released::RELEASED_DESCRIPTION;
 
 const DIRECTORY: &str = "generated-clients";
 const PATIENCE: Duration = Duration::from_secs(240);
@@ -23,6 +24,22 @@ async fn typescript() {
 async fn python() {
     let Some(python) = ProgramRuntime::python_for(DIRECTORY).await else { return };
     succeeds(python.program("run.py")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn typescript_from_the_released_description() {
+    let Some(node) = ProgramRuntime::node_for(DIRECTORY).await else { return };
+    let mut program = node.program("run.mjs");
+    program.env("DESCRIPTION", RELEASED_DESCRIPTION);
+    succeeds(program).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn python_from_the_released_description() {
+    let Some(python) = ProgramRuntime::python_for(DIRECTORY).await else { return };
+    let mut program = python.program("run.py");
+    program.env("DESCRIPTION", RELEASED_DESCRIPTION);
+    succeeds(program).await;
 }
 
 /// Runs the program against the leader of a new cluster.
