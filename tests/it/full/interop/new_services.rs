@@ -48,7 +48,8 @@ async fn add_service(runtime: ProgramRuntime, language: &str) -> ProgramRuntime 
 }
 
 async fn node_service() -> Option<ProgramRuntime> {
-    Some(add_service(ProgramRuntime::node_for("../configs/services").await?.without_programs(), "node").await)
+    let template_packages = ProgramRuntime::node_for("../../configs/services").await?;
+    Some(add_service(template_packages.without_programs(), "node").await)
 }
 
 async fn python_service() -> Option<ProgramRuntime> {

@@ -184,7 +184,7 @@ fn sources(directory: &str, language: &str) -> PathBuf {
 
 /// A lock file.
 fn read(path: &Path) -> Vec<u8> {
-    std::fs::read(path).unwrap()
+    std::fs::read(path).unwrap_or_else(|error| panic!("cannot read {}: {error}", path.display()))
 }
 
 /// Copies the files of a directory, if it exists.
