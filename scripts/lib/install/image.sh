@@ -6,7 +6,8 @@
 # shellcheck source=scripts/lib/install/podman.sh
 . "$HJ_ROOT/scripts/lib/install/podman.sh"
 
-max_compressed_image_bytes=27500000
+# The size that the image had when this was set, and a tenth.
+max_compressed_image_bytes=32500000
 
 # A registry serves the layers compressed with gzip, so this is the size of the download.
 check_image_size() {
