@@ -58,6 +58,9 @@ fn suggest_filter<'a>(name: &str, known: &'a [String]) -> Option<&'a str> {
     let comparable = filters().filter(|filter| filter.len() > 2 || *filter == lower);
     nearest(&lower, comparable, (name.len() / 4).clamp(1, 2)).or_else(|| {
         let word = first_word(name).to_ascii_lowercase();
+        if let Some(exact) = filters().find(|filter| filter.len() > 2 && *filter == word) {
+            return Some(exact);
+        }
         let prefix = nearest(&word, filters().filter_map(|filter| filter.strip_suffix(".NAME")), 1)?;
         filters().find(|filter| filter.strip_suffix(".NAME") == Some(prefix))
     })
@@ -84,6 +87,8 @@ mod tests {
             ("emial", "email"),
             ("Email", "email"),
             ("EMAIL", "email"),
+            ("email_address", "email"),
+            ("email[]", "email"),
             ("Q", "q"),
             ("rol", "role"),
             ("userName", "username"),
