@@ -59,7 +59,7 @@ named_schema!(NodeNameSchema, "NodeName", {
 pub struct AccountEmailSchema;
 named_schema!(AccountEmailSchema, "AccountEmail", {
     "type": "string",
-    "description": "Empty for a user from a directory or a SCIM source who has no email address.",
+    "description": "Empty for a user who has no email address.",
     "maxLength": 254,
     "example": "ann@example.com",
 });

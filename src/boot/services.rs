@@ -47,7 +47,7 @@ use hellojohn_service::explain::{ExplainService, RecentRefusals};
 use hellojohn_service::health::{HealthService, Schema};
 use hellojohn_service::limits::RateLimiter;
 use hellojohn_service::login::{LoginParts, LoginService};
-use hellojohn_service::oauth::{OAuthParts, OAuthService, OAuthSettings};
+use hellojohn_service::oauth::{OAuthParts, OAuthService, OAuthSettings, ProvenSecrets};
 use hellojohn_service::own_account::{OwnAccountParts, OwnAccountService};
 use hellojohn_service::passkey_ceremonies::PasskeyCeremonies;
 use hellojohn_service::pictures::PictureService;
@@ -185,8 +185,13 @@ impl Services {
         let social =
             Arc::new(SocialLogins::new(&config, sealing.clone(), outbound.clone(), Arc::clone(&clock))?);
         let access = AccessPolicy::new(policy, Arc::clone(&social), Arc::clone(&clock));
-        let control_plane =
-            ControlPlaneService::new(plane.clone(), sealing.clone(), defaults, access.clone());
+        let control_plane = ControlPlaneService::new(
+            plane.clone(),
+            sealing.clone(),
+            defaults,
+            access.clone(),
+            Arc::clone(&hashes),
+        );
         let authenticator = Authenticator::new(
             plane.clone(),
             stores.clone(),
@@ -296,6 +301,7 @@ impl Services {
         });
         let oauth = OAuthService::new(OAuthParts {
             client_metadata: ClientMetadataCache::new(outbound.clone(), Arc::clone(&clock)),
+            proven_secrets: ProvenSecrets::default(),
             plane: plane.clone(),
             stores: stores.clone(),
             login_service: login_service.clone(),

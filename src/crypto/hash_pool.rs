@@ -3,7 +3,7 @@
 //!
 //! # Bounds
 //! - Memory: `workers × ARGON2_MEMORY_KIB`, plus one imported hash that needs more (up to 1 GiB). A second such hash at the
-//!   same time is answered [`HashPoolError::Busy`].
+//!   same time is answered [`HashPoolError::Busy`]. A short client secret takes 19 MiB, also if `ARGON2_MEMORY_KIB` is less.
 //! - Waiting: at most `queue` jobs. One more is answered [`HashPoolError::Busy`], which callers turn into 503 with
 //!   `Retry-After`. Tenants with few waiting jobs have as many places again, and tenants take turns.
 //! - If a caller goes away, its waiting job is dropped. A running hash is finished.
@@ -20,12 +20,15 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use hellojohn_control::Slug;
+use hellojohn_control::documents::SecretHash;
 use hellojohn_domain::rng::Rng;
 use tokio::sync::oneshot;
 
 use self::fair_queue::FairQueue;
 use self::retry_times::RetryTimes;
-use super::password::{HashError, HashParams, Hasher, Password, PasswordCheck, release_memory};
+use super::password::{HashError, HashParams, Hasher, Password, PasswordCheck, release_memory, short_secret};
+use super::secret::SecretString;
 
 /// Default number of jobs that may wait.
 pub const DEFAULT_QUEUE: usize = 64;
@@ -92,6 +95,7 @@ type Reply<T> = oneshot::Sender<Result<T, HashPoolError>>;
 enum HashJob {
     Hash { password: Password, reply: Reply<String> },
     Verify { password: Password, phc: Option<String>, reply: Reply<PasswordCheck> },
+    ShortSecret { secret: SecretString, salt: [u8; 32], reply: Reply<SecretHash> },
 }
 
 impl HashJob {
@@ -99,6 +103,7 @@ impl HashJob {
         match self {
             HashJob::Hash { reply, .. } => reply.is_closed(),
             HashJob::Verify { reply, .. } => reply.is_closed(),
+            HashJob::ShortSecret { reply, .. } => reply.is_closed(),
         }
     }
 
@@ -107,6 +112,7 @@ impl HashJob {
         match self {
             HashJob::Hash { reply, .. } => drop(reply.send(Err(why))),
             HashJob::Verify { reply, .. } => drop(reply.send(Err(why))),
+            HashJob::ShortSecret { reply, .. } => drop(reply.send(Err(why))),
         }
     }
 }
@@ -207,6 +213,9 @@ impl HashPoolParts {
             HashJob::Verify { password, phc, reply } => {
                 drop(reply.send(self.verify(&password, phc.as_deref())));
             }
+            HashJob::ShortSecret { secret, salt, reply } => {
+                drop(reply.send(short_secret::hash(&secret, &salt).map_err(HashPoolError::from)));
+            }
         }
     }
 
@@ -287,6 +296,18 @@ impl HashPool {
     /// Hashes `password` with the current parameters: a PHC string.
     pub async fn hash(&self, tenant: &str, password: Password) -> Result<String, HashPoolError> {
         self.ask(tenant, |reply| HashJob::Hash { password, reply }).await
+    }
+
+    /// Hashes a client secret that can be guessed. The salt follows from the tenant and `name`, so the same secret of the
+    /// same client always has the same hash.
+    pub async fn hash_short_secret(
+        &self,
+        tenant: &Slug,
+        name: &str,
+        secret: SecretString,
+    ) -> Result<SecretHash, HashPoolError> {
+        let salt = short_secret::salt(tenant, name);
+        self.ask(tenant.as_str(), |reply| HashJob::ShortSecret { secret, salt, reply }).await
     }
 
     /// Admits a login if its job would be accepted now. Call it before other work: under a flood of logins, that work would

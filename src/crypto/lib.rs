@@ -9,6 +9,7 @@ pub mod backup_stream;
 pub mod cookie_tokens;
 pub mod hash_pool;
 pub mod jwt;
+pub mod jwt_shaped_token;
 pub mod keys;
 pub mod master_keys;
 mod mixed_oaep;

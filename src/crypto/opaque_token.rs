@@ -13,6 +13,7 @@ use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 use zeroize::Zeroizing;
 
+use super::jwt_shaped_token;
 use super::secret::SecretString;
 
 /// The purpose of a token. Its prefix is part of the hash, so a token cannot be used for another purpose.
@@ -59,7 +60,7 @@ impl TokenKind {
 pub const REFRESH_PREFIX: &str = "hjr_";
 const RANDOM_BYTES: usize = 32;
 /// base64url of 32 bytes without padding.
-const RANDOM_CHARS: usize = 43;
+pub(crate) const RANDOM_CHARS: usize = 43;
 /// Prefix, the longest slug, a dot and the random part.
 const MAX_LEN: usize = REFRESH_PREFIX.len() + 63 + 1 + RANDOM_CHARS;
 
@@ -96,13 +97,15 @@ impl OpaqueToken {
         Self { tenant: tenant.clone(), text: text.into() }
     }
 
-    /// Parses a refresh token. Accepts only its canonical text.
+    /// Parses a refresh token. Accepts only its canonical text, alone or [in the shape of a JWT](jwt_shaped_token).
     pub fn parse(text: &str) -> Result<Self, NotAToken> {
         Self::parse_of(TokenKind::Refresh, text)
     }
 
     /// Parses a token of this kind. Refuses the other kinds.
     pub fn parse_of(kind: TokenKind, text: &str) -> Result<Self, NotAToken> {
+        let inside = jwt_shaped_token::opaque_text(text).filter(|_| kind == TokenKind::Refresh);
+        let text = inside.as_ref().map_or(text, |inside| inside.as_str());
         if text.len() > MAX_LEN {
             return Err(NotAToken);
         }

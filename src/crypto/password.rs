@@ -9,6 +9,7 @@ mod firebase;
 mod frameworks;
 mod imported;
 mod kept_memory;
+pub(crate) mod short_secret;
 mod stored;
 
 use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};

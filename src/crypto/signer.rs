@@ -65,6 +65,12 @@ impl SigningKeyHandle {
         self.sign(TokenType::Access, claims)
     }
 
+    /// Signs an access token with the header `typ: JWT`, for libraries that refuse `at+jwt`. It verifies only if its claims
+    /// are [marked](AccessClaims::mark_as_bearer).
+    pub fn sign_access_as_plain_jwt(&self, claims: &AccessClaims) -> Result<String, SignError> {
+        self.sign(TokenType::Id, claims)
+    }
+
     /// The PASETO key that is derived from this key. Only an EdDSA key has one.
     pub fn paseto(&self) -> Option<&PasetoKey> {
         self.paseto.as_ref()

@@ -1,7 +1,8 @@
 //! Client secrets that are brought along from another system.
 //!
 //! A secret is kept as a plain SHA-256, so whoever reads the control plane can try billions of texts a second. Secrets that
-//! hellojohn makes have 256 random bits; one that is brought along must be far beyond trying, too.
+//! hellojohn makes have 256 random bits; one that is brought along must be far beyond trying, too. A client with
+//! `exceptions.short_secret` may have a weaker one, which is kept under a slow hash.
 
 /// Fewest characters: 128 bits in hex digits.
 const MIN_LENGTH: usize = 32;
@@ -30,6 +31,9 @@ pub enum UnfitSecret {
     /// Its length.
     #[error("must have {MIN_LENGTH} to {MAX_LENGTH} characters")]
     Length,
+    /// Its length, where a short secret is allowed.
+    #[error("must have 1 to {MAX_LENGTH} characters")]
+    EmptyOrTooLong,
     /// Characters that applications write differently in a header and in a form.
     #[error("must have printable ASCII characters without blanks")]
     Characters,
@@ -42,7 +46,7 @@ impl UnfitSecret {
     /// The code of the field error.
     pub fn code(self) -> &'static str {
         match self {
-            Self::Length => "out_of_range",
+            Self::Length | Self::EmptyOrTooLong => "out_of_range",
             Self::Characters => "invalid_characters",
             Self::Guessable => "guessable",
         }
@@ -63,6 +67,25 @@ pub fn check_client_secret(text: &str) -> Result<(), UnfitSecret> {
     } else {
         Ok(())
     }
+}
+
+/// Checks a secret that is brought along for a client with `exceptions.short_secret`.
+///
+/// # Errors
+/// What is wrong with it, without a part of it.
+pub fn check_short_client_secret(text: &str) -> Result<(), UnfitSecret> {
+    if !(1..=MAX_LENGTH).contains(&text.len()) {
+        Err(UnfitSecret::EmptyOrTooLong)
+    } else if !text.bytes().all(|b| b.is_ascii_graphic()) {
+        Err(UnfitSecret::Characters)
+    } else {
+        Ok(())
+    }
+}
+
+/// Whether only `exceptions.short_secret` allows this secret. It must never be stored under a fast hash.
+pub fn is_short_client_secret(text: &str) -> bool {
+    check_short_client_secret(text).is_ok() && check_client_secret(text).is_err()
 }
 
 /// A low estimate of the entropy. A random character adds what the number of different characters allows. Repetitions,
@@ -145,6 +168,17 @@ mod tests {
         }
     }
 
+    #[test]
+    fn the_exception_allows_weak_secrets_of_the_same_characters() {
+        for weak in ["x", "secret", "changemechangemechangemechangeme"] {
+            assert!(is_short_client_secret(weak), "{weak}");
+        }
+        assert!(!is_short_client_secret("9f86d081884c7d659a2feaa0c55ad015"));
+        assert_eq!(check_short_client_secret(""), Err(UnfitSecret::EmptyOrTooLong));
+        assert_eq!(check_short_client_secret(&"x".repeat(257)), Err(UnfitSecret::EmptyOrTooLong));
+        assert_eq!(check_short_client_secret("a b"), Err(UnfitSecret::Characters));
+    }
+
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(512))]
 
@@ -169,6 +203,7 @@ mod tests {
         fn any_text_has_an_answer(text in "\\PC{0,300}") {
             let taken = check_client_secret(&text).is_ok();
             prop_assert!(!taken || text.len() >= MIN_LENGTH);
+            prop_assert!(!taken || check_short_client_secret(&text).is_ok());
         }
     }
 }

@@ -43,6 +43,12 @@ impl HeldRoles {
     }
 }
 
+/// The roles of a client itself, with those that groups include. None is a `sys:` role.
+pub fn service_roles<'a>(tenant: &'a Tenant, client: &'a Client) -> BTreeSet<&'a str> {
+    let names = client.service_roles.iter().map(String::as_str);
+    tenant.with_included_roles(names.filter(|name| Role::parse(name).is_ok_and(|role| !role.is_system())))
+}
+
 /// The role and all groups that include it. Empty for a deleted group.
 pub fn roles_that_give<'a>(tenant: &'a Tenant, role: &'a str) -> Vec<&'a str> {
     let mut included_by: BTreeMap<&str, Vec<&str>> = BTreeMap::new();

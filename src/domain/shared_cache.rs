@@ -56,7 +56,8 @@ impl<K: Clone + Eq + Hash, V, const CAPACITY: usize> SharedCache<K, V, CAPACITY>
         of_largest.min_by_key(|(_, entry)| entry.last_use).map(|(key, _)| key.clone())
     }
 
-    fn remove(&mut self, key: &K) {
+    /// Forgets the entry, if there is one.
+    pub fn remove(&mut self, key: &K) {
         if let Some(entry) = self.entries.remove(key) {
             self.shares.remove(&entry.share, 1);
         }

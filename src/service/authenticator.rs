@@ -302,7 +302,12 @@ pub(crate) fn narrow_claims(
     client: &Client,
     grant: AllowedGrant,
 ) -> Result<()> {
-    if claims.aud.iter().filter(|name| **name != claims.client_id).count() > grant.audience().len() {
+    let has_lost_audience = if claims.aud.contains(&claims.client_id) {
+        claims.aud.iter().any(|name| *name != claims.client_id && !grant.default_audiences().contains(name))
+    } else {
+        claims.aud.len() > grant.audience().len()
+    };
+    if has_lost_audience {
         return Err(invalid_token(AccessRefusal::AudienceRemoved.explanation()));
     }
     claims.scope = join_scopes(grant.for_token(entry, client, &[])?.scope());

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_config::{CacheKind, Config, RateConfig};
-use hellojohn_control::{Slug, Timestamp};
+use hellojohn_control::{ClientId, Slug, Timestamp};
 use hellojohn_crypto::CipherFailure;
 use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::clock::Clock;
@@ -49,6 +49,8 @@ pub enum LimitedAction {
     RefusalRow,
     /// Requests of devices, and wrong user codes: the limits of `Login`, counted separately.
     Device,
+    /// Wrong secrets of clients with a short secret: the limits of `Login`, counted separately.
+    ClientSecret,
     /// Mails that reset a password, and registrations that answer by mail only.
     Forgot,
     /// Mails that verify an address.
@@ -65,11 +67,12 @@ pub enum LimitedAction {
 
 impl LimitedAction {
     /// Every pool.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Login,
         Self::Register,
         Self::RefusalRow,
         Self::Device,
+        Self::ClientSecret,
         Self::Forgot,
         Self::Verify,
         Self::MfaEnroll,
@@ -85,6 +88,7 @@ impl LimitedAction {
             Self::Register => "register",
             Self::RefusalRow => "refusal_row",
             Self::Device => "device",
+            Self::ClientSecret => "client_secret",
             Self::Forgot => "forgot",
             Self::Verify => "verify",
             Self::MfaEnroll => "mfa_enroll",
@@ -97,7 +101,7 @@ impl LimitedAction {
     /// Limit and window for an account.
     fn rule(self, rate: &RateConfig) -> (u32, Duration) {
         match self {
-            Self::Login | Self::Register | Self::RefusalRow | Self::Device => {
+            Self::Login | Self::Register | Self::RefusalRow | Self::Device | Self::ClientSecret => {
                 (rate.login_limit, rate.login_window)
             }
             Self::Forgot => (rate.forgot_limit, rate.forgot_window),
@@ -118,6 +122,8 @@ pub enum LimitedAccount<'a> {
     /// By e-mail address, since a mailed link set a new password at this time.
     EmailSince(&'a Slug, &'a Email, Timestamp),
     User(&'a Slug, UserId),
+    /// A client, for its short secret.
+    Client(&'a Slug, &'a ClientId),
     /// By a directory and the name of a user there, in lower case.
     Name(&'a Slug, &'a str),
 }
@@ -320,6 +326,9 @@ impl RateLimiterParts {
             }
             LimitedAccount::Name(tenant, login) => {
                 name([b"name", tenant.as_str().as_bytes(), login.as_bytes()])
+            }
+            LimitedAccount::Client(tenant, client_id) => {
+                name([b"client", tenant.as_str().as_bytes(), client_id.as_str().as_bytes()])
             }
             LimitedAccount::User(tenant, user) => {
                 name([b"user", tenant.as_str().as_bytes(), user.0.as_bytes()])

@@ -18,6 +18,8 @@ use crate::usernames::{AddressSource, give_usernames};
 pub(crate) enum AccountOrigin {
     /// The admin API, or a seed file.
     Administrator,
+    /// The admin API with a chosen username, which the caller gives.
+    AdministratorWithUsername,
     Registration,
     /// A registration whose response must not reveal that the email address is taken.
     EnumerationSafeRegistration,
@@ -31,7 +33,9 @@ impl AccountOrigin {
     fn tolerates_taken_email(self) -> bool {
         match self {
             Self::EnumerationSafeRegistration | Self::Provider | Self::Directory(_) => true,
-            Self::Administrator | Self::Registration | Self::Scim(_) => false,
+            Self::Administrator | Self::AdministratorWithUsername | Self::Registration | Self::Scim(_) => {
+                false
+            }
         }
     }
 
@@ -40,7 +44,10 @@ impl AccountOrigin {
         match self {
             Self::Administrator => Some(AddressSource::Tenant),
             Self::Directory(source) | Self::Scim(source) => Some(source),
-            Self::Registration | Self::EnumerationSafeRegistration | Self::Provider => None,
+            Self::AdministratorWithUsername
+            | Self::Registration
+            | Self::EnumerationSafeRegistration
+            | Self::Provider => None,
         }
     }
 }
@@ -68,7 +75,7 @@ pub(crate) async fn create_account(
     if !is_new {
         return Ok(false);
     }
-    if origin == AccountOrigin::Administrator {
+    if matches!(origin, AccountOrigin::Administrator | AccountOrigin::AdministratorWithUsername) {
         work.users().note_known_owner(user.id).await?;
     }
     if let Some(source) = origin.username_source() {

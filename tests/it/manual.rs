@@ -10,8 +10,9 @@ use regex::Regex;
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 /// Settings and routes of other programs, and a placeholder.
-const FOREIGN: [&str; 12] = [
+const FOREIGN: [&str; 14] = [
     "/oauth2/sign_out",
+    "checkLoginIframe",
     "digestAlgorithm",
     "idpCert",
     "localStorage",
@@ -23,6 +24,7 @@ const FOREIGN: [&str; 12] = [
     "OIDC_RSA_PRIVATE_KEY",
     "REMOTE_USER",
     "ROOT_URL",
+    "WEBAPP_URL",
 ];
 
 /// A Markdown file, divided into its prose and its code.

@@ -7,7 +7,7 @@
 
 use crate::audit::AUDIT_FORMAT;
 use crate::command::Command;
-use crate::documents::{Client, GrantType, MemberValue as _, Scope, Tenant};
+use crate::documents::{Client, GrantType, MemberValue as _, ResponseMode, Scope, Tenant};
 use crate::outcome::Reject;
 use crate::state::{Formation, ReplicatedState};
 
@@ -32,6 +32,10 @@ pub const DATABASES_FORMAT: u16 = 7;
 
 /// The first format in which a client limits its grants, and an API names the clients that run it.
 pub const GRANTS_FORMAT: u16 = 7;
+
+/// The first format with claims from a user's fields and from fixed values, a client's defaults and exceptions, and the
+/// login by username.
+pub const CLAIMS_FORMAT: u16 = 7;
 
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which
 /// its nodes could go back.
@@ -70,11 +74,14 @@ impl Command {
             #[cfg(feature = "next-format")]
             Command::RenameTenant { .. } => FORMAT,
             Command::TrimAudit { .. } => AUDIT_FORMAT,
-            Command::PutClient { patch, .. } => {
+            Command::PutClient { patch, new_secret, .. } => {
                 // A list does not ask its items for their formats.
                 let grants = patch.grant_types.as_set().into_iter().flatten();
-                grants.map(GrantType::patch_format).fold(Client::patch_format(patch), u16::max)
+                let modes = patch.response_modes.as_set().into_iter().flatten();
+                let items = grants.map(GrantType::patch_format).chain(modes.map(ResponseMode::patch_format));
+                items.fold(Client::patch_format(patch), u16::max).max(new_secret.hash.format())
             }
+            Command::RotateClientSecret { secret, .. } => secret.hash.format(),
             Command::Reseal { .. } | Command::FinishReseal { .. } => ACCESS_FORMAT,
             Command::RecordDatabase { .. }
             | Command::AcceptDatabase { .. }
@@ -98,7 +105,6 @@ impl Command {
             | Command::RemoveMember { .. }
             | Command::DeleteTenant { .. }
             | Command::DeleteClient { .. }
-            | Command::RotateClientSecret { .. }
             | Command::EnsureGlobalKeys { .. }
             | Command::RotateKeys { .. }
             | Command::ActivateKey { .. }

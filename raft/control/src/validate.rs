@@ -1,12 +1,15 @@
 //! Checks of documents. Errors name the field.
 
 mod redirect;
+mod redirect_pattern;
 mod uri;
 
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::redirect::is_on_loopback_origin;
 pub use self::redirect::{is_below_localhost, redirect_uri_matches};
+use self::redirect_pattern::check_redirect_pattern;
+pub(crate) use self::redirect_pattern::matches_redirect_pattern;
 use self::uri::Uri;
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
 use crate::limits;
@@ -125,6 +128,13 @@ impl DocumentErrors {
                     "must use https, http on a loopback address, or a private-use scheme such as com.example.app",
                 );
             }
+        }
+    }
+
+    /// A redirect URI among a client's exceptions.
+    pub fn redirect_pattern(&mut self, field: &str, text: &str) {
+        if let Err(message) = check_redirect_pattern(text) {
+            self.add(field, "invalid_url", message);
         }
     }
 

@@ -158,7 +158,7 @@ pub struct LoginBody {
     #[schemars(with = "Slug")]
     pub tenant_id: Option<Slug>,
     pub client_id: ClientId,
-    /// A directory user can also give `name` or `DOMAIN\name`.
+    /// A directory user can also give `name` or `DOMAIN\name`. With `logins.username`, other users can give their username.
     #[schemars(extend("example" = "ann@example.com"))]
     pub email: String,
     #[serde(serialize_with = "expose")]

@@ -231,11 +231,12 @@ pub struct BroughtSecret {
 struct BroughtSecretSchema;
 named_schema!(BroughtSecretSchema, "BroughtSecret", {
     "type": ["string", "null"],
-    "minLength": 32,
+    "minLength": 1,
     "maxLength": 256,
     "writeOnly": true,
-    "description": "A secret from another system. It must be random, and consist of printable ASCII characters without \
-        spaces. By default, a new secret is generated and shown in the answer.",
+    "description": "A secret from another system. It consists of printable ASCII characters without spaces. It must be \
+        random and have at least 32 characters, unless the client has `exceptions.short_secret`. \
+        By default, a new secret is generated and shown in the answer.",
     "example": "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08",
 });
 

@@ -58,6 +58,7 @@ operations! {
 pub struct BrowserLoginBody {
     pub tenant_id: Slug,
     pub client_id: Option<ClientId>,
+    /// With `logins.username`, it can also be a username.
     #[schemars(extend("example" = "ann@example.com"))]
     pub email: String,
     #[schemars(with = "PasswordSchema")]

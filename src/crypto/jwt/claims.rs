@@ -50,6 +50,15 @@ pub struct AccessClaims {
 }
 
 impl AccessClaims {
+    /// Says in the claim `typ` that this is an access token, as Keycloak does.
+    pub fn mark_as_bearer(&mut self) {
+        self.rights.insert("typ".to_owned(), Value::from("Bearer"));
+    }
+
+    pub(super) fn is_marked_as_bearer(&self) -> bool {
+        self.rights.get("typ").and_then(Value::as_str) == Some("Bearer")
+    }
+
     /// Whether `scope` was granted.
     pub fn has_scope(&self, scope: &str) -> bool {
         self.scope.split(' ').any(|granted| granted == scope)

@@ -31,7 +31,20 @@ pub struct IdTokenHint {
 /// [`TokenError`] if it does not have the form of our ID tokens.
 pub fn parse_id_token_hint(token: &str) -> Result<IdTokenHint, TokenError> {
     let (_, payload) = Jws::parse(token, TokenType::Id)?;
-    strict_json::parse(&payload).map_err(|_| TokenError::Claims)
+    read_hint(&payload)
+}
+
+/// An access token can have the header of an ID token. Only the access token has `client_id`.
+fn read_hint(payload: &[u8]) -> Result<IdTokenHint, TokenError> {
+    #[derive(Deserialize)]
+    struct AccessTokenMark {
+        client_id: Option<String>,
+    }
+    let mark: AccessTokenMark = strict_json::parse(payload).map_err(|_| TokenError::Claims)?;
+    if mark.client_id.is_some() {
+        return Err(TokenError::WrongType);
+    }
+    strict_json::parse(payload).map_err(|_| TokenError::Claims)
 }
 
 /// Verifies an ID token of ours. `keys` looks into the key set of `issuer`.
@@ -46,7 +59,7 @@ pub fn verify_id_token_hint(
 ) -> Result<IdTokenHint, TokenError> {
     let (jws, payload) = Jws::parse(token, TokenType::Id)?;
     jws.verify(keys)?;
-    let hint: IdTokenHint = strict_json::parse(&payload).map_err(|_| TokenError::Claims)?;
+    let hint = read_hint(&payload)?;
     if hint.iss != issuer {
         return Err(TokenError::WrongIssuer);
     }

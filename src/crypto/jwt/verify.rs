@@ -99,9 +99,20 @@ impl<'a> UnverifiedToken<'a> {
         {
             return Ok(Self { jws: Jws::parsed_before(token, digest, header)?, claims, to_cache: false });
         }
-        let (jws, payload) = Jws::parse(token, TokenType::Access)?;
-        let claims = strict_json::parse(&payload).map_err(|_| TokenError::Claims)?;
+        let (jws, claims) = match Jws::parse(token, TokenType::Access) {
+            Ok((jws, payload)) => (jws, strict_json::parse(&payload).map_err(|_| TokenError::Claims)?),
+            Err(TokenError::WrongType) => Self::parse_plain_jwt(token).ok_or(TokenError::WrongType)?,
+            Err(error) => return Err(error),
+        };
         Ok(Self { jws, claims, to_cache: digest.is_some() })
+    }
+
+    /// An access token with the header of an ID token. No ID token has `client_id`, `jti` or `nbf`, and no claim source can
+    /// add them (RFC 8725 §3.12).
+    fn parse_plain_jwt(token: &'a str) -> Option<(Jws<'a>, AccessClaims)> {
+        let (jws, payload) = Jws::parse(token, TokenType::Id).ok()?;
+        let claims: AccessClaims = strict_json::parse(&payload).ok()?;
+        claims.is_marked_as_bearer().then_some((jws, claims))
     }
 
     /// The issuer that it names.

@@ -16,6 +16,7 @@ use hellojohn_control::documents::{Alg, SigningKey};
 use hellojohn_control::{Kid, Slug};
 pub use import::KeyImportError;
 pub(super) use private::PrivateKey;
+pub use public::rsa_spki_base64;
 pub(super) use public::{JwkMembers, jwk_members, verify_signature};
 
 use super::aead::CipherFailure;

@@ -1,5 +1,9 @@
-//! Verifies signatures with public keys.
+//! Verifies signatures with public keys, and encodes such keys.
 
+use aws_lc_rs::encoding::{AsDer as _, PublicKeyX509Der};
+use aws_lc_rs::rsa::PublicKeyComponents;
+use base64::Engine as _;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use hellojohn_control::documents::{Alg, PublicJwk};
 use jsonwebtoken::{Algorithm, DecodingKey};
 
@@ -17,6 +21,15 @@ pub(crate) fn jwk_members(alg: Alg, jwk: &PublicJwk) -> Option<JwkMembers<'_>> {
         (Alg::Rs256, PublicJwk::Rsa { n, e }) => Some([alg.as_str(), n, e]),
         (_, PublicJwk::Okp { .. } | PublicJwk::Ec { .. } | PublicJwk::Rsa { .. }) => None,
     }
+}
+
+/// An RSA key as `SubjectPublicKeyInfo` (RFC 5280 §4.1) in Base64. `None` for any other key.
+pub fn rsa_spki_base64(jwk: &PublicJwk) -> Option<String> {
+    let PublicJwk::Rsa { n, e } = jwk else { return None };
+    let (n, e) = (URL_SAFE_NO_PAD.decode(n).ok()?, URL_SAFE_NO_PAD.decode(e).ok()?);
+    let der: PublicKeyX509Der<'static> = PublicKeyComponents { n, e }.as_der().ok()?;
+    let bytes: &[u8] = der.as_ref();
+    Some(STANDARD.encode(bytes))
 }
 
 /// Whether `signature` (base64url) is valid for `message`.

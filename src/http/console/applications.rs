@@ -176,17 +176,21 @@ fn editor_of<'a>(visit: &'a Visit, OpenApplication { entry, client }: &OpenAppli
     let scopes = entry.scopes.scopes.iter().map(|scope| (scope.name.to_string(), scope.name.to_string()));
     let issuers = entry.tenant.settings.workload_issuers.keys().map(|name| (name.clone(), name.clone()));
     let editor = Editor::new(visit, &CLIENT)
-        .choices("scopes", scopes)
+        .choices("scopes", scopes.clone())
+        .choices("default_scopes", scopes)
         .choices("workload.issuer", issuers)
         .choices("providers", method_choices(visit, entry))
         .section("app_general", &["name", "enabled"]);
     if is_service(client) {
         return editor
             .without(&["saml"])
-            .section("app_rights", &["scopes", "resources", "admin_role"])
+            .section("app_rights", &["scopes", "resources", "admin_role", "service_roles"])
             .fold("app_workload", &["workload.issuer", "workload.subject", "workload"])
             .rest();
     }
+    // In plain sight, so that they do not stay by oversight.
+    let editor =
+        if client.exceptions.is_some() { editor.section("app_exceptions", &["exceptions"]) } else { editor };
     let editor = if client.proxy.is_some() { editor.section("app_proxy", &["proxy"]) } else { editor };
     let editor = if client.saml.is_some() {
         editor
@@ -208,7 +212,15 @@ fn editor_of<'a>(visit: &'a Visit, OpenApplication { entry, client }: &OpenAppli
             .section("app_rights", &["scopes", "grant_types", "first_party", "password_api"])
             .fold(
                 "app_tokens",
-                &["access_ttl_seconds", "refresh_ttl_seconds", "ends_with_session", "claim_sources"],
+                &[
+                    "access_ttl_seconds",
+                    "refresh_ttl_seconds",
+                    "ends_with_session",
+                    "default_scopes",
+                    "default_audiences",
+                    "claims",
+                    "claim_sources",
+                ],
             )
             .fold("app_agent", &["metadata_url", "open_registration"])
     };

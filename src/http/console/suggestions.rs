@@ -20,8 +20,13 @@ const MAX_SUGGESTIONS: usize = 200;
 pub(super) fn suggestions_for(field: &FormField, entry: Option<&TenantEntry>) -> Vec<String> {
     let Some(settings) = entry.map(|entry| &entry.tenant.settings) else { return Vec::new() };
     match field.path.as_str() {
-        path if path == field!(Client.claim_sources).dotted() => {
-            ["groups", "roles", "permissions", "custom."].map(str::to_owned).into()
+        path if path == field!(Client.claim_sources).dotted()
+            || path == field!(Client.claims).dotted()
+            || path == field!(Client.service_claims).dotted() =>
+        {
+            ["groups", "roles", "permissions", "custom.", "email", "username", "name", "text:", "by_role:"]
+                .map(str::to_owned)
+                .into()
         }
         path if path == field!(Tenant.settings.saml.active_key).dotted() => {
             settings.saml.iter().flat_map(|saml| saml.keys.keys()).cloned().collect()

@@ -20,7 +20,7 @@ use axum::response::{IntoResponse, Response};
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use hellojohn_service::oauth::OAuthService;
-use hellojohn_service::{Code, Error};
+use hellojohn_service::{Code, Error, client_ip};
 use tokio_util::sync::CancellationToken;
 use tonic_health::pb::HealthCheckRequest;
 use tonic_reflection::server::Builder;
@@ -108,7 +108,7 @@ impl GrpcServer {
         let client = ClientInfo::derive(connection, request.headers(), &settings.trusted_proxies);
         let observed = Observed::begin(&self.edge, route, request.method(), request.headers(), &client);
         let work = async {
-            let call = Box::pin(self.dispatch(route, &client, request));
+            let call = client_ip::scope(Some(client.ip), Box::pin(self.dispatch(route, &client, request)));
             let answered = tokio::time::timeout(settings.request_timeout, call).await;
             answered.unwrap_or_else(|_| Err(Code::DeadlineExceeded.into())).into_response()
         };

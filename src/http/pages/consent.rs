@@ -145,7 +145,7 @@ impl ConsentPage {
     fn send_response(&self, back: &AuthorizationResponse) -> Result<Response> {
         match back.mode {
             ResponseMode::FormPost => post_back(back, self.visit.language),
-            ResponseMode::Query => {
+            ResponseMode::Query | ResponseMode::Fragment => {
                 let (language, location) = (self.visit.language, back.location());
                 let page = HtmlPage {
                     go_to: Some(&location),

@@ -162,6 +162,7 @@ fn values(login_service: &LoginService, form_page: &FormPage, email: Option<&str
     let passkey = login_service.passkey_login_options(tenant.slug(), request.form_cookie.cookie());
     context! {
         passkey => passkey.filter(|_| request.oauth.allows_way(tenant, &FirstFactor::Passkey)).map(|options| options.to_string()),
+        by_username => tenant.document().settings.allows_username_login(),
         by_name => tenant.document().settings.directories.values().any(|directory| directory.enabled && directory.bare_names),
         wrong,
         email => email.unwrap_or_default(),

@@ -1,6 +1,7 @@
 //! GET and POST /oauth2/logout: asks whether to log out, then sends the browser on.
 
-use axum::http::{StatusCode, Uri, header};
+use axum::extract::State;
+use axum::http::{Extensions, StatusCode, Uri, header};
 use axum::response::Response;
 use hellojohn_cluster::host_tenant;
 use hellojohn_control::Slug;
@@ -18,7 +19,9 @@ use super::page_request::PageRequest;
 use super::redirect;
 use crate::api::oauth2;
 use crate::server::extract::{Extracted, PathTenant};
+use crate::server::realm_urls::RealmRequest;
 use crate::server::same_origin::is_cross_site;
+use crate::server::state::AppState;
 use crate::{ApiError, ApiResult};
 
 /// Request parameters that the form repeats.
@@ -44,11 +47,28 @@ pub(super) async fn get(
 }
 
 pub(super) async fn post(
+    State(state): State<AppState>,
     Extracted(requester): Extracted<Requester>,
     PathTenant(path): PathTenant,
     visit: PageRequest,
+    extensions: Extensions,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
+    let (realm, whereabouts) = (extensions.get::<RealmRequest>(), oauth2::tenant_hint(path.clone(), &params));
+    let by_token = oauth2::try_refresh_logout(
+        &state.oauth,
+        &requester,
+        &whereabouts,
+        &visit.headers,
+        &params,
+        realm.is_some(),
+    );
+    if let Some(response) = Box::pin(by_token).await {
+        return Ok(response);
+    }
+    if let Some(realm) = realm {
+        return Ok(oauth2::redirect_to_page(&state, realm)?);
+    }
     let form = params.get("csrf_token").map(|_| check_answer_form(&visit, &params, "").is_ok());
     let foreign = visit.rules.pages().check_form(&visit.headers).is_err();
     if (form.is_none() || foreign) && visit.sessions().is_empty() {

@@ -93,7 +93,8 @@ pub(crate) fn is_missing_page(path: &str, headers: &HeaderMap) -> bool {
 /// The routes.
 pub fn surface() -> Surface<AppState> {
     use Credential::{
-        IdToken, MailedToken, MfaToken, OneTimeCode, Passkey, Password, SecondFactor, SessionCookie,
+        ClientProof, IdToken, MailedToken, MfaToken, OneTimeCode, Passkey, Password, RefreshToken,
+        SecondFactor, SessionCookie,
     };
     use Plane::User;
     use Verb::{Get, Post};
@@ -104,6 +105,7 @@ pub fn surface() -> Surface<AppState> {
     let finishes_login = Auth::public(&[MfaToken, SecondFactor, MailedToken], &[SessionCookie, SecondFactor]);
     let authorizes = Auth::public(&[SessionCookie], &[OneTimeCode]);
     let logs_out = Auth::public(&[SessionCookie, IdToken], &[]);
+    let logs_out_by_form = Auth::public(&[SessionCookie, IdToken, ClientProof, RefreshToken], &[]);
     let reads_link = Auth::public(&[MailedToken], &[]);
     Surface::new()
         .route(Get, "/", User, Auth::ANONYMOUS, PageHandler::plain(home::show))
@@ -122,7 +124,7 @@ pub fn surface() -> Surface<AppState> {
         // A second answer gets a code of its own, because a code that comes twice revokes its tokens.
         .public(Post, tenant_paths!("/consent"), authorizes, PageHandler::plain(consent::submit))
         .public(Get, tenant_paths!("/device"), Auth::ANONYMOUS, PageHandler::plain(device::show))
-        .form_page(tenant_paths!("/oauth2/logout"), [logs_out; 2], logout::get, logout::post)
+        .form_page(tenant_paths!("/oauth2/logout"), [logs_out, logs_out_by_form], logout::get, logout::post)
         .form_page(tenant_paths!("/forgot"), [Auth::ANONYMOUS; 2], forgot::show, forgot::submit)
         .form_page(tenant_paths!("/reset"), [reads_link, logs_in_by_mail], reset::show, reset::set)
         .form_page(tenant_paths!("/verify-email"), [reads_link; 2], verify_email::show, verify_email::confirm)

@@ -142,9 +142,14 @@ impl Edge {
         Arc::clone(&self.0.parts.origins)
     }
 
+    /// `None` if the host of a request selects no tenant.
+    pub(crate) fn view_of_all_tenants(&self) -> Option<Arc<View>> {
+        self.0.parts.domains.as_ref().map(ControlPlane::whole_view)
+    }
+
     /// The view of all tenants, if any has its own domain.
     pub(crate) fn view_with_domains(&self) -> Option<Arc<View>> {
-        self.0.parts.domains.as_ref().map(ControlPlane::whole_view).filter(|view| view.has_domains())
+        self.view_of_all_tenants().filter(|view| view.has_domains())
     }
 
     pub(crate) fn forwarder(&self) -> Option<&SharedForwarder> {

@@ -19,6 +19,7 @@ use super::edge::{Connection, Edge};
 use super::extract::{ClientInfo, conditions};
 use super::middleware::limit;
 use super::middleware::observe::Observed;
+use super::realm_urls::RealmUrls;
 use super::request_id;
 use super::tenant_domain::tenant_at;
 
@@ -38,6 +39,7 @@ pub struct ListenerService(Arc<ListenerServiceInner>);
 struct ListenerServiceInner {
     router: Router,
     repeated: Vec<CachedPath>,
+    realms: Option<RealmUrls>,
 }
 
 impl fmt::Debug for ListenerService {
@@ -49,7 +51,7 @@ impl fmt::Debug for ListenerService {
 /// Routes without a cache.
 impl From<Router> for ListenerService {
     fn from(router: Router) -> Self {
-        Self(Arc::new(ListenerServiceInner { router, repeated: Vec::new() }))
+        Self(Arc::new(ListenerServiceInner { router, repeated: Vec::new(), realms: None }))
     }
 }
 
@@ -58,7 +60,8 @@ impl ListenerService {
     pub(crate) fn new(edge: &Edge, paths: &[&'static str], router: Router) -> Self {
         let repeated =
             paths.iter().map(|path| CachedPath { path, edge: edge.clone(), answer: ArcSwapOption::empty() });
-        Self(Arc::new(ListenerServiceInner { router, repeated: repeated.collect() }))
+        let realms = Some(RealmUrls::new(edge));
+        Self(Arc::new(ListenerServiceInner { router, repeated: repeated.collect(), realms }))
     }
 
     /// The routes alone.
@@ -77,6 +80,9 @@ impl ListenerService {
             repeated.and_then(|repeated| repeated.answer(&connection, request.uri(), request.headers()))
         {
             return answer;
+        }
+        if let Some(realms) = &self.0.realms {
+            realms.rewrite(&mut request);
         }
         request.extensions_mut().insert(connection);
         let Ok(response) = self.0.router.clone().oneshot(request.map(Body::new)).await;

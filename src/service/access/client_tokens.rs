@@ -5,13 +5,15 @@ use std::net::IpAddr;
 use hellojohn_control::documents::{Client, ClientType};
 use hellojohn_control::{ScopeName, TenantEntry, Timestamp};
 use hellojohn_crypto::jwt::AccessClaims;
+use hellojohn_domain::held_roles::service_roles;
 use hellojohn_domain::refresh_token::Authentication;
 use hellojohn_domain::rng::{
     Rng, {self},
 };
 use uuid::{Builder, Uuid, Version};
 
-use super::{AccessPoint, AccessRefusal, AllowedGrant, Grant, check_client};
+use super::default_audiences::{self, DefaultAudience};
+use super::{AccessPoint, AccessRefusal, AllowedGrant, Grant, check_client, client_allows};
 use crate::Result;
 use crate::authenticator::{invalid_token, narrow_claims};
 use crate::user_store::UserStores;
@@ -61,9 +63,17 @@ fn decide(
     point: Option<AccessPoint>,
     ip: Option<IpAddr>,
 ) -> std::result::Result<AllowedGrant, AccessRefusal> {
+    // The `allow` of an API is about users.
+    let allows = |audience: &DefaultAudience<'_>| match audience {
+        DefaultAudience::Client(other) => client_allows(other, &service_roles(&entry.tenant, client)),
+        DefaultAudience::Api(_) | DefaultAudience::Resource => true,
+    };
     check_client(entry, client)
         .and_then(|()| grant.left_to(entry, client))
-        .map(AllowedGrant)
+        .map(|grant| {
+            let audiences = default_audiences::find_allowing(entry, client, &grant, allows);
+            grant.allowed(audiences)
+        })
         .inspect_err(|refusal| refusal.log(point, &entry.tenant, Some(client), None, ip))
 }
 

@@ -5,7 +5,7 @@ use hellojohn_domain::held_roles::HeldRoles;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 
-use super::{AccessRequest, has_sso_only_provider, roles_that_lack_mfa};
+use super::{AccessRequest, default_audiences, has_sso_only_provider, roles_that_lack_mfa};
 use crate::Result;
 use crate::user_store::UserStores;
 
@@ -37,7 +37,10 @@ impl AccountFacts {
     pub(crate) fn known(request: &AccessRequest<'_>, roles: Option<HeldRoles>) -> Option<Self> {
         let AccessRequest { point, entry, client, grant, .. } = request;
         let needs_roles = point.administers()
-            || point.uses_client() && client.is_some_and(|client| client.access.is_some())
+            || point.uses_client()
+                && client.is_some_and(|client| {
+                    client.access.is_some() || default_audiences::depend_on_roles(entry, client)
+                })
             || entry.tenant.settings.apis_among(grant.audience()).any(|(_, api)| !api.everybody)
             || roles_that_lack_mfa(request).next().is_some();
         let roles = if needs_roles { roles? } else { HeldRoles::default() };

@@ -24,6 +24,8 @@ pub(crate) struct Grant {
     scope: Vec<ScopeName>,
     /// Resource indicators (RFC 8707). If empty, the grant is for its client alone.
     audience: Vec<String>,
+    /// The client's `default_audiences` that allow the holder. Only the decision sets them, and no session stores them.
+    default_audiences: Vec<String>,
     /// Whether the holder is limited to the scope. Otherwise it has all rights of the user.
     is_delegated: bool,
 }
@@ -44,7 +46,14 @@ pub(crate) enum GrantWidening<'a> {
 impl Grant {
     /// All rights of a user who has just logged in.
     pub(crate) fn of_login(authentication: Authentication, expires_at: Timestamp) -> Self {
-        Self { authentication, expires_at, scope: Vec::new(), audience: Vec::new(), is_delegated: false }
+        Self {
+            authentication,
+            expires_at,
+            scope: Vec::new(),
+            audience: Vec::new(),
+            default_audiences: Vec::new(),
+            is_delegated: false,
+        }
     }
 
     pub(crate) fn of_browser(session: &BrowserSession) -> Self {
@@ -66,6 +75,7 @@ impl Grant {
             expires_at: family.expires_at,
             scope: scope.to_vec(),
             audience: family.resources.clone(),
+            default_audiences: Vec::new(),
             is_delegated: family.is_delegated(),
         }
     }
@@ -82,8 +92,8 @@ impl Grant {
             ),
         };
         let scope = claims.scope.split(' ').flat_map(ScopeName::parse).collect();
-        let audience = claims.aud.iter().filter(|name| **name != claims.client_id).cloned().collect();
-        Self { authentication, expires_at, scope, audience, is_delegated }
+        let audience = if claims.aud.contains(&claims.client_id) { Vec::new() } else { claims.aud.clone() };
+        Self { authentication, expires_at, scope, audience, default_audiences: Vec::new(), is_delegated }
     }
 
     /// A site behind forward auth learns who the user is, and nothing else.
@@ -160,6 +170,11 @@ impl Grant {
         self.scope.retain(keeps);
     }
 
+    /// The end of the decision.
+    pub(super) fn allowed(self, default_audiences: Vec<String>) -> AllowedGrant {
+        AllowedGrant(Self { default_audiences, ..self })
+    }
+
     /// The part of the decision that needs no user: what the client may still have.
     pub(super) fn left_to(
         mut self,
@@ -179,7 +194,7 @@ impl Grant {
 
 /// A grant as the decision has returned it. Sessions and tokens are made from nothing else.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct AllowedGrant(pub(super) Grant);
+pub(crate) struct AllowedGrant(Grant);
 
 impl std::ops::Deref for AllowedGrant {
     type Target = Grant;
@@ -190,6 +205,10 @@ impl std::ops::Deref for AllowedGrant {
 }
 
 impl AllowedGrant {
+    pub(crate) fn default_audiences(&self) -> &[String] {
+        &self.0.default_audiences
+    }
+
     pub(crate) fn keep_scopes(&mut self, keeps: impl Fn(&ScopeName) -> bool) {
         self.0.keep_scopes(keeps);
     }

@@ -4,6 +4,7 @@
 //! token, because the answer can change in between. The caller checks only that the session itself is not revoked.
 
 pub(crate) mod client_tokens;
+mod default_audiences;
 mod facts;
 mod grant;
 mod login_age;
@@ -17,7 +18,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use hellojohn_control::documents::{Client, Tenant, TenantStatus};
+use hellojohn_control::documents::{Client, Tenant, TenantApi, TenantStatus};
 use hellojohn_control::{Slug, TenantEntry, Timestamp};
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::first_factor::FirstFactor;
@@ -26,6 +27,7 @@ use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserId, UserStatus};
 use hellojohn_store::UnitOfWork;
 
+use self::default_audiences::DefaultAudience;
 pub(crate) use self::facts::{AccountFacts, FactSource, linked_providers};
 pub(crate) use self::grant::{AllowedGrant, Grant, GrantWidening};
 pub(crate) use self::login_age::longest_login_age;
@@ -162,7 +164,22 @@ impl AccessPolicy {
         }
         let rights =
             if point.administers() { self.admin_rights(entry, facts, is_admin)? } else { AdminRights::None };
-        Ok(AllowedAccess { grant: AllowedGrant(request.grant), rights })
+        let (tenant, amr) = (&entry.tenant, request.grant.amr());
+        let allows = |audience: &DefaultAudience<'_>| match audience {
+            DefaultAudience::Client(other) => {
+                let is_closed_to_provider = matches!(&first, FirstFactor::Provider(name) if !self.social.has(entry, Some(other), name));
+                !is_closed_to_provider
+                    && check_allowed(tenant, other, &facts.roles, amr).is_ok()
+                    && (user.email_verified || !other.require_verified_email)
+                    && (has_both_factors(amr) || !other.two_factor_roles.iter().any(holds))
+            }
+            DefaultAudience::Api(api) => api_allows(api, &facts.roles.of_session(tenant, amr)),
+            DefaultAudience::Resource => true,
+        };
+        let audiences = client
+            .filter(|_| point.uses_client())
+            .map(|client| default_audiences::find_allowing(entry, client, &request.grant, allows));
+        Ok(AllowedAccess { grant: request.grant.allowed(audiences.unwrap_or_default()), rights })
     }
 
     fn admin_rights(
@@ -240,22 +257,26 @@ fn check_allowed(
     roles: &HeldRoles,
     amr: &[String],
 ) -> std::result::Result<(), AccessRefusal> {
-    let Some(access) = &client.access else { return Ok(()) };
-    let roles = roles.of_session(tenant, amr);
-    if access.allow.iter().any(|name| roles.contains(name.as_str())) {
+    if client.access.is_none() || client_allows(client, &roles.of_session(tenant, amr)) {
         Ok(())
     } else {
         Err(AccessRefusal::NotAllowed)
     }
 }
 
+fn client_allows(client: &Client, roles: &BTreeSet<&str>) -> bool {
+    client.access.as_ref().is_none_or(|access| access.allow.iter().any(|name| roles.contains(name.as_str())))
+}
+
+fn api_allows(api: &TenantApi, roles: &BTreeSet<&str>) -> bool {
+    api.everybody || api.allow.iter().any(|name| roles.contains(name.as_str()))
+}
+
 /// The part of the decision that the tenant's APIs make.
 fn check_apis(request: &AccessRequest<'_>, roles: &HeldRoles) -> std::result::Result<(), AccessRefusal> {
     let tenant = &request.entry.tenant;
     for (_, api) in tenant.settings.apis_among(request.grant.audience()) {
-        let roles = roles.of_session(tenant, request.grant.amr());
-        let allows_user = api.everybody || api.allow.iter().any(|name| roles.contains(name.as_str()));
-        if !allows_user {
+        if !api_allows(api, &roles.of_session(tenant, request.grant.amr())) {
             return Err(AccessRefusal::ApiNotAllowed);
         }
     }

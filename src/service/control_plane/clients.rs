@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use hellojohn_cluster::{AppliedWrite, ProposeError};
-use hellojohn_control::documents::{Client, ClientPatch, ClientType, NewClientSecret, SecretHash, Tenant};
+use hellojohn_control::documents::{Client, ClientPatch, ClientType, NewClientSecret, SecretHash};
 use hellojohn_control::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
 use hellojohn_control::{
     ClientId, Command, Outcome, Reject, Sealed, Slug, TenantEntry, is_application_origin, is_below_localhost,
 };
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::client_secret::check_client_secret;
+use hellojohn_domain::client_secret::is_short_client_secret;
 use hellojohn_store::pg::refresh_tokens::RevokedSessions;
 
+use super::client_secrets::{SECRET, allows_short_secret_after, check_strength};
 use super::new_documents::{complete_client, protect_public_client, share_usernames};
 use super::token_revocation::{
     DeletedDocument, TokenCleanup, revoke_all, revoke_client_tokens, revoke_passed_on_tokens,
@@ -21,6 +22,7 @@ use super::{CHECKED_ATTEMPTS, ControlPlaneService, errors, tenant_admin_rules, u
 use crate::access::passes_tokens_on;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::long_work::parse_message;
+use crate::oauth::client_authentication::allows_short_secret;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result, WriteCondition, WriteContext};
 
@@ -37,8 +39,6 @@ pub struct StoredClient {
     pub index: u64,
 }
 
-/// The member with a secret that is brought along.
-const SECRET: &str = "client_secret";
 /// What the state machine answers for a scope that is not in the scope catalogue.
 const UNKNOWN_SCOPE: &str = "unknown_scope";
 /// Most attempts to create a client with defaults, while its tenant changes.
@@ -61,11 +61,8 @@ fn another_secret() -> Error {
     Error::invalid_field(SECRET, "has_secret", why)
 }
 
-/// # Errors
-/// `validation_failed` for a secret that can be guessed.
-pub(super) fn check_strength(secret: &SecretString) -> Result<()> {
-    check_client_secret(secret.expose())
-        .map_err(|weak| Error::invalid_field(SECRET, weak.code(), weak.to_string()))
+fn is_short(brought: Option<&SecretString>) -> bool {
+    brought.is_some_and(|secret| is_short_client_secret(secret.expose()))
 }
 
 /// # Errors
@@ -82,12 +79,21 @@ fn check_urls(patch: &ClientPatch, format: u16) -> Result<()> {
     Ok(())
 }
 
-/// An API knows its clients by name, so a later client of that name could introspect its tokens.
+/// APIs and default audiences know a client by name, so a later client of that name could introspect their tokens.
 ///
 /// # Errors
-/// `validation_failed` if an API names the client.
-pub(super) fn check_runs_no_api(tenant: &Tenant, client_id: &ClientId) -> Result<()> {
-    match tenant.settings.apis.iter().find(|(_, api)| api.clients.contains(client_id)) {
+/// `validation_failed` if an API or another client names the client.
+pub(super) fn check_is_unnamed(entry: &TenantEntry, client_id: &ClientId) -> Result<()> {
+    let is_named_by = |other: &&Arc<Client>| {
+        other.client_id != *client_id && other.default_audiences.iter().any(|name| name == client_id.as_str())
+    };
+    if let Some(Client { client_id: other, .. }) = entry.clients.values().find(is_named_by).map(Arc::as_ref) {
+        let why = format!(
+            "the client {client_id} is an audience of {other}; take it out of its default_audiences first"
+        );
+        return Err(Error::invalid_field("default_audiences", "client_in_use", why));
+    }
+    match entry.tenant.settings.apis.iter().find(|(_, api)| api.clients.contains(client_id)) {
         Some((name, _)) => Err(Error::invalid_field(
             format!("settings.apis.{name}.clients"),
             "client_in_use",
@@ -114,14 +120,20 @@ impl ControlPlaneService {
     ) -> Result<StoredClient> {
         context.principal.rights.check_tenant(slug)?;
         let patch = self.checked_client_patch(slug, client_id, patch).await?;
-        if let Some(secret) = &brought {
-            self.check_brought_secret(context, slug, client_id, &patch, secret)?;
+        let hidden = Box::pin(self.hide_request_body(context, slug, is_short(brought.as_ref()))).await?;
+        let context = hidden.as_deref().unwrap_or(context);
+        let allows_short =
+            allows_short_secret_after(self.plane.view().client(slug, client_id).map(Arc::as_ref), &patch);
+        let secret = Box::pin(self.client_secret(context, slug, client_id, brought, allows_short)).await?;
+        if secret.shown.is_none() {
+            self.check_brought_secret(context, slug, client_id, &patch, secret.kept.hash)?;
         }
-        let secret = self.client_secret(brought);
         let changes_access =
             Box::pin(self.prepare_client_opening(context, slug, client_id, &patch, stores)).await?;
         let written = match context.principal.rights {
-            AdminRights::Installation => self.write_client(context, slug, client_id, patch, &secret).await?,
+            AdminRights::Installation => {
+                Box::pin(self.write_client(context, slug, client_id, patch, &secret)).await?
+            }
             _ => Box::pin(self.write_client_of_own_tenant(context, slug, client_id, patch, &secret)).await?,
         };
         let put = self.answer(slug, context, written, secret)?;
@@ -232,7 +244,7 @@ impl ControlPlaneService {
             tenant_admin_rules::check_client(&view, entry, client_id, &patch)?;
             let checked =
                 context.for_checked_document(entry.clients.get(client_id).map(|client| client.revision));
-            match self.write_client(&checked, slug, client_id, patch.clone(), secret).await {
+            match Box::pin(self.write_client(&checked, slug, client_id, patch.clone(), secret)).await {
                 Err(error) if error.code() == Code::PreconditionFailed && context.is_unconditional() => {}
                 written => return written,
             }
@@ -292,6 +304,8 @@ impl ControlPlaneService {
         brought: Option<SecretString>,
     ) -> Result<StoredClient> {
         context.principal.rights.check_tenant(slug)?;
+        let hidden = Box::pin(self.hide_request_body(context, slug, is_short(brought.as_ref()))).await?;
+        let context = hidden.as_deref().unwrap_or(context);
         let known = self.tenant(slug).ok().and_then(|entry| entry.clients.get(client_id).cloned());
         let signs = |client: &Arc<Client>| client.token_endpoint_auth_method.uses_jwt();
         if !self.was_done(context) && known.as_ref().is_some_and(signs) {
@@ -301,10 +315,8 @@ impl ControlPlaneService {
                 "a client that signs with its own key, or is a workload, has no secret",
             ));
         }
-        if let Some(secret) = &brought {
-            check_strength(secret)?;
-        }
-        let secret = self.client_secret(brought);
+        let allows_short = known.as_deref().is_some_and(allows_short_secret);
+        let secret = Box::pin(self.client_secret(context, slug, client_id, brought, allows_short)).await?;
         let command = Command::RotateClientSecret {
             slug: slug.clone(),
             client_id: client_id.clone(),
@@ -317,26 +329,31 @@ impl ControlPlaneService {
     }
 
     /// The secret that was brought along, or a new one.
-    fn client_secret(&self, brought: Option<SecretString>) -> ClientSecretToGive {
-        match brought {
-            Some(text) => ClientSecretToGive { kept: self.sealing.hash_client_secret(&text), shown: None },
-            None => {
-                let (text, kept) = self.sealing.new_client_secret();
-                ClientSecretToGive { kept, shown: Some(text) }
-            }
-        }
+    async fn client_secret(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        client_id: &ClientId,
+        brought: Option<SecretString>,
+        allows_short: bool,
+    ) -> Result<ClientSecretToGive> {
+        let Some(text) = brought else {
+            let (text, kept) = self.sealing.new_client_secret();
+            return Ok(ClientSecretToGive { kept, shown: Some(text) });
+        };
+        check_strength(&text, allows_short || self.was_done(context))?;
+        Ok(ClientSecretToGive { kept: self.hash_brought_secret(slug, client_id, text).await?, shown: None })
     }
 
-    /// Checks that the client can take this secret: it is hard to guess, and the client has none yet or this one.
+    /// Checks that the client can take this secret: it is confidential, and has none yet or this one.
     fn check_brought_secret(
         &self,
         context: &WriteContext,
         slug: &Slug,
         client_id: &ClientId,
         patch: &ClientPatch,
-        secret: &SecretString,
+        hash: SecretHash,
     ) -> Result<()> {
-        check_strength(secret)?;
         if self.was_done(context) {
             return Ok(());
         }
@@ -349,7 +366,6 @@ impl ControlPlaneService {
         if client.client_type == ClientType::Public {
             return Err(Error::invalid_field(SECRET, "public_client", "a public client has no secret"));
         }
-        let hash = self.sealing.hash_client_secret(secret).hash;
         if current.is_some_and(|client| !client.secrets.is_empty() && !has_secret(client, hash)) {
             return Err(another_secret());
         }
@@ -412,7 +428,7 @@ impl ControlPlaneService {
             && entry.clients.contains_key(client_id)
             && !self.was_done(context)
         {
-            check_runs_no_api(&entry.tenant, client_id)?;
+            check_is_unnamed(entry, client_id)?;
         }
         let command = Command::DeleteClient { slug: slug.clone(), client_id: client_id.clone() };
         let written = self.write(context, command).await.map_err(|e| self.refused(e))?;

@@ -7,6 +7,7 @@ mod access_cleanup;
 mod archive;
 mod audit_copy;
 mod changes;
+mod client_secrets;
 mod clients;
 mod closed_sessions;
 mod database_change;
@@ -55,6 +56,7 @@ use hellojohn_cluster::{AppliedWrite, ControlPlane, ProposeError, Sealing, Write
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::documents::ClientDefaults;
 use hellojohn_control::{Command, Idempotency, Outcome, Sealed, Slug, TenantEntry};
+use hellojohn_crypto::hash_pool::HashPool;
 pub use keys::FinishedRotation;
 pub use last_backup::LastBackup;
 pub use members::MemberChange;
@@ -96,6 +98,8 @@ pub struct ControlPlaneService {
     sealing: Sealing,
     defaults: ControlPlaneSettings,
     access: AccessPolicy,
+    /// Hashes short client secrets.
+    hashes: Arc<HashPool>,
     /// One rotation at a time. A rotation waits until all nodes have its key, and a second one would be refused.
     rotations: Arc<Semaphore>,
     /// One key is made at a time, because it takes a whole core.
@@ -127,12 +131,14 @@ impl ControlPlaneService {
         sealing: Sealing,
         defaults: ControlPlaneSettings,
         access: AccessPolicy,
+        hashes: Arc<HashPool>,
     ) -> Self {
         Self {
             plane,
             sealing,
             defaults,
             access,
+            hashes,
             rotations: Arc::new(Semaphore::new(1)),
             minting: Arc::new(Semaphore::new(1)),
             spare_keys: SpareKeys::default(),

@@ -28,7 +28,7 @@ impl LaterChanges<'_> {
         for client in &mut image.clients {
             notes.extend(self.keep_credentials(Arc::make_mut(client)));
             notes.extend(self.keep_disabled(Arc::make_mut(client)));
-            notes.extend(self.keep_admin_role(Arc::make_mut(client)));
+            notes.extend(self.keep_rights_removed(Arc::make_mut(client)));
         }
         if self.is_suspended() {
             Arc::make_mut(&mut image.tenant).status = TenantStatus::Suspended;
@@ -71,18 +71,38 @@ impl LaterChanges<'_> {
             .then(|| format!("the client {name} was disabled or deleted after the backup, and is disabled"))
     }
 
-    /// The client's secret still works, so its former role would be usable at once.
-    fn keep_admin_role(&self, client: &mut Client) -> Option<String> {
-        let name = client.client_id.as_str();
-        let is_changed = match self.present.and_then(|entry| entry.clients.get(&client.client_id)) {
-            Some(present) => present.admin_role != client.admin_role,
-            None => {
-                let mut own = self.records.iter().filter(|record| record.target.as_deref() == Some(name));
-                own.any(|record| touches(record, "client.put", |member| member.path == ["admin_role"]))
+    /// The client's secret still works, so its former rights would be usable at once.
+    fn keep_rights_removed(&self, client: &mut Client) -> Vec<String> {
+        let name = client.client_id.clone();
+        let present = self.present.and_then(|entry| entry.clients.get(&name));
+        let is_changed = |field: &str, differs: &dyn Fn(&Client) -> bool| {
+            if let Some(present) = present {
+                return differs(present);
             }
+            let is_field = |member: &ChangedMember| member.path.first().is_some_and(|first| first == field);
+            let mut own =
+                self.records.iter().filter(|record| record.target.as_deref() == Some(name.as_str()));
+            own.any(|record| touches(record, "client.put", is_field))
         };
-        client.admin_role.take_if(|_| is_changed)?;
-        Some(format!("the admin_role of the client {name} was changed after the backup, so it has none now"))
+        let mut removed = Vec::new();
+        if is_changed("admin_role", &|now| now.admin_role != client.admin_role) {
+            removed.extend(client.admin_role.take().map(|_| "admin_role"));
+        }
+        if is_changed("service_roles", &|now| now.service_roles != client.service_roles) {
+            removed
+                .extend((!std::mem::take(&mut client.service_roles).is_empty()).then_some("service_roles"));
+        }
+        if is_changed("service_claims", &|now| now.service_claims != client.service_claims) {
+            removed
+                .extend((!std::mem::take(&mut client.service_claims).is_empty()).then_some("service_claims"));
+        }
+        if is_changed("exceptions", &|now| now.exceptions != client.exceptions) {
+            removed.extend(client.exceptions.take().map(|_| "exceptions"));
+        }
+        let note = |field| {
+            format!("the {field} of the client {name} was changed after the backup, so it has none now")
+        };
+        removed.into_iter().map(note).collect()
     }
 
     fn keep_credentials(&self, client: &mut Client) -> Option<String> {

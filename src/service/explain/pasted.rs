@@ -1,5 +1,6 @@
 //! Tells what kind of thing somebody has pasted, as it comes from a header, a log, an answer or an address bar.
 
+use hellojohn_crypto::opaque_token::OpaqueToken;
 use serde_json::Value;
 use url::form_urlencoded;
 
@@ -48,6 +49,7 @@ impl Pasted {
             return None;
         }
         match joined.as_bytes() {
+            _ if OpaqueToken::parse(&joined).is_ok() => Some(Self::Opaque(joined)),
             [b'e', b'y', ..] if joined.contains('.') => Some(Self::Jwt(joined)),
             [b'h', b'j', _, b'_', ..] => Some(Self::Opaque(joined)),
             id => (id.len() <= MAX_REQUEST_ID).then_some(Self::RequestId(joined)),

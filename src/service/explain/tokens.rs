@@ -74,7 +74,9 @@ impl ExplainService {
                     ..new_explanation(language, "jwt", ExplainedState::Unknown)
                 });
             }
-            (Some(entry), Some(typ)) if typ == TokenType::Id.as_str() => {
+            (Some(entry), Some(typ))
+                if typ == TokenType::Id.as_str() && UnverifiedToken::parse(token).is_err() =>
+            {
                 ("id_token", self.oauth.check_id_token(entry, token).map_err(token_refused))
             }
             _ => ("access_token", self.authenticator.verify_live(token).await.map(drop)),

@@ -45,7 +45,8 @@ async fn every_pool_counts_for_itself_by_its_own_settings() {
             LimitedAction::Login
             | LimitedAction::Register
             | LimitedAction::RefusalRow
-            | LimitedAction::Device => 2,
+            | LimitedAction::Device
+            | LimitedAction::ClientSecret => 2,
             LimitedAction::Forgot => 3,
             LimitedAction::Verify => 4,
             LimitedAction::MfaEnroll => 5,

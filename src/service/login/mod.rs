@@ -25,6 +25,7 @@ mod request_mail_link;
 mod reset_password;
 pub(crate) mod sequence;
 mod target_lookup;
+mod typed_name;
 mod verify_email;
 
 use std::sync::Arc;

@@ -8,15 +8,15 @@ use hellojohn_control::format::GRANTS_FORMAT;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::password::{Password, PasswordCheck};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::email::Email;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::user::{PasswordHash, User};
 
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use super::typed_name::TypedName;
 use super::{LoginService, parse_password};
 use crate::access::{check_password_api, check_secret, check_status};
 use crate::audit::{AccountEvent, AuditedResult, Requester};
-use crate::limits::{LimitedAccount, LimitedAction};
+use crate::limits::LimitedAction;
 use crate::login_target::{LoginTarget, TenantClient};
 use crate::oauth::PresentedClient;
 use crate::second_factors::SecondFactorProof;
@@ -28,7 +28,7 @@ use crate::{Code, Error, Result};
 pub struct Credentials {
     /// The tenant.
     pub tenant: Slug,
-    /// The address.
+    /// The email address, or the username.
     pub email: String,
     /// The password as typed.
     pub password: SecretString,
@@ -99,16 +99,15 @@ impl LoginService {
             );
         }
         let typed = parse_password(&credentials.password)?;
-        // An invalid address belongs to no account, so it counts for the caller's IP address only.
-        let email = Email::parse(&credentials.email).ok();
-        let account = email.as_ref().map(|email| LimitedAccount::Email(&credentials.tenant, email));
+        let name = TypedName::parse(&target.entry().tenant, &credentials.email);
+        // An invalid name belongs to no account, so it counts for the caller's IP address only.
+        let account = name.counter(&credentials.tenant);
         let guess = async |account| {
-            let login =
-                self.log_in_with_password(requester, target, credentials, email.as_ref(), typed.clone());
+            let login = self.log_in_with_password(requester, target, credentials, &name, typed.clone());
             self.0.limits.count_guess(LimitedAction::Login, requester.ip, account, Box::pin(login)).await
         };
         let mut outcome = guess(account).await;
-        if let (Err(error), Some(email)) = (&outcome, &email)
+        if let (Err(error), Some(email)) = (&outcome, &name.email)
             && let Some(since) = self.counter_since_reset(&target.entry().tenant, email, error).await
         {
             outcome = guess(Some(since)).await;
@@ -127,11 +126,11 @@ impl LoginService {
         requester: &Requester,
         target: &LoginTarget,
         credentials: &Credentials,
-        email: Option<&Email>,
+        name: &TypedName,
         typed: Password,
     ) -> Result<LoginOutcome> {
         let tenant = &target.entry().tenant;
-        let (user, verified) = self.compare(tenant, email, typed.clone()).await?;
+        let (user, verified) = self.compare(tenant, name, typed.clone()).await?;
         let user = match user {
             Some(user) if verified.ok => user,
             user => {
@@ -150,15 +149,12 @@ impl LoginService {
     async fn compare(
         &self,
         tenant: &Tenant,
-        email: Option<&Email>,
+        name: &TypedName,
         typed: Password,
     ) -> Result<(Option<User>, PasswordCheck)> {
         let admitted = self.admit_to_hashing(tenant)?;
         let mut work = self.0.stores.read(tenant).await?;
-        let user = match email {
-            Some(email) => work.users().find_by_email(email).await?,
-            None => None,
-        };
+        let user = name.find_user(&mut work).await?;
         work.commit().await?;
         let verified = self.verify_password(admitted, user.as_ref(), typed).await?;
         Ok((user, verified))

@@ -11,6 +11,7 @@ use hellojohn_domain::user::UserId;
 use super::LoginService;
 use super::constant_time::with_constant_time;
 use super::directory::DirectoryRoute;
+use super::typed_name::TypedName;
 use crate::account_linker::find_provider_link;
 use crate::audit::{AccountEvent, AuditedError};
 use crate::limits::LimitedAction;
@@ -62,10 +63,8 @@ impl LoginService {
     ) -> Option<UserId> {
         let entry = self.0.plane.view().tenant(tenant).cloned()?;
         let mut work = self.0.stores.read(&entry.tenant).await.ok()?;
-        let mut found = None;
-        if let Ok(email) = Email::parse(typed) {
-            found = work.users().find_by_email(&email).await.ok()?.map(|user| user.id);
-        }
+        let name = TypedName::parse(&entry.tenant, typed);
+        let mut found = name.find_user(&mut work).await.ok()?.map(|user| user.id);
         // Also after a hit, so that the time does not show whether the account exists. PostgreSQL refuses a NUL.
         if let Some(route) = route.filter(|route| !route.name().contains('\0')) {
             let directory = entry.tenant.source_id(SourceKind::Directory, &route.directory);

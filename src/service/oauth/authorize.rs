@@ -13,6 +13,7 @@ use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::authorization_code::{AuthorizationCode, CODE_TTL};
+use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_domain::return_to::{MAX_RETURN_TO, ReturnTo};
 use hellojohn_domain::user::User;
@@ -274,8 +275,28 @@ impl OAuthService {
             create: request.prompt.create && entry.tenant.settings.self_registration,
             two_factors: request.is_privileged || request.two_factors != TwoFactors::NotRequested,
             login_hint: hint.filter(|hint| hint.len() <= 320).map(str::to_owned),
+            provider: self.hinted_provider(asked.params, &proven.tenant_client),
             ui_locales: asked.params.get("ui_locales").filter(|text| text.len() <= 128).map(str::to_owned),
             return_to: self.return_to(asked, &proven.tenant_client, begun)?,
+        })
+    }
+
+    /// The provider that the request names, if the client accepts it.
+    fn hinted_provider(&self, params: &Params, tenant_client: &TenantClient) -> Option<String> {
+        // The user has been sent to log in before. Another redirect to the provider could loop.
+        if params.get(BEGAN_PARAM).is_some() {
+            return None;
+        }
+        let TenantClient { entry, client, .. } = tenant_client;
+        let alias = params.get("kc_idp_hint").filter(|_| client.keycloak_profile);
+        // The import writes Keycloak's aliases in lower case, with hyphens for other characters.
+        let imported =
+            |alias: &str| alias.to_ascii_lowercase().replace(|c: char| !c.is_ascii_alphanumeric(), "-");
+        let names =
+            [params.get("idp_hint").map(str::to_owned), alias.map(str::to_owned), alias.map(imported)];
+        names.into_iter().flatten().find(|name| {
+            FirstFactor::provider(name)
+                .is_some_and(|first| self.0.access.allows_method(entry, Some(client), &first))
         })
     }
 
@@ -459,7 +480,10 @@ impl OAuthService {
             client_id: client.client_id.clone(),
             client_name: client.name.clone(),
             scopes: described.map(|known| (known.name.clone(), known.description.clone())).collect(),
-            apis: describe_apis(&entry.tenant, &request.resources),
+            apis: describe_apis(
+                &entry.tenant,
+                if request.resources.is_empty() { &client.default_audiences } else { &request.resources },
+            ),
             redirect_uri: Some(&proven.redirect_uri)
                 .filter(|uri| client.is_agent() && client.allows_redirect_uri(uri))
                 .cloned(),
@@ -481,8 +505,8 @@ impl CheckedClient {
             Some(Some(mode)) if tenant_client.client.response_modes.contains(&mode) => {}
             Some(_) => {
                 return Err(invalid_parameter(
-                    "response_mode must be one of the client's response_modes: query or form_post; correct it in the \
-                     application",
+                    "response_mode must be one of the client's response_modes, by default query or form_post: correct it \
+                     in the application, or add it here",
                 ));
             }
         }
@@ -516,6 +540,7 @@ fn parse_response_mode(name: &str) -> Option<ResponseMode> {
     match name {
         "query" => Some(ResponseMode::Query),
         "form_post" => Some(ResponseMode::FormPost),
+        "fragment" => Some(ResponseMode::Fragment),
         _ => None,
     }
 }

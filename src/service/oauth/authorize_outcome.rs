@@ -27,14 +27,24 @@ impl std::fmt::Debug for AuthorizationResponse {
 }
 
 impl AuthorizationResponse {
-    /// The redirect URI with the parameters added to its query (RFC 6749 §3.1.2).
+    /// The redirect URI with the parameters added to its query (RFC 6749 §3.1.2), or to its fragment.
     pub fn location(&self) -> String {
         let mut query = form_urlencoded::Serializer::new(String::new());
         query.extend_pairs(self.params.iter().map(|(name, value)| (*name, value.as_str())));
         let query = query.finish();
-        let joint = if self.redirect_uri.contains('?') { '&' } else { '?' };
-        format!("{}{joint}{query}", self.redirect_uri)
+        let uri = self.redirect_uri.as_str();
+        if self.mode == ResponseMode::Fragment {
+            format!("{uri}{}{query}", if uri.contains('#') { '&' } else { '#' })
+        } else {
+            with_query(uri, &query)
+        }
     }
+}
+
+/// Adds to the query of a redirect URI. Only a URI that matched a prefix can have a fragment, which stays last.
+pub fn with_query(uri: &str, query: &str) -> String {
+    let (base, fragment) = uri.split_at(uri.find('#').unwrap_or(uri.len()));
+    format!("{base}{}{query}{fragment}", if base.contains('?') { '&' } else { '?' })
 }
 
 /// The parameters of the login page, and of the page that asks to confirm an address.
@@ -52,6 +62,8 @@ pub struct LoginPrompt {
     pub two_factors: bool,
     /// The address to fill in.
     pub login_hint: Option<String>,
+    /// The identity provider that takes the place of the login page (`idp_hint`).
+    pub provider: Option<String>,
     /// `ui_locales`, as sent.
     pub ui_locales: Option<String>,
     /// The address that repeats the request.

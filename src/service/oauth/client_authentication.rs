@@ -1,6 +1,6 @@
 //! Client authentication (RFC 6749 §2.3, OpenID Connect Core §9).
 
-use hellojohn_control::documents::{AuthMethod, Client};
+use hellojohn_control::documents::{AuthMethod, Client, SecretHash};
 use hellojohn_control::{ClientId, Timestamp};
 use hellojohn_crypto::secret::SecretString;
 use sha2::{Digest as _, Sha256};
@@ -55,7 +55,8 @@ impl OAuthService {
     ///
     /// # Errors
     /// `invalid_client` for every fault of the client; `invalid_parameter` if the tenant is ambiguous;
-    /// `storage_unavailable` if an assertion cannot be marked as used.
+    /// `storage_unavailable` if an assertion cannot be marked as used; `too_many_requests` and `busy` for a client with
+    /// a short secret.
     pub(super) async fn authenticate_client(
         &self,
         whereabouts: &TenantHint,
@@ -89,7 +90,10 @@ impl OAuthService {
                 return Box::pin(self.use_assertion(tenant_client, assertion)).await;
             }
         };
-        if !has_secret(client, secret, self.0.clock.now()) {
+        let is_right = has_secret(client, secret, self.0.clock.now())
+            || (allows_short_secret(client)
+                && Box::pin(self.has_short_secret(tenant_client, secret)).await?);
+        if !is_right {
             return Err(invalid_client("its secret is wrong"));
         }
         match client.token_endpoint_auth_method {
@@ -104,12 +108,23 @@ impl OAuthService {
     }
 }
 
-/// Whether the secret is a valid one of the client. Compares all of them, each in constant time.
+/// Whether the secret is a valid one of the client. Compares all of them, each in constant time. A short secret never
+/// passes here, because it needs the hash pool and the rate limit.
 pub(crate) fn has_secret(client: &Client, secret: &SecretString, now: Timestamp) -> bool {
     let digest: [u8; 32] = Sha256::digest(secret.expose().as_bytes()).into();
-    let live = client.secrets.iter().filter(|known| known.expires_at.is_none_or(|end| now < end));
-    let found = live.fold(Choice::from(0), |found, known| found | known.hash.digest().ct_eq(&digest));
-    found.into()
+    let fast = valid_hashes(client, now).filter(|hash| !hash.is_slow());
+    fast.fold(Choice::from(0), |found, hash| found | hash.digest().ct_eq(&digest)).into()
+}
+
+/// The hashes of the client's secrets that have not expired.
+pub(super) fn valid_hashes(client: &Client, now: Timestamp) -> impl Iterator<Item = SecretHash> {
+    let valid = client.secrets.iter().filter(move |known| known.expires_at.is_none_or(|end| now < end));
+    valid.map(|known| known.hash)
+}
+
+/// Whether the client has `exceptions.short_secret`.
+pub(crate) fn allows_short_secret(client: &Client) -> bool {
+    client.exceptions.as_ref().is_some_and(|exceptions| exceptions.short_secret)
 }
 
 /// All reasons give the same answer. The log has the reason.

@@ -1,5 +1,6 @@
 //! The client credentials grant (RFC 6749 §4.4). Uses no database, so it works while PostgreSQL is down.
 
+use hellojohn_control::ScopeName;
 use hellojohn_control::documents::GrantType;
 
 use super::authorization_request::may_not_use;
@@ -26,20 +27,24 @@ impl OAuthService {
         if !client.grant_types.contains(&GrantType::ClientCredentials) {
             return Err(may_not_use("client_credentials"));
         }
-        let wanted = scope::parse_scope(params.get("scope"))?;
-        let named = wanted.is_some();
+        let is_about_user = |scope: &ScopeName| USER_SCOPES.contains(&scope.as_str());
+        let mut wanted = scope::parse_scope(params.get("scope"))?;
+        // Keycloak's libraries ask for `openid` in every grant.
+        if let Some(wanted) = wanted.as_mut().filter(|_| client.keycloak_profile) {
+            wanted.retain(|scope| !is_about_user(scope));
+        }
+        let user_scope = wanted.iter().flatten().find(|scope| is_about_user(scope)).cloned();
         let resources = scope::parse_resources(params, entry, client)?;
         let mut scope = scope::check_scope(entry, client, wanted, &resources)?;
-        let user_scope = scope.iter().position(|scope| USER_SCOPES.contains(&scope.as_str()));
-        if named && let Some(user_scope) = user_scope.and_then(|index| scope.get(index)) {
+        if let Some(user_scope) = user_scope {
             return Err(Error::new(Code::InvalidScope)
                 .detail(format!("{user_scope} is about a user, and there is none: leave it out")));
         }
-        scope.retain(|scope| !USER_SCOPES.contains(&scope.as_str()));
+        scope.retain(|scope| !is_about_user(scope));
         let now = self.0.clock.now();
         let end = now.plus(self.0.tokens.lifetimes().access_of(entry, client));
         let grant = grant_of_client(entry, client, (&scope, &resources), (now, end), client_ip::current())?;
         let access = self.0.tokens.issue_for_client(view, entry, client, &grant, now)?;
-        Ok(TokenSet { access, refresh: None, cookie: None, id: None })
+        Ok(TokenSet { access, refresh: None, refresh_expires_in: None, cookie: None, id: None })
     }
 }

@@ -218,10 +218,12 @@ impl OAuthService {
     }
 }
 
-/// Whether the token was issued to the client, or is for an API that the client runs.
+/// Whether the token was issued to the client, names it as an audience, or is for an API that the client runs.
 fn may_see(TenantClient { entry, client, .. }: &TenantClient, claims: &AccessClaims) -> bool {
     // A client that was deleted and created again is another client.
-    let is_own = claims.client_id == client.client_id.as_str() && claims.iat >= client.created_at.secs();
+    let mut names = claims.aud.iter().chain([&claims.client_id]);
+    let is_own =
+        names.any(|name| name == client.client_id.as_str()) && claims.iat >= client.created_at.secs();
     let mut apis = entry.tenant.settings.apis_among(&claims.aud);
     claims.tid == entry.tenant.slug.as_str()
         && (is_own || apis.any(|(_, api)| api.clients.contains(&client.client_id)))

@@ -23,10 +23,12 @@ mod logout;
 mod page_tenant;
 mod params;
 mod paserk;
+mod refresh_logout;
 mod registration;
 mod revoke;
 mod rights;
 mod scope;
+mod short_secret;
 mod tenant_lookup;
 mod token_request;
 mod trial;
@@ -36,7 +38,9 @@ mod workload;
 use std::sync::Arc;
 
 pub use authorize::AuthorizeInput;
-pub use authorize_outcome::{AuthorizationResponse, AuthorizeOutcome, ConsentPrompt, LoginPrompt};
+pub use authorize_outcome::{
+    AuthorizationResponse, AuthorizeOutcome, ConsentPrompt, LoginPrompt, with_query,
+};
 pub use client_authentication::{ClientProof, PresentedClient};
 pub use device::{DeviceCodes, device_user_code};
 pub use forward_auth::{ProtectedSite, ProxiedUser};
@@ -56,6 +60,7 @@ pub use page_tenant::PageTenant;
 pub use params::{ParameterError, Params};
 pub use registration::{AgentRegistration, AgentRegistrationRequest};
 pub use rights::{TokenRights, UserRights};
+pub use short_secret::ProvenSecrets;
 pub use tenant_lookup::{NamedClient, TenantHint};
 pub use token_request::RequestedGrant;
 pub use trial::{ClientTrial, TrialStart};
@@ -95,6 +100,8 @@ pub struct OAuthParts {
     pub plane: ControlPlane,
     /// The redirect URIs that agents publish.
     pub client_metadata: ClientMetadataCache,
+    /// The short secrets that applications have proven at this node.
+    pub proven_secrets: ProvenSecrets,
     /// The user databases.
     pub stores: UserStores,
     /// Knows login methods, and mails links.

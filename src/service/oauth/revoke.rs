@@ -66,7 +66,7 @@ impl OAuthService {
         }
     }
 
-    async fn client_of_token(&self, token: &str) -> Result<Option<TenantClient>> {
+    pub(super) async fn client_of_token(&self, token: &str) -> Result<Option<TenantClient>> {
         let (view, opaque) = (self.0.plane.view(), OpaqueToken::parse(token).ok());
         let claims = opaque.is_none().then(|| self.0.authenticator.verify(token).ok()).flatten();
         let of_claims = claims.as_ref().and_then(|claims| hellojohn_control::Slug::parse(&claims.tid).ok());

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use hellojohn_control::documents::ClaimSource;
 use hellojohn_control::{ScopeName, Slug};
-use hellojohn_domain::held_roles::visible_roles;
+use hellojohn_domain::held_roles::{service_roles, visible_roles};
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
@@ -65,11 +65,13 @@ impl OAuthService {
         let client = entry.zip(token.client_id.as_deref()).and_then(|(entry, id)| entry.clients.get(id));
         // Without a session the subject is a client, whose name can look like the id of a user.
         let user = token.sid.as_ref().and(token.sub.as_deref()).and_then(|sub| sub.parse::<UserId>().ok());
-        let (Some(entry), Some(client), Some(user)) = (entry, client, user) else {
-            return Ok(TokenRights::default());
-        };
+        let (Some(entry), Some(client)) = (entry, client) else { return Ok(TokenRights::default()) };
         let scope = token.scope.as_deref().unwrap_or_default();
         let scope: Vec<ScopeName> = scope.split(' ').filter_map(|name| ScopeName::parse(name).ok()).collect();
+        let Some(user) = user else {
+            let roles = visible_roles(&service_roles(&entry.tenant, client), &entry.tenant, client);
+            return Ok(TokenRights { roles: without_reserved(roles), allowed: false });
+        };
         let claims = RightsClaims::of(entry, client, &scope);
         let roles: Option<Vec<String>> = claims
             .list_in(&token.rights, &ClaimSource::Roles)

@@ -75,11 +75,24 @@ fn split_names(text: &str) -> Result<Vec<&str>> {
 
 /// The requested scopes if the client may have all of them, otherwise an error. Without a request, all scopes that
 /// the client is registered for (RFC 6749 §3.3), but `offline_access` only if somebody chose its scopes. The scopes
-/// of the APIs among `resources` count as the client's.
+/// of the APIs among `resources` count as the client's. The client's `default_scopes` are always added.
 ///
 /// # Errors
 /// `invalid_scope`.
 pub(super) fn check_scope(
+    entry: &TenantEntry,
+    client: &Client,
+    wanted: Option<Vec<ScopeName>>,
+    resources: &[String],
+) -> Result<Vec<ScopeName>> {
+    let mut scope = check_requested(entry, client, wanted, resources)?;
+    let defaults = client.default_scopes.iter().filter(|default| !scope.contains(default));
+    let defaults = allowed_scopes(entry, client, defaults);
+    scope.extend(defaults);
+    Ok(scope)
+}
+
+fn check_requested(
     entry: &TenantEntry,
     client: &Client,
     wanted: Option<Vec<ScopeName>>,

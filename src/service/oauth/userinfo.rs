@@ -33,7 +33,7 @@ impl OAuthService {
         let client = principal.client_id.as_deref().and_then(|client_id| entry.clients.get(client_id));
         let client = client.ok_or_else(|| Error::internal("a live token is of an unknown client"))?;
         let claims = RightsClaims::of(&entry, client, &scope);
-        told.extend(claims.of_user(&rights));
+        told.extend(claims.of_user(&rights, &user));
         if let Some(left_out) = claims.left_out_of(&rights) {
             let roles =
                 Box::pin(self.0.sessions.read_role_claims_alone(&entry, (user.id, &amr), &left_out)).await?;

@@ -9,6 +9,7 @@ use hellojohn_domain::user::UserId;
 
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::authenticator::token_user_of;
+use crate::login_target::TenantClient;
 use crate::sessions::{Sessions, drop_pending_logins_and_trust};
 use crate::{Code, Principal, Result};
 
@@ -58,6 +59,49 @@ impl Sessions {
         let client_id = principal.client_id.as_deref();
         let event = AccountEvent::on_own_account(requester, AccountAction::LogoutAll, account, client_id);
         self.0.stores.commit_with_audit(work, &[event]).await
+    }
+
+    /// Ends the family of a client's refresh token, used or not, and the browser session in which it was granted. False if
+    /// the token is of no live family of this client.
+    ///
+    /// # Errors
+    /// `storage_unavailable`: nothing was ended.
+    pub(crate) async fn end_family_and_browser_session(
+        &self,
+        requester: &Requester,
+        tenant_client: &TenantClient,
+        token: &OpaqueToken,
+    ) -> Result<bool> {
+        let (tenant, client) = (&tenant_client.entry.tenant, &tenant_client.client);
+        let (now, reason) = (self.0.clock.now(), RevocationReason::Logout);
+        let mut work = self.0.stores.begin(tenant).await?;
+        let found = work.refresh_tokens().find_by_hash(&TokenHash(token.hash())).await?;
+        let family = found.map(|presented| presented.family);
+        let Some(family) = family.filter(|family| family.client_uuid == client.id && family.is_live_at(now))
+        else {
+            return Ok(false);
+        };
+        // Locks the account first. A code of this session that is redeemed meanwhile either finishes before, or fails.
+        work.users().find_for_update(family.user_id).await?;
+        // A family with `offline_access` does not end with its browser session.
+        if !work.refresh_tokens().revoke_family(family.id, now, reason).await? {
+            return Ok(false);
+        }
+        let mut session = family.id;
+        if let Some(sid) = family.browser_session {
+            work.refresh_tokens().revoke_of_browser_session(sid, now, reason).await?;
+            let live = work.browser_sessions().id_of(family.user_id, sid, now).await?;
+            if let Some(id) = live {
+                work.browser_sessions().end(family.user_id, id, now, reason).await?;
+                session = id;
+            }
+        }
+        let event = AccountEvent {
+            client_id: Some(client.client_id.as_str()),
+            ..logout_event(requester, &tenant.slug, family.user_id, session)
+        };
+        self.0.stores.commit_with_audit(work, &[event]).await?;
+        Ok(true)
     }
 
     async fn end_session_of(&self, requester: &Requester, token: &OpaqueToken) -> Result<()> {

@@ -2,8 +2,6 @@
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::ClaimSource;
-use hellojohn_domain::held_roles::visible_roles;
-use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 
@@ -41,20 +39,13 @@ impl Sessions {
         (user, amr): (UserId, &[String]),
         rights: &RightsClaims<'_>,
     ) -> Result<RoleClaims> {
-        let (tenant, mut claims) = (&entry.tenant, RoleClaims::default());
         if !self.needs_roles(entry, rights) {
-            return Ok(claims);
+            return Ok(RoleClaims::default());
         }
+        let tenant = &entry.tenant;
         let held = work.roles().held(user).await?;
         let roles = held.of_session(tenant, amr);
-        (claims.system, claims.roles) =
-            visible_roles(&roles, tenant, rights.client).into_iter().partition(Role::is_system);
-        claims.groups = claims
-            .roles
-            .iter()
-            .filter(|role| tenant.settings.groups.contains_key(role.as_str()))
-            .cloned()
-            .collect();
+        let mut claims = RoleClaims::of(&roles, tenant, rights.client);
         if rights.need(&ClaimSource::Permissions) {
             let found = work.roles().permissions_of(&Vec::from_iter(roles), MAX_PERMISSIONS + 1).await?;
             // An application would take a shortened list for the whole one.

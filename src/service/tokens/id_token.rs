@@ -31,6 +31,9 @@ impl TokenIssuer {
         let mut scope_claims = user_claims::standard_claims(entry, scope, user);
         // Many applications read roles only from the ID token.
         scope_claims.extend(rights);
+        if client.keycloak_profile {
+            scope_claims.insert("typ".to_owned(), Value::from("ID"));
+        }
         let alg = id_alg(entry, client);
         let client_id = client.public_id().to_owned();
         let claims = IdClaims {

@@ -12,14 +12,17 @@ pub(super) mod resources;
 pub(super) mod rights_claims;
 pub(super) mod user_claims;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn_control::documents::{Alg, Client, KeySet, TokenFormat};
+use hellojohn_control::documents::{Alg, Client, KeySet, Tenant, TokenFormat};
 use hellojohn_control::{ScopeName, Slug, TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::{AccessClaims, SKEW_SECS};
+use hellojohn_crypto::jwt_shaped_token;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::signer::{KeyOpener, SignError, SigningKeyHandle};
+use hellojohn_domain::held_roles::visible_roles;
 use hellojohn_domain::mfa::{AMR_MFA, LOA_ONE, LOA_TWO};
 use hellojohn_domain::refresh_token::TokenFamily;
 use hellojohn_domain::rng::{self, Rng};
@@ -117,6 +120,16 @@ pub struct RoleClaims {
     pub system: Vec<Role>,
 }
 
+impl RoleClaims {
+    /// Those of the roles that the client receives, without permissions.
+    pub(crate) fn of(roles: &BTreeSet<&str>, tenant: &Tenant, client: &Client) -> Self {
+        let (system, roles): (Vec<Role>, Vec<Role>) =
+            visible_roles(roles, tenant, client).into_iter().partition(Role::is_system);
+        let groups = roles.iter().filter(|role| tenant.settings.groups.contains_key(role.as_str()));
+        Self { groups: groups.cloned().collect(), roles, permissions: None, system }
+    }
+}
+
 /// A signed access token.
 #[derive(Debug)]
 pub struct AccessToken {
@@ -137,6 +150,8 @@ pub struct TokenSet {
     pub access: AccessToken,
     /// The refresh token, if the client may refresh.
     pub refresh: Option<SecretString>,
+    /// The refresh token's lifetime in seconds, for a client with `keycloak_profile`.
+    pub refresh_expires_in: Option<u64>,
     /// Present if the client wants the refresh token of `/v1/auth` in a cookie.
     pub cookie: Option<RefreshCookieTerms>,
     /// The ID token, if `openid` is granted.
@@ -209,15 +224,25 @@ impl TokenIssuer {
         let lifetime =
             self.lifetimes.access_of(grant.entry, grant.client).min(grant.allowed.expires_at().since(now));
         let mut claims = self.claims(grant, now, now.plus(lifetime));
+        let (refresh, refresh_expires_in) = match refresh {
+            Some(token) if grant.client.keycloak_profile => {
+                let access = self.lifetimes.access_of(grant.entry, grant.client);
+                let end = self.lifetimes.refresh_expiry(grant.family, access, now);
+                (Some(jwt_shaped_token::wrap(&token, now, end)), Some(end.since(now).as_secs()))
+            }
+            plain => (plain, None),
+        };
         loop {
             let signed = self
-                .sign_access_token(grant.view, grant.entry, grant.client, &claims, lifetime, now)
+                .sign_access_token(grant.view, grant.entry, grant.client, &mut claims, lifetime, now)
                 .and_then(|access| {
-                    Ok((self.id_token(grant, grant.rights.of_user(&claims.rights), &access, now)?, access))
+                    let rights = grant.rights.of_user(&claims.rights, grant.user);
+                    Ok((self.id_token(grant, rights, &access, now)?, access))
                 });
             match signed {
                 Ok((id, access)) => {
-                    return Ok(TokenSet { access, refresh, cookie: RefreshCookieTerms::of(grant, now), id });
+                    let cookie = RefreshCookieTerms::of(grant, now);
+                    return Ok(TokenSet { access, refresh, refresh_expires_in, cookie, id });
                 }
                 Err(IssueError::Sign(SignError::TooLarge(_))) if drop_longest_right(&mut claims) => {}
                 Err(error) => return Err(error.into()),
@@ -230,7 +255,7 @@ impl TokenIssuer {
         view: &View,
         entry: &TenantEntry,
         client: &Client,
-        claims: &AccessClaims,
+        claims: &mut AccessClaims,
         lifetime: Duration,
         now: Timestamp,
     ) -> std::result::Result<AccessToken, IssueError> {
@@ -238,7 +263,14 @@ impl TokenIssuer {
             TokenFormat::Jwt => {
                 let key =
                     self.signing_key(view, entry, access_alg(entry, client)).map_err(IssueError::Key)?;
-                let token = key.sign_access(claims).map_err(IssueError::Sign)?;
+                // An application that names a resource follows RFC 9068.
+                let signed = if client.keycloak_profile && claims.aud.contains(&claims.client_id) {
+                    claims.mark_as_bearer();
+                    key.sign_access_as_plain_jwt(claims)
+                } else {
+                    key.sign_access(claims)
+                };
+                let token = signed.map_err(IssueError::Sign)?;
                 metrics::counter!("hellojohn_tokens_issued_total", "kind" => "access").increment(1);
                 token
             }
@@ -282,10 +314,10 @@ impl TokenIssuer {
     ) -> Result<AccessToken> {
         let lifetime = grant.expires_at().since(now);
         let client_id = client.client_id.as_str().to_owned();
-        let claims = AccessClaims {
+        let mut claims = AccessClaims {
             iss: view.issuer_of(entry),
             sub: client_id.clone(),
-            aud: audience(grant.audience(), &client_id),
+            aud: audience(grant, &client_id),
             azp: Some(client_id.clone()),
             client_id,
             scope: join_scopes(grant.scope()),
@@ -298,9 +330,9 @@ impl TokenIssuer {
             amr: Vec::new(),
             acr: None,
             custom: None,
-            rights: Map::new(),
+            rights: RightsClaims::of_service_token(entry, client, grant.scope()),
         };
-        Ok(self.sign_access_token(view, entry, client, &claims, lifetime, now)?)
+        Ok(self.sign_access_token(view, entry, client, &mut claims, lifetime, now)?)
     }
 
     fn claims(&self, grant: &AuthorizedGrant<'_>, now: Timestamp, expires_at: Timestamp) -> AccessClaims {
@@ -308,7 +340,7 @@ impl TokenIssuer {
         AccessClaims {
             iss: grant.view.issuer_of(grant.entry),
             sub: grant.user.id.to_string(),
-            aud: audience(grant.allowed.audience(), &client_id),
+            aud: audience(grant.allowed, &client_id),
             azp: Some(client_id.clone()),
             client_id,
             scope: join_scopes(grant.allowed.scope()),
@@ -354,7 +386,9 @@ impl TokenIssuer {
 
 /// Leaves a whole claim out, because an application would take a shortened list for the whole one. False if none is left.
 fn drop_longest_right(claims: &mut AccessClaims) -> bool {
-    let longest = claims.rights.iter().max_by_key(|(_, value)| value.to_string().len());
+    // The mark of an access token is set again at each attempt.
+    let rights = claims.rights.iter().filter(|(name, value)| !(*name == "typ" && *value == "Bearer"));
+    let longest = rights.max_by_key(|(_, value)| value.to_string().len());
     let Some(claim) = longest.map(|(name, _)| name.clone()) else { return false };
     tracing::warn!(
         user = claims.sub,
@@ -380,9 +414,13 @@ fn default_alg(of_tenant: &[Alg]) -> Alg {
     of_tenant.first().copied().unwrap_or(Alg::EdDsa)
 }
 
-/// The requested resources (RFC 8707 §2), otherwise the client itself.
-fn audience(resources: &[String], client_id: &str) -> Vec<String> {
-    if resources.is_empty() { vec![client_id.to_owned()] } else { resources.to_vec() }
+/// The requested resources (RFC 8707 §2), otherwise the client itself and its default audiences.
+fn audience(grant: &AllowedGrant, client_id: &str) -> Vec<String> {
+    if grant.audience().is_empty() {
+        std::iter::once(client_id.to_owned()).chain(grant.default_audiences().iter().cloned()).collect()
+    } else {
+        grant.audience().to_vec()
+    }
 }
 
 /// The authentication level for these methods.

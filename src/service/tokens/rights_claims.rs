@@ -1,9 +1,10 @@
-//! Claims made of a user's roles, permissions and attributes, under the names that scopes and clients give them.
+//! Claims made of roles, permissions, a user's fields and attributes, and fixed values, under the names that scopes and clients give them.
 
 use std::collections::BTreeMap;
 
-use hellojohn_control::documents::{ClaimSource, Client};
+use hellojohn_control::documents::{ClaimSource, Client, UserField};
 use hellojohn_control::{ScopeName, TenantEntry};
+use hellojohn_domain::held_roles::service_roles;
 use hellojohn_domain::user::User;
 use serde_json::{Map, Value, json};
 
@@ -32,9 +33,10 @@ struct SourcedClaim<'a> {
 }
 
 impl<'a> RightsClaims<'a> {
-    /// The claims of these scopes for this client.
+    /// The client's own claims, and those of these scopes.
     pub(crate) fn of(entry: &'a TenantEntry, client: &'a Client, scope: &[ScopeName]) -> Self {
         let mut claims = BTreeMap::new();
+        add_sources(&mut claims, &client.claims);
         for known in entry.scopes.scopes.iter().filter(|known| scope.contains(&known.name)) {
             match known.name.as_str() {
                 ROLES => {
@@ -47,11 +49,24 @@ impl<'a> RightsClaims<'a> {
                 }
                 _ => {}
             }
-            for (claim, source) in client.claim_sources_of(known) {
-                claims.insert(claim, SourcedClaim { source, only_for_apis: false });
-            }
+            add_sources(&mut claims, client.claim_sources_of(known));
         }
         Self { client, claims }
+    }
+
+    /// The claims of a token that the client gets for itself. Without `service_roles`, it has no list of roles.
+    pub(crate) fn of_service_token(
+        entry: &TenantEntry,
+        client: &Client,
+        scope: &[ScopeName],
+    ) -> Map<String, Value> {
+        let mut rights = RightsClaims::of(entry, client, scope);
+        add_sources(&mut rights.claims, &client.service_claims);
+        rights.claims.retain(|_, claim| !claim.source.names_roles() || !client.service_roles.is_empty());
+        if rights.claims.is_empty() {
+            return Map::new();
+        }
+        rights.values(None, &RoleClaims::of(&service_roles(&entry.tenant, client), &entry.tenant, client))
     }
 
     /// The claims with roles or groups that did not fit into this access token, if there are any.
@@ -62,7 +77,10 @@ impl<'a> RightsClaims<'a> {
 
     /// Whether a claim depends on the user's roles.
     pub(crate) fn need_roles(&self) -> bool {
-        self.claims.values().any(|claim| claim.source.names_roles()) || self.need(&ClaimSource::Permissions)
+        let needs = |source: &ClaimSource| {
+            source.names_roles() || matches!(source, ClaimSource::Permissions | ClaimSource::ByRole(_))
+        };
+        self.claims.values().any(|claim| needs(claim.source))
     }
 
     /// Whether a claim is made of this.
@@ -86,11 +104,19 @@ impl<'a> RightsClaims<'a> {
     /// The claims for an access token. Somebody without roles has an empty list: some applications refuse a user
     /// without the claim.
     pub(crate) fn of_access_token(&self, user: &User, rights: &RoleClaims) -> Map<String, Value> {
+        self.values(Some(user), rights)
+    }
+
+    fn values(&self, user: Option<&User>, rights: &RoleClaims) -> Map<String, Value> {
         let value = |source: &ClaimSource| match source {
             ClaimSource::Roles => Some(json!(rights.roles)),
             ClaimSource::Groups => Some(json!(rights.groups)),
             ClaimSource::Permissions => rights.permissions.as_ref().map(|permissions| json!(permissions)),
-            ClaimSource::Custom(name) => attribute(user, name),
+            ClaimSource::Custom(name) => attribute(user?, name),
+            ClaimSource::User(field) => user_field(user?, *field),
+            ClaimSource::Text(_) | ClaimSource::Json(_) | ClaimSource::ByRole(_) => {
+                source.fixed_value(|name| rights.roles.iter().any(|role| role.as_str() == name))
+            }
             ClaimSource::Keycloak(claim) => {
                 Some(keycloak_claim(*claim, &rights.roles, &self.client.client_id))
             }
@@ -101,10 +127,44 @@ impl<'a> RightsClaims<'a> {
             .collect()
     }
 
-    /// Those of the access token's claims that ID token and userinfo have, too.
-    pub(crate) fn of_user(&self, in_access_token: &Map<String, Value>) -> Map<String, Value> {
-        let names = self.claims.iter().filter(|(_, claim)| !claim.only_for_apis).map(|(name, _)| *name);
-        names.filter_map(|name| Some((name.to_owned(), in_access_token.get(name)?.clone()))).collect()
+    /// Those of the access token's claims that ID token and userinfo have, too. The user's fields are as they are now.
+    pub(crate) fn of_user(&self, in_access_token: &Map<String, Value>, user: &User) -> Map<String, Value> {
+        let value = |name: &str, source: &ClaimSource| match source {
+            ClaimSource::User(field) => user_field(user, *field),
+            _ => in_access_token.get(name).cloned(),
+        };
+        let claims = self.claims.iter().filter(|(_, claim)| !claim.only_for_apis);
+        claims.filter_map(|(name, claim)| Some(((*name).to_owned(), value(name, claim.source)?))).collect()
+    }
+}
+
+fn add_sources<'a>(
+    claims: &mut BTreeMap<&'a str, SourcedClaim<'a>>,
+    sources: &'a BTreeMap<String, ClaimSource>,
+) {
+    for (claim, source) in sources {
+        claims.insert(claim, SourcedClaim { source, only_for_apis: false });
+        // An API must be able to tell an address that anybody could have typed.
+        if claim == UserField::Email.standard_claim() {
+            let source = &ClaimSource::User(UserField::EmailVerified);
+            claims.insert(
+                UserField::EmailVerified.standard_claim(),
+                SourcedClaim { source, only_for_apis: false },
+            );
+        }
+    }
+}
+
+pub(super) fn user_field(user: &User, field: UserField) -> Option<Value> {
+    match field {
+        UserField::Id => Some(json!(user.id.to_string())),
+        UserField::Email | UserField::EmailVerified if user.email.is_placeholder() => None,
+        UserField::Email => Some(json!(user.email.as_str())),
+        UserField::EmailVerified => Some(json!(user.email_verified)),
+        UserField::Username => user.preferred_username().map(Value::from),
+        UserField::Name => user.name().map(Value::from),
+        UserField::GivenName => user.given_name.as_deref().map(Value::from),
+        UserField::FamilyName => user.family_name.as_deref().map(Value::from),
     }
 }
 

@@ -1,9 +1,11 @@
 //! Claims about a user, by scope (OpenID Connect Core §5.1, §5.4).
 
-use hellojohn_control::documents::ClientDefaults;
+use hellojohn_control::documents::{ClientDefaults, UserField};
 use hellojohn_control::{ScopeName, TenantEntry};
 use hellojohn_domain::user::User;
 use serde_json::{Map, Value, json};
+
+use super::rights_claims::user_field;
 
 /// Claims about the token itself. A user's attribute cannot replace them.
 const RESERVED: [&str; 22] = [
@@ -76,16 +78,15 @@ fn claims_of_scopes(
 
 fn standard_claim(name: &str, entry: &TenantEntry, user: &User) -> Option<Value> {
     match name {
-        "email" | "email_verified" if user.email.is_placeholder() => None,
-        "email" => Some(json!(user.email.as_str())),
-        "email_verified" => Some(json!(user.email_verified)),
-        "name" => user.name().map(Value::from),
+        "email" => user_field(user, UserField::Email),
+        "email_verified" => user_field(user, UserField::EmailVerified),
+        "name" => user_field(user, UserField::Name),
         "preferred_username" => preferred_username(entry, user).map(Value::from),
         "nickname" if tells_usernames(entry) => {
             user.name_in_attribute(name).or_else(|| user.preferred_username()).map(Value::from)
         }
-        "given_name" => user.given_name.clone().map(Value::from),
-        "family_name" => user.family_name.clone().map(Value::from),
+        "given_name" => user_field(user, UserField::GivenName),
+        "family_name" => user_field(user, UserField::FamilyName),
         "picture" => user.picture.clone().map(Value::from),
         "locale" => user.locale.clone().map(Value::from),
         "updated_at" => Some(json!(user.updated_at.secs())),

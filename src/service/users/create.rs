@@ -3,15 +3,19 @@
 use hellojohn_api::operations::users::NewUser;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::rng;
+use hellojohn_domain::email::Email;
 use hellojohn_domain::user::{PasswordHash, User, UserId, UserStatus};
+use hellojohn_domain::username::is_username;
+use hellojohn_domain::{pasted, rng};
+use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::usernames::ProposedUsername;
 
 use super::UserService;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::login::{hash_pool_error, parse_password};
 use crate::new_accounts::{AccountOrigin, create_account};
-use crate::usernames::reserve_preferred_username;
+use crate::usernames::{USERNAME_TAKEN, reserve_preferred_username};
 use crate::{Error, Result};
 
 impl UserService {
@@ -28,19 +32,21 @@ impl UserService {
     async fn try_create_user(&self, event: &AdminEvent<'_>, input: &NewUser) -> Result<User> {
         let entry = self.entry(event.by, &input.tenant_id)?;
         let mut findings = FieldErrors::default();
-        let email = findings.email(&input.email);
+        let id = UserId(rng::uuid(self.0.rng.as_ref()));
+        let username =
+            input.username.as_deref().map(|text| check_username(&entry.tenant, text, &mut findings));
+        let email = check_email(input, username.as_deref(), id, &mut findings);
         let given_name = findings.name("given_name", input.given_name.as_deref());
         let family_name = findings.name("family_name", input.family_name.as_deref());
         let picture = input.picture.as_deref().and_then(|text| findings.picture(text));
         let locale = input.locale.as_deref().and_then(|text| findings.locale(text));
         findings.custom(&input.custom);
-        let password_hash = self
-            .check_and_hash_password(&entry.tenant, input.password.as_ref(), &input.email, findings)
-            .await?;
+        let address = input.email.as_deref().or(email.as_ref().map(Email::as_str)).unwrap_or_default();
+        let password_hash =
+            self.check_and_hash_password(&entry.tenant, input.password.as_ref(), address, findings).await?;
         let email = email.ok_or_else(|| Error::internal("an invalid address was accepted"))?;
-        let id = UserId(rng::uuid(self.0.rng.as_ref()));
         let mut user = User {
-            email_verified: input.email_verified,
+            email_verified: input.email_verified && input.email.is_some(),
             given_name,
             family_name,
             picture,
@@ -50,8 +56,16 @@ impl UserService {
             ..User::new(id, email, password_hash, self.0.clock.now())
         };
         let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let (origin, groups) = (AccountOrigin::Administrator, entry.tenant.default_groups());
+        let origin = if username.is_some() {
+            AccountOrigin::AdministratorWithUsername
+        } else {
+            AccountOrigin::Administrator
+        };
+        let groups = entry.tenant.default_groups();
         create_account(&mut work, self.0.rng.as_ref(), origin, &groups, &mut user).await?;
+        if let Some(name) = username {
+            user.username = Some(give_chosen_username(&mut work, id, name).await?);
+        }
         reserve_preferred_username(&mut work, &user).await?;
         let id = user.id.to_string();
         self.0.stores.commit_with_audit(work, &[event.to(&id)]).await?;
@@ -79,4 +93,45 @@ impl UserService {
             self.0.hashes.hash(tenant.slug.as_str(), typed).await.map_err(|error| hash_pool_error(&error))?;
         Ok(Some(PasswordHash::new(hash)))
     }
+}
+
+/// The username as it is stored.
+fn check_username(tenant: &Tenant, text: &str, findings: &mut FieldErrors) -> String {
+    let name = pasted::trim(text).to_ascii_lowercase();
+    if !tenant.settings.allows_username_login() {
+        let message = "the tenant has no login by username: set settings.logins.username, or leave it out";
+        findings.add("username", "invalid", message.to_owned());
+    } else if !is_username(&name) {
+        let message =
+            "must have 1 to 64 of the characters a-z, 0-9 and ._-, and begin with a letter or digit";
+        findings.add("username", "invalid", message.to_owned());
+    }
+    name
+}
+
+/// The email address, or a placeholder for a user who has only a username.
+fn check_email(
+    input: &NewUser,
+    username: Option<&str>,
+    id: UserId,
+    findings: &mut FieldErrors,
+) -> Option<Email> {
+    if let Some(text) = &input.email {
+        return findings.email(text);
+    }
+    let Some(name) = username else {
+        findings.add("email", "required", "this field is required".to_owned());
+        return None;
+    };
+    if input.password.is_none() {
+        findings.add("password", "required", "is required for a user without an email address".to_owned());
+    }
+    Some(Email::placeholder(name, id.0))
+}
+
+async fn give_chosen_username(work: &mut UnitOfWork, user: UserId, name: String) -> Result<String> {
+    let proposed = [ProposedUsername { user, name_if_imported: name.clone(), name }];
+    let given = work.usernames().give(&proposed).await?;
+    let name = given.into_iter().next().map(|(_, name)| name);
+    name.ok_or_else(|| Error::invalid_field("username", "username_taken", USERNAME_TAKEN))
 }

@@ -121,11 +121,12 @@ const FIND_RESET: &str = "SELECT u.id, u.email, u.locale, t.client_id, t.shown_r
         AND u.email_key = t.email_key AND u.status = 'active'";
 
 // The user can read the mail, so the address is verified and a lock after failed logins ends. A lock of the second
-// factor stays.
+// factor stays. An administrator can pass a link to a user without an address, and `Email::placeholder` is not verified.
 const RESET: &str = "WITH used AS ( \
         DELETE FROM mail_tokens WHERE tenant = $1 AND token_hash = $2 AND purpose = 'reset' AND expires_at > $3 \
         RETURNING user_id, email_key) \
-    UPDATE users u SET password_hash = $4, email_verified = true, \
+    UPDATE users u SET password_hash = $4, \
+        email_verified = u.email_verified OR u.email_key NOT LIKE '%.no-address.invalid', \
         failed_logins = 0, locked_until = NULL, password_reset_at = $3, \
         updated_at = GREATEST($3, u.updated_at + interval '1 millisecond') \
     FROM used WHERE u.tenant = $1 AND u.id = used.user_id AND u.email_key = used.email_key \

@@ -23,6 +23,7 @@ mod session_tenants;
 mod sms;
 mod social;
 mod two_factor_roles;
+mod username;
 
 use serde_json::{Value, json};
 

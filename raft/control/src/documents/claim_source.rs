@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::schema::{SchemaSide, Schemas};
 use super::value::{MemberValue, replaced_as_a_whole};
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT};
 use crate::limits;
 use crate::validate::DocumentErrors;
 
@@ -27,6 +27,66 @@ pub enum ClaimSource {
     Custom(String),
     /// Roles or groups in a shape that applications know from Keycloak.
     Keycloak(KeycloakClaim),
+    /// A field of the account.
+    User(UserField),
+    /// The same text for everybody.
+    Text(String),
+    /// The same value for everybody, as valid JSON.
+    Json(String),
+    /// Pairs of a role and a text. The first role that the user holds decides, and `*` matches everybody.
+    ByRole(Vec<(String, String)>),
+}
+
+/// The fields of an account that a claim can have.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum UserField {
+    /// The id of the account.
+    Id,
+    /// The email address.
+    Email,
+    /// Whether the email address is confirmed.
+    EmailVerified,
+    /// The name by which applications know the user.
+    Username,
+    /// Both names.
+    Name,
+    /// The given name.
+    GivenName,
+    /// The family name.
+    FamilyName,
+}
+
+impl UserField {
+    const ALL: [Self; 7] = [
+        Self::Id,
+        Self::Email,
+        Self::EmailVerified,
+        Self::Username,
+        Self::Name,
+        Self::GivenName,
+        Self::FamilyName,
+    ];
+
+    const fn source_name(self) -> &'static str {
+        match self {
+            Self::Id => "id",
+            Self::Email => "email",
+            Self::EmailVerified => "email_verified",
+            Self::Username => "username",
+            Self::Name => "name",
+            Self::GivenName => "given_name",
+            Self::FamilyName => "family_name",
+        }
+    }
+
+    /// The claim that has this field by OpenID Connect Core §5.1.
+    pub const fn standard_claim(self) -> &'static str {
+        match self {
+            Self::Id => "sub",
+            Self::Username => "preferred_username",
+            field => field.source_name(),
+        }
+    }
 }
 
 /// The shapes of Keycloak's claims.
@@ -71,7 +131,9 @@ impl KeycloakClaim {
 /// A text names no source of a claim.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "a claim comes from `roles`, `groups`, `permissions` or `custom.NAME`, where NAME is an attribute of the user"
+    "a claim comes from `roles`, `groups`, `permissions` or `custom.NAME`, where NAME is an attribute of the user; from `id`, \
+     `email`, `email_verified`, `username`, `name`, `given_name` or `family_name`; or from `text:TEXT`, `json:JSON` or \
+     `by_role:ROLE=TEXT,ROLE=TEXT`"
 )]
 pub struct UnknownClaimSource;
 
@@ -79,6 +141,13 @@ const ROLES: &str = "roles";
 pub(super) const GROUPS: &str = "groups";
 const PERMISSIONS: &str = "permissions";
 const CUSTOM: &str = "custom.";
+const TEXT: &str = "text:";
+const JSON: &str = "json:";
+const BY_ROLE: &str = "by_role:";
+/// In `by_role`, it matches every user.
+const ANY_ROLE: &str = "*";
+/// The longest source with a value, in bytes, because a token is sent with every request.
+const MAX_VALUE_SOURCE: usize = 2048;
 
 /// Claims about the token, or about whom it is for (RFC 7519 §4.1, OpenID Connect Core §2, RFC 9068 §2.2).
 const PROTOCOL_CLAIMS: [&str; 33] = [
@@ -149,6 +218,43 @@ impl ClaimSource {
         matches!(self, Self::Roles | Self::Groups | Self::Keycloak(_))
     }
 
+    /// The value of a source that needs no account. `holds` says whether the token's subject has a role.
+    pub fn fixed_value(&self, holds: impl Fn(&str) -> bool) -> Option<Value> {
+        match self {
+            Self::Text(text) => Some(json!(text)),
+            Self::Json(text) => serde_json::from_str(text).ok(),
+            Self::ByRole(pairs) => {
+                pairs.iter().find(|(role, _)| role == ANY_ROLE || holds(role)).map(|(_, text)| json!(text))
+            }
+            Self::Roles
+            | Self::Groups
+            | Self::Permissions
+            | Self::Custom(_)
+            | Self::Keycloak(_)
+            | Self::User(_) => None,
+        }
+    }
+
+    fn parse_value(text: &str) -> Option<Self> {
+        if text.len() > MAX_VALUE_SOURCE || text.chars().any(char::is_control) {
+            return None;
+        }
+        if let Some(json) = text.strip_prefix(JSON) {
+            let is_value = serde_json::from_str::<Value>(json).is_ok_and(|value| !value.is_null());
+            return is_value.then(|| Self::Json(json.to_owned()));
+        }
+        if let Some(pairs) = text.strip_prefix(BY_ROLE) {
+            // A role's name has no comma, and no blank at its ends.
+            let parse = |pair: &str| {
+                let (role, text) = pair.rsplit_once('=')?;
+                let (role, text) = (role.trim(), text.trim());
+                (!role.is_empty()).then(|| (role.to_owned(), text.to_owned()))
+            };
+            return pairs.split(',').map(parse).collect::<Option<_>>().map(Self::ByRole);
+        }
+        text.strip_prefix(TEXT).map(|text| Self::Text(text.to_owned()))
+    }
+
     /// Parses the name of a source.
     ///
     /// # Errors
@@ -163,7 +269,12 @@ impl ClaimSource {
                 {
                     return Ok(Self::Keycloak(claim));
                 }
-                let name = text.strip_prefix(CUSTOM).ok_or(UnknownClaimSource)?;
+                if let Some(field) = UserField::ALL.into_iter().find(|field| field.source_name() == text) {
+                    return Ok(Self::User(field));
+                }
+                let Some(name) = text.strip_prefix(CUSTOM) else {
+                    return Self::parse_value(text).ok_or(UnknownClaimSource);
+                };
                 let is_name = !name.is_empty()
                     && name.chars().count() <= limits::TEXT
                     && !name.chars().any(char::is_control);
@@ -188,6 +299,13 @@ impl From<ClaimSource> for String {
             ClaimSource::Permissions => PERMISSIONS.to_owned(),
             ClaimSource::Custom(name) => format!("{CUSTOM}{name}"),
             ClaimSource::Keycloak(claim) => claim.source_name().to_owned(),
+            ClaimSource::User(field) => field.source_name().to_owned(),
+            ClaimSource::Text(text) => format!("{TEXT}{text}"),
+            ClaimSource::Json(json) => format!("{JSON}{json}"),
+            ClaimSource::ByRole(pairs) => {
+                let pairs: Vec<String> = pairs.iter().map(|(role, text)| format!("{role}={text}")).collect();
+                format!("{BY_ROLE}{}", pairs.join(","))
+            }
         }
     }
 }
@@ -197,13 +315,17 @@ impl MemberValue for ClaimSource {
     replaced_as_a_whole!();
 
     fn patch_format(source: &Self) -> u16 {
-        if matches!(source, Self::Groups | Self::Keycloak(_)) { ACCESS_FORMAT } else { APPLICATIONS_FORMAT }
+        match source {
+            Self::Roles | Self::Permissions | Self::Custom(_) => APPLICATIONS_FORMAT,
+            Self::Groups | Self::Keycloak(_) => ACCESS_FORMAT,
+            Self::User(_) | Self::Text(_) | Self::Json(_) | Self::ByRole(_) => CLAIMS_FORMAT,
+        }
     }
 
     fn check(&self, (): (), _: &str, _: &mut DocumentErrors) {}
 
     fn schema((): (), _: SchemaSide, _: &mut Schemas) -> Value {
-        let pattern = r"^(roles|groups|permissions|keycloak\.(realm_access|resource_access|realm_roles|client_roles|group_paths|group_names)|custom\..+)$";
+        let pattern = r"^(roles|groups|permissions|keycloak\.(realm_access|resource_access|realm_roles|client_roles|group_paths|group_names)|custom\..+|id|email|email_verified|username|name|given_name|family_name|text:.*|json:.+|by_role:.+)$";
         json!({"type": "string", "pattern": pattern, "example": "roles"})
     }
 }
@@ -224,13 +346,17 @@ pub(super) fn check_claims(
         // Some parsers of JSON ignore case.
         let lower = claim.to_ascii_lowercase();
         let is_reserved = |reserved: &[&str]| reserved.contains(&lower.as_str());
-        // An attribute can be any JSON.
-        let may_be_no_list = matches!(
-            source,
-            ClaimSource::Custom(_)
-                | ClaimSource::Keycloak(KeycloakClaim::RealmAccess | KeycloakClaim::ResourceAccess)
-        );
-        if is_reserved(&PROTOCOL_CLAIMS) || is_reserved(&STANDARD_CLAIMS) || lower.starts_with(OWN_CLAIMS) {
+        let may_be_no_list = match source {
+            ClaimSource::Keycloak(shape) => {
+                matches!(shape, KeycloakClaim::RealmAccess | KeycloakClaim::ResourceAccess)
+            }
+            source => !source.names_roles() && *source != ClaimSource::Permissions,
+        };
+        let keeps_its_meaning = matches!(source, ClaimSource::User(field) if field.standard_claim() == claim);
+        if is_reserved(&PROTOCOL_CLAIMS)
+            || is_reserved(&STANDARD_CLAIMS) && !keeps_its_meaning
+            || lower.starts_with(OWN_CLAIMS)
+        {
             errors.add(field, "reserved_claim", "has a fixed meaning; choose another claim");
         } else if [ROLES, PERMISSIONS].contains(&lower.as_str()) && may_be_no_list {
             errors.add(field, "reserved_claim", "is a list of names; it can tell only roles or permissions");
@@ -253,7 +379,7 @@ mod tests {
     proptest! {
         #[test]
         fn what_is_parsed_is_written_as_it_was(
-            text in prop_oneof!["\\PC{0,12}", "custom\\.?\\PC{0,220}", "(roles|permissions)\\.?"],
+            text in prop_oneof!["\\PC{0,12}", "custom\\.?\\PC{0,220}", "(roles|permissions)\\.?", "(text|json):\\PC{0,4}"],
         ) {
             if let Ok(source) = ClaimSource::parse(&text) {
                 prop_assert_eq!(String::from(source), text);
@@ -274,11 +400,41 @@ mod tests {
     }
 
     #[test]
-    fn a_source_is_one_of_three() {
+    fn a_value_is_fixed_or_follows_the_first_role() {
+        let value =
+            |source: &str, held: &str| ClaimSource::parse(source).unwrap().fixed_value(|role| role == held);
+        assert_eq!(value("text:true", ""), Some(json!("true")));
+        assert_eq!(value(r#"json:{"a": [1]}"#, ""), Some(json!({"a": [1]})));
+        let by_role = "by_role:ops = Admin, cn=staff=Editor,*=Viewer";
+        assert_eq!(
+            ["ops", "cn=staff", "x"].map(|held| value(by_role, held).unwrap()),
+            ["Admin", "Editor", "Viewer"]
+        );
+        assert_eq!(value("by_role:ops=Admin", "x"), None);
+        for bad in ["json:", "json:null", "json:{", "by_role:", "by_role:ops", "by_role:=a", "text:a\nb"] {
+            assert_eq!(ClaimSource::parse(bad), Err(UnknownClaimSource), "{bad:?}");
+        }
+    }
+
+    #[test]
+    fn a_standard_claim_comes_only_from_its_own_field() {
+        for field in UserField::ALL {
+            let source = ClaimSource::User(field);
+            assert_eq!(ClaimSource::patch_format(&source), CLAIMS_FORMAT);
+            assert_eq!(ClaimSource::parse(&String::from(source.clone())).as_ref(), Ok(&source));
+            assert_eq!(codes(field.standard_claim(), source.clone()).is_empty(), field != UserField::Id);
+            assert_eq!(codes("nickname", source), ["reserved_claim"]);
+        }
+        assert_eq!(codes("email", ClaimSource::Text("ceo@acme.example".to_owned())), ["reserved_claim"]);
+        assert_eq!(codes("roles", ClaimSource::Json("[]".to_owned())), ["reserved_claim"]);
+    }
+
+    #[test]
+    fn a_source_has_one_spelling() {
         assert_eq!(ClaimSource::parse("roles"), Ok(ClaimSource::Roles));
         assert_eq!(ClaimSource::parse("permissions"), Ok(ClaimSource::Permissions));
         assert_eq!(ClaimSource::parse("custom.a b"), Ok(ClaimSource::Custom("a b".to_owned())));
-        for bad in ["", "Roles", "custom", "custom.", "email", "custom.a\nb"] {
+        for bad in ["", "Roles", "custom", "custom.", "Email", "custom.a\nb"] {
             assert_eq!(ClaimSource::parse(bad), Err(UnknownClaimSource), "{bad:?}");
         }
     }

@@ -11,9 +11,11 @@ use super::proxy::ClientProxy;
 use super::saml::SamlApplication;
 use super::value::{TextRule, choices};
 use super::workloads::Workload;
-use super::{Alg, ClaimSource, ClientAccess, ClientJwks, Patch, Scope, SecretHash, TenantRole};
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, GRANTS_FORMAT, OIDC_FORMAT};
-use crate::validate::{DocumentError, DocumentErrors, is_on_loopback_origin};
+use super::{
+    Alg, ClaimSource, ClientAccess, ClientExceptions, ClientJwks, Patch, Scope, SecretHash, TenantRole,
+};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT, OIDC_FORMAT};
+use crate::validate::{DocumentError, DocumentErrors, is_on_loopback_origin, matches_redirect_pattern};
 use crate::{ClientId, ScopeName, Timestamp, limits, redirect_uri_matches};
 
 /// Whether a client can keep a secret (RFC 6749 §2.1).
@@ -75,6 +77,8 @@ pub enum ResponseMode {
     Query,
     /// In a form that the browser posts.
     FormPost,
+    /// In the fragment of a redirect.
+    Fragment,
 }
 
 /// The format of an access token.
@@ -92,7 +96,7 @@ choices! {
     GrantType { AuthorizationCode, RefreshToken, ClientCredentials, DeviceCode since ACCESS_FORMAT }
     AuthMethod { None, ClientSecretBasic, ClientSecretPost, PrivateKeyJwt, WorkloadJwt since ACCESS_FORMAT }
     TokenFormat { Jwt, Paseto }
-    ResponseMode { Query, FormPost }
+    ResponseMode { Query, FormPost, Fragment since CLAIMS_FORMAT }
 }
 
 /// A client secret. Only its hash is stored and replicated.
@@ -101,7 +105,7 @@ choices! {
 pub struct ClientSecret {
     /// Identifier of the secret, to tell several apart.
     pub id: Uuid,
-    /// SHA-256 of the 256-bit random secret.
+    /// SHA-256 of the random secret, or Argon2id of a short one.
     pub hash: SecretHash,
     /// When it was made.
     pub created_at: Timestamp,
@@ -116,7 +120,7 @@ pub struct ClientSecret {
 pub struct NewClientSecret {
     /// Identifier of the secret.
     pub id: Uuid,
-    /// SHA-256 of the secret.
+    /// The hash of the secret.
     pub hash: SecretHash,
 }
 
@@ -193,7 +197,7 @@ document! {
             /// include it, otherwise the first of them.
             RecentLogin access_token_signed_response_alg / "accessTokenSignedResponseAlg": Option<Alg>
                 = None, since OIDC_FORMAT;
-            /// The response modes that the client may use. At least one is required. Default: all.
+            /// The response modes that the client may use. At least one is required. Default: `[query, form_post]`.
             RecentLogin response_modes / "responseModes": Vec<ResponseMode>
                 = vec![ResponseMode::Query, ResponseMode::FormPost], since OIDC_FORMAT;
             /// The URL that receives a logout token when a session ends (OIDC Back-Channel Logout 1.0 §2.2). It uses
@@ -267,6 +271,26 @@ document! {
             /// Whether tokens without `offline_access` expire with the browser session in which they were granted.
             /// Those with `sys:admin` or `account`, and those of agents, always do. Default: false.
             RecentLogin ends_with_session / "endsWithSession": bool = false, since GRANTS_FORMAT;
+            /// The scopes that every request gets in addition to those that it names. Each must be among `scopes`.
+            RecentLogin default_scopes / "defaultScopes": Vec<ScopeName> = Vec::new(), since CLAIMS_FORMAT;
+            /// Further audiences of the access tokens that are requested without a `resource`. Each is another client of
+            /// the tenant, or a resource that this client may request. A token names only those that allow its user.
+            RecentLogin default_audiences / "defaultAudiences": Vec<String>
+                [TextRule::Short("orders-api")] = Vec::new(), since CLAIMS_FORMAT;
+            /// The claims that the client's tokens have with any scope.
+            RecentLogin claims: BTreeMap<String, ClaimSource> = BTreeMap::new(), since CLAIMS_FORMAT;
+            /// The groups and roles of the client itself, for its tokens from `client_credentials`. None may begin with
+            /// `sys:`.
+            RecentLogin service_roles / "serviceRoles": Vec<String>
+                [TextRule::Short("reporting")] = Vec::new(), since CLAIMS_FORMAT;
+            /// Further claims of the client's tokens from `client_credentials`.
+            RecentLogin service_claims / "serviceClaims": BTreeMap<String, ClaimSource>
+                = BTreeMap::new(), since CLAIMS_FORMAT;
+            /// Whether the client gets tokens, CORS headers and a logout in the form that Keycloak's libraries expect.
+            /// Default: false.
+            RecentLogin keycloak_profile / "keycloakProfile": bool = false, since CLAIMS_FORMAT;
+            /// Exceptions from the rules for redirect URIs and secrets. By default there are none.
+            RecentLogin exceptions: Option<ClientExceptions> = None, since CLAIMS_FORMAT;
         }
         stored_last {
             /// Counter of changes, from 1, never reused for the name; the ETag.
@@ -296,17 +320,25 @@ impl Client {
 
     /// Whether an authorization response may go to this address: it must equal one of [`Client::redirect_uris`]. For a
     /// public client on a loopback address the port may differ (RFC 8252 §7.3).
-    /// Each origin of [`Client::proxy`] adds its callback.
+    /// Each origin of [`Client::proxy`] adds its callback, and [`Client::exceptions`] can add more.
     pub fn allows_redirect_uri(&self, presented: &str) -> bool {
         self.is_registered(&self.redirect_uris, presented)
             // Local agents choose their own paths. MCP's SDK for Python puts a hash of the issuer there.
             || self.open_registration && self.redirect_uris.iter().any(|uri| is_on_loopback_origin(uri, presented))
             || self.proxy.as_ref().is_some_and(|proxy| proxy.is_callback(presented))
+            || self.exceptions.as_ref().is_some_and(|more| self.is_exception(&more.redirect_uris, presented))
     }
 
     /// As [`Client::allows_redirect_uri`], for [`Client::post_logout_redirect_uris`].
     pub fn allows_post_logout_redirect_uri(&self, presented: &str) -> bool {
+        let more = self.exceptions.as_ref().map(|more| &more.post_logout_redirect_uris);
         self.is_registered(&self.post_logout_redirect_uris, presented)
+            || more.is_some_and(|patterns| self.is_exception(patterns, presented))
+    }
+
+    fn is_exception(&self, patterns: &[String], presented: &str) -> bool {
+        let is_public = self.client_type == ClientType::Public;
+        patterns.iter().any(|pattern| matches_redirect_pattern(pattern, presented, is_public))
     }
 
     fn is_registered(&self, uris: &[String], presented: &str) -> bool {
@@ -390,6 +422,7 @@ impl Client {
     fn check(&self, errors: &mut DocumentErrors) {
         self.check_members("", errors);
         self.check_agent(errors);
+        self.check_token_contents(errors);
         if self.jwks.is_some() && self.token_endpoint_auth_method != AuthMethod::PrivateKeyJwt {
             errors.add("jwks", "invalid_value", "is for token_endpoint_auth_method private_key_jwt alone");
         }
@@ -435,6 +468,26 @@ impl Client {
                 errors.add("token_endpoint_auth_method", "invalid_value", message);
             }
             ClientType::Confidential => {}
+        }
+    }
+
+    fn check_token_contents(&self, errors: &mut DocumentErrors) {
+        check_claims(&self.claims, "claims", errors);
+        check_claims(&self.service_claims, "service_claims", errors);
+        for (index, scope) in self.default_scopes.iter().enumerate() {
+            if !self.scopes.contains(scope) {
+                errors.add(
+                    format!("default_scopes[{index}]"),
+                    "invalid_value",
+                    "must be among the client's scopes",
+                );
+            }
+        }
+        for (index, role) in self.service_roles.iter().enumerate() {
+            if role.to_ascii_lowercase().starts_with("sys:") {
+                let message = "must not begin with sys:; set admin_role for a client that administers";
+                errors.add(format!("service_roles[{index}]"), "invalid_value", message);
+            }
         }
     }
 

@@ -6,7 +6,7 @@ use super::SecretField;
 use super::declare::object;
 use super::value::{TextRule, choices};
 use crate::Sealed;
-use crate::format::ACCESS_FORMAT;
+use crate::format::{ACCESS_FORMAT, CLAIMS_FORMAT};
 use crate::validate::DocumentErrors;
 
 object! {
@@ -14,6 +14,9 @@ object! {
     pub struct LoginRules in "camelCase", patch LoginRulesPatch {
         /// Whether users can log in with a password that is stored in hellojohn. Default: true.
         RecentLogin password: bool = true;
+        /// Whether users can enter their username in place of their email address, with their password. Users without an
+        /// email address need this. Default: false.
+        RecentLogin username: bool = false, since CLAIMS_FORMAT;
         /// Whether users can log in with a code that they receive by email. Default: false.
         RecentLogin mail_code / "mailCode": bool = false;
         /// Whether users without a second factor must enter a code from an email after their password. The code does not

@@ -6,6 +6,7 @@ mod apis;
 mod budgets;
 mod claim_source;
 pub mod client;
+mod client_exceptions;
 pub mod client_jwks;
 mod declare;
 mod directory;
@@ -34,11 +35,12 @@ mod workloads;
 
 pub use apis::{TenantApi, TenantApiPatch, is_same_resource};
 pub use budgets::Budgets;
-pub use claim_source::{ClaimSource, KeycloakClaim, UnknownClaimSource};
+pub use claim_source::{ClaimSource, KeycloakClaim, UnknownClaimSource, UserField};
 pub use client::{
     AuthMethod, Client, ClientPatch, ClientSecret, ClientType, GrantType, NewClientSecret, ResponseMode,
     TokenFormat,
 };
+pub use client_exceptions::{ClientExceptions, ClientExceptionsPatch};
 pub use client_jwks::{ClientJwk, ClientJwks};
 pub use directory::{Directory, DirectoryPatch, ScimSource, ScimSourcePatch, SetupLink};
 pub use events::EventSettings;

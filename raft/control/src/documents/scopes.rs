@@ -39,8 +39,9 @@ named_schema!(ClaimSourcesSchema, "ClaimSources", {
     "type": "object",
     "maxProperties": ClaimSource::MOST_IN_MAP,
     "description": "Claims that the scope adds to ID tokens, access tokens and userinfo, under names that applications \
-        expect. Each contains the user's `roles`, `groups`, `permissions`, or an attribute: `custom.NAME`. Claims with a \
-        fixed meaning, such as `sub` and `email`, cannot be among them.",
+        expect. Each contains the user's `roles`, `groups`, `permissions`, or an attribute: `custom.NAME`. It can \
+        also contain a field of the user, such as `email`, or `text:TEXT`, `json:JSON` or `by_role:ROLE=TEXT,ROLE=TEXT`. \
+        A claim with a fixed meaning, such as `email`, can come only from its own field.",
     "additionalProperties": ClaimSource::schema((), SchemaSide::Answer, &mut Schemas::default()),
     "example": {"groups": "roles"},
 });

@@ -4,31 +4,54 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// SHA-256 of a random 256-bit secret, `sha256:{64 lower-case hex digits}`. No slow hash is needed: the secret is
-/// random, so it cannot be guessed.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+use crate::format::{CLAIMS_FORMAT, FIRST_FORMAT};
+
+/// The hash of a secret, `{kind}:{64 lower-case hex digits}`. The kind is `sha256` for a random secret, which needs no
+/// slow hash, and `argon2id` for one that can be guessed.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub struct SecretHash([u8; 32]);
+pub struct SecretHash {
+    digest: [u8; 32],
+    is_slow: bool,
+}
 
 const PREFIX: &str = "sha256:";
+const SLOW_PREFIX: &str = "argon2id:";
 
 impl SecretHash {
-    /// From the digest.
+    /// From a SHA-256 digest.
     pub fn new(digest: [u8; 32]) -> Self {
-        Self(digest)
+        Self { digest, is_slow: false }
+    }
+
+    /// From the output of Argon2id.
+    pub fn slow(digest: [u8; 32]) -> Self {
+        Self { digest, is_slow: true }
+    }
+
+    /// Whether the kind is `argon2id`.
+    pub fn is_slow(&self) -> bool {
+        self.is_slow
+    }
+
+    /// The lowest format that can carry it.
+    pub(crate) fn format(&self) -> u16 {
+        if self.is_slow { CLAIMS_FORMAT } else { FIRST_FORMAT }
     }
 
     /// The digest.
     pub fn digest(&self) -> &[u8; 32] {
-        &self.0
+        &self.digest
     }
 }
 
 impl TryFrom<String> for SecretHash {
     type Error = &'static str;
     fn try_from(text: String) -> Result<Self, Self::Error> {
-        const WHY: &str = "a secret hash has the form sha256:<64 lower-case hex digits>";
-        let hex = text.strip_prefix(PREFIX).ok_or(WHY)?;
+        const WHY: &str =
+            "a secret hash has the form sha256:<64 lower-case hex digits>, or argon2id:<the same>";
+        let is_slow = text.starts_with(SLOW_PREFIX);
+        let hex = text.strip_prefix(if is_slow { SLOW_PREFIX } else { PREFIX }).ok_or(WHY)?;
         // `from_str_radix` alone would also accept signs and upper case.
         if hex.len() != 64 || !hex.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f')) {
             return Err(WHY);
@@ -38,13 +61,14 @@ impl TryFrom<String> for SecretHash {
             let pair = hex.get(2 * i..2 * i + 2).ok_or(WHY)?;
             *byte = u8::from_str_radix(pair, 16).map_err(|_| WHY)?;
         }
-        Ok(Self(digest))
+        Ok(Self { digest, is_slow })
     }
 }
 
 impl From<SecretHash> for String {
     fn from(hash: SecretHash) -> String {
-        hash.0.iter().fold(PREFIX.to_owned(), |text, byte| text + &format!("{byte:02x}"))
+        let prefix = if hash.is_slow { SLOW_PREFIX } else { PREFIX };
+        hash.digest.iter().fold(prefix.to_owned(), |text, byte| text + &format!("{byte:02x}"))
     }
 }
 
@@ -73,6 +97,14 @@ mod tests {
             assert!(parsed(bad).is_err(), "{bad}");
         }
         assert!(SecretHash::try_from(hex.to_owned()).is_err(), "no prefix");
+    }
+
+    #[test]
+    fn a_slow_hash_keeps_its_kind() {
+        let text = String::from(SecretHash::slow([7; 32]));
+        assert_eq!(text, format!("argon2id:{}", "07".repeat(32)));
+        assert_eq!(SecretHash::try_from(text), Ok(SecretHash::slow([7; 32])));
+        assert_ne!(SecretHash::slow([7; 32]), SecretHash::new([7; 32]));
     }
 
     /// Secrets and their hashes stay out of logs.

@@ -225,6 +225,11 @@ impl TenantSettings {
         self.logins.as_ref().is_some_and(|logins| logins.require_mfa)
     }
 
+    /// Whether users can enter their username in place of their email address.
+    pub fn allows_username_login(&self) -> bool {
+        self.logins.as_ref().is_some_and(|logins| logins.username)
+    }
+
     /// Whether users without a second factor get a code by email after their password.
     pub fn mails_code_after_password(&self) -> bool {
         self.logins.as_ref().is_some_and(|logins| logins.mail_code_after_password)
@@ -273,8 +278,17 @@ impl TenantSettings {
         }
         SocialProvider::check_all(&self.social_providers, errors);
         self.check_apis(errors);
-        for name in self.directories.keys() {
+        for (name, directory) in &self.directories {
             let field = format!("settings.directories.{name}");
+            // The directory would receive the passwords of local users.
+            if directory.enabled && directory.bare_names && self.allows_username_login() {
+                errors.add(
+                    format!("{field}.bareNames"),
+                    "invalid",
+                    "a username cannot be checked both here and at the directory: switch off bareNames or \
+                     settings.logins.username",
+                );
+            }
             if check_name(name, &field, errors) && self.social_providers.contains_key(name) {
                 errors.add(field, "name_taken", "a provider has this name");
             }

@@ -141,6 +141,8 @@ pub enum TextRule {
     WebUrl(&'static str),
     /// A redirect URI (RFC 9700 §2.1).
     RedirectUri(&'static str),
+    /// A redirect URI that may end in a wildcard, or have any scheme of an application.
+    RedirectPattern(&'static str),
     /// An origin (RFC 6454 §6.2).
     Origin(&'static str),
     /// A resource indicator (RFC 8707 §2).
@@ -162,6 +164,7 @@ impl MemberValue for String {
             TextRule::File(_) => errors.add(field, "invalid_value", "is never stored"),
             TextRule::WebUrl(_) => errors.web_url(field, self),
             TextRule::RedirectUri(_) => errors.redirect_uri(field, self),
+            TextRule::RedirectPattern(_) => errors.redirect_pattern(field, self),
             TextRule::Origin(_) => errors.origin(field, self),
             TextRule::Resource(_) => errors.resource(field, self),
             TextRule::Domain(_) => errors.domain(field, self),
@@ -182,6 +185,7 @@ impl MemberValue for String {
             }
             TextRule::WebUrl(example)
             | TextRule::RedirectUri(example)
+            | TextRule::RedirectPattern(example)
             | TextRule::Origin(example)
             | TextRule::Resource(example) => {
                 json!({"type": "string", "maxLength": limits::URL, "example": example})

@@ -199,7 +199,7 @@ impl Machine {
 }
 
 /// Deleting a group that a client allows would shut its members out of that application. A new group of the same
-/// name would inherit its SAML attributes.
+/// name would inherit its SAML attributes, and a service as a member.
 fn check_deleted_groups(before: &TenantEntry, after: &Tenant) -> Result<(), Reject> {
     let is_deleted = |name: &&String| {
         before.tenant.settings.groups.contains_key(*name) && after.deleted_groups.contains(*name)
@@ -215,7 +215,8 @@ fn check_deleted_groups(before: &TenantEntry, after: &Tenant) -> Result<(), Reje
         let allowed =
             client.access.iter().flat_map(|access| &access.allow).map(|name| (name, "access.allow"));
         let mapped = client.saml.iter().flat_map(|saml| saml.role_attributes.values()).flatten();
-        let mut named = allowed.chain(mapped.map(|(name, _)| (name, "saml.role_attributes")));
+        let held = client.service_roles.iter().map(|name| (name, "service_roles"));
+        let mut named = allowed.chain(mapped.map(|(name, _)| (name, "saml.role_attributes"))).chain(held);
         if let Some((name, field)) = named.find(|(name, _)| is_deleted(name)) {
             let message = format!(
                 "the client {} allows this group; take it out of its {field} first",

@@ -22,7 +22,8 @@ pub struct UserBody {
     #[schemars(with = "AccountEmailSchema")]
     pub email: String,
     /// The name by which applications know the user, in lower case. It never changes, and is never given to another
-    /// user. It cannot be used to log in. If no administrator created the account, it is `null` until the first login.
+    /// user. It is a login name only if the tenant has `logins.username`. If no administrator created the account, it
+    /// is `null` until the first login.
     #[schemars(extend("example" = "ann"))]
     pub username: Option<String>,
     pub email_verified: bool,
@@ -83,10 +84,18 @@ named_schema!(CustomSchema, "Custom", {
 // No field makes an administrator.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(extend("x-minimal" = ["tenant_id", "email"]))]
 pub struct NewUser {
     pub tenant_id: Slug,
-    #[schemars(with = "Email")]
-    pub email: String,
+    /// Required, unless the user has `username` and `password`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Email>")]
+    pub email: Option<String>,
+    /// Only for a tenant with `logins.username`. It has letters, digits and `._-`, and is stored in lower case. Default:
+    /// made from the email address.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64), extend("example" = "ann"))]
+    pub username: Option<String>,
     /// Default `false`.
     #[serde(default)]
     pub email_verified: bool,
@@ -117,7 +126,8 @@ impl NewUser {
     pub fn new(tenant_id: Slug, email: String) -> Self {
         Self {
             tenant_id,
-            email,
+            email: Some(email),
+            username: None,
             email_verified: false,
             password: None,
             given_name: None,

@@ -174,6 +174,8 @@ impl ClientsCommand {
 impl PutClientArgs {
     async fn run(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
         let mut given = document::object(self.file.as_deref())?;
+        // An option replaces the file's field in either spelling.
+        given.retain(|name, _| !self.members.0.keys().any(|option| is_spelling_of(name, option)));
         given.extend(self.members.0.clone());
         let access = field!(Client.access);
         if self.allow_everybody {
@@ -309,6 +311,9 @@ fn describe(answer: &ApiAnswer<ShownClient>) -> String {
         ("redirect URIs", cell(field!(Client.redirect_uris).of(body))),
         ("after a logout", cell(field!(Client.post_logout_redirect_uris).of(body))),
         ("scopes", cell(field!(Client.scopes).of(body))),
+        ("default scopes", cell(field!(Client.default_scopes).of(body))),
+        ("resources", cell(field!(Client.resources).of(body))),
+        ("audiences", cell(field!(Client.default_audiences).of(body))),
         ("grants", cell(field!(Client.grant_types).of(body))),
         ("providers", cell(field!(Client.providers).of(body))),
         ("password API", cell(field!(Client.password_api).of(body))),

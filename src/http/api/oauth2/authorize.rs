@@ -166,8 +166,11 @@ pub(crate) fn outcome_response(
             Ok(ApiError::from(error).of_client(Some(client)).told_by(response))
         }
         AuthorizeOutcome::LogIn(page) => {
-            let name = if page.create { "register" } else { "login" };
-            Ok(redirect(&relative_address(from, &page_address(name, &page)))?)
+            let address = match &page.provider {
+                Some(provider) => format!("/v1/auth/social/{provider}/start?{}", login_query(&page)),
+                None => page_address(if page.create { "register" } else { "login" }, &page),
+            };
+            Ok(redirect(&relative_address(from, &address))?)
         }
         AuthorizeOutcome::ConfirmAddress(page) => {
             Ok(redirect(&relative_address(from, &page_address("account/email", &page)))?)
@@ -197,12 +200,16 @@ pub(crate) fn told(refused: Option<ApiError>, response: Response) -> Response {
 /// Sends the answer to the client.
 fn send_response(back: &AuthorizationResponse, language: Language) -> Result<Response> {
     match back.mode {
-        ResponseMode::Query => redirect(&back.location()),
+        ResponseMode::Query | ResponseMode::Fragment => redirect(&back.location()),
         ResponseMode::FormPost => post_back(back, language),
     }
 }
 
 fn page_address(name: &str, page: &LoginPrompt) -> String {
+    format!("{}/{name}?{}", tenant_prefix(page.below_tenant, &page.tenant), login_query(page))
+}
+
+fn login_query(page: &LoginPrompt) -> String {
     let mut query = form_urlencoded::Serializer::new(String::new());
     query.append_pair("tenant_id", page.tenant.as_str()).append_pair("client_id", page.client_id.as_str());
     if let Some(hint) = &page.login_hint {
@@ -215,7 +222,7 @@ fn page_address(name: &str, page: &LoginPrompt) -> String {
         query.append_pair("acr_values", LOA_TWO);
     }
     query.append_pair("return_to", page.return_to.as_str());
-    format!("{}/{name}?{}", tenant_prefix(page.below_tenant, &page.tenant), query.finish())
+    query.finish()
 }
 
 fn consent_page(page: &ConsentPrompt) -> String {

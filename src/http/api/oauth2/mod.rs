@@ -6,7 +6,9 @@ mod client_credentials;
 mod device;
 pub(crate) mod forward_auth;
 mod introspect;
+mod keycloak_realm;
 mod parameters;
+mod refresh_logout;
 mod register;
 mod revoke;
 mod token;
@@ -15,9 +17,12 @@ mod userinfo;
 pub(crate) use authorize::{client_response, keep_outage, outcome_response, told};
 pub(crate) use client_credentials::optional_client;
 pub(crate) use introspect::read_caller;
+pub(crate) use keycloak_realm::redirect_to_page;
 pub(crate) use parameters::parse_query;
+pub(crate) use refresh_logout::try_refresh_logout;
 pub(crate) use token::{error_of_client, tenant_hint};
 
+use crate::server::realm_urls::{COOKIE_CHECK_ROUTE, REALM_ROUTE, REDIRECT_ROUTE};
 use crate::server::router::tenant_paths;
 use crate::server::state::AppState;
 use crate::{Auth, Credential, Plane, Surface, Verb};
@@ -47,4 +52,8 @@ pub fn surface() -> Surface<AppState> {
         .route(Get, forward_auth::ROUTE, Plane::User, opens_site, forward_auth::check)
         .public(Get, tenant_paths!("/userinfo"), Auth::public(&[AccessToken], &[]), userinfo::get)
         .public(Post, tenant_paths!("/userinfo"), Auth::public(&[AccessToken], &[]), userinfo::post)
+        .route(Get, REALM_ROUTE, Plane::Control, Auth::ANONYMOUS, keycloak_realm::describe)
+        .route(Get, COOKIE_CHECK_ROUTE, Plane::User, Auth::ANONYMOUS, keycloak_realm::check_cookies)
+        .route(Get, REDIRECT_ROUTE, Plane::User, Auth::ANONYMOUS, keycloak_realm::redirect)
+        .route(Post, REDIRECT_ROUTE, Plane::User, Auth::ANONYMOUS, keycloak_realm::redirect)
 }

@@ -23,6 +23,8 @@ struct TokenResponse<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     refresh_token: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    refresh_expires_in: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     id_token: Option<&'a str>,
     scope: &'a str,
 }
@@ -46,6 +48,7 @@ pub(super) async fn token(
         token_type: "Bearer",
         expires_in: tokens.access.expires_in,
         refresh_token: tokens.refresh.as_ref().map(SecretString::expose),
+        refresh_expires_in: tokens.refresh_expires_in,
         id_token: tokens.id.as_ref().map(SecretString::expose),
         scope: &tokens.access.scope,
     };

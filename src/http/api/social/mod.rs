@@ -16,6 +16,7 @@ use hellojohn_api::operations::social::{
     ExchangeSocialLogin, FinishSocialLogin, FinishTenantSocialLogin, ListLoginProviders,
     RelayTenantSocialLogin, StartSocialLogin,
 };
+use hellojohn_service::oauth::with_query;
 use hellojohn_service::{Error, Result};
 pub(crate) use providers::start_path;
 use url::form_urlencoded::Serializer;
@@ -63,6 +64,5 @@ fn redirect_to_application(
     if let Some(state) = state {
         query.append_pair("state", state);
     }
-    let joint = if redirect_uri.contains('?') { '&' } else { '?' };
-    redirect(&format!("{redirect_uri}{joint}{}", query.finish()))
+    redirect(&with_query(redirect_uri, &query.finish()))
 }

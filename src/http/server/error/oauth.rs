@@ -12,6 +12,10 @@ struct OAuthErrorBody<'a> {
     error_description: &'a str,
 }
 
+/// Marks a response whose error has this form, although its route is a page.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ErrorForProgram;
+
 /// Whether errors at `path` have this form, at the root or under `/t/{slug}`.
 pub fn speaks_at(path: &str) -> bool {
     matches!(area_of(path), Some("oauth2" | "userinfo"))

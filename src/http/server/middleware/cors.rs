@@ -26,6 +26,8 @@ pub enum Access {
     Refused,
     /// Call and read answers, without cookies.
     Allowed,
+    /// Call with `credentials: 'include'`, as keycloak-js does. The handler gets no cookies.
+    WithIgnoredCookies,
     /// Call with the cookie of a refresh token. The handler checks that the origin belongs to the cookie's client.
     WithRefreshCookie,
     /// Call with cookies: the operator's own pages only.
@@ -63,10 +65,10 @@ impl Cors {
     fn hide_other_cookies(&self, request: &mut Request) {
         let (path, headers) = (request.uri().path(), request.headers());
         let granted = headers.get(header::ORIGIN).map(|origin| access(&self.origins, origin, path));
-        if granted == Some(Access::WithRefreshCookie)
+        let has_other_cookies = granted == Some(Access::WithRefreshCookie)
             && !matches!(path, "/v1/auth/refresh" | "/v1/auth/logout")
-            && !is_same_origin(headers)
-        {
+            && !is_same_origin(headers);
+        if has_other_cookies || granted == Some(Access::WithIgnoredCookies) {
             request.headers_mut().remove(header::COOKIE);
         }
     }
@@ -119,7 +121,10 @@ fn layer(origins: Arc<Origins>) -> CorsLayer {
         }))
         .allow_credentials(AllowCredentials::predicate(move |origin, parts| {
             let granted = access(for_credentials.as_ref(), origin, parts.uri.path());
-            matches!(granted, Access::WithCredentials | Access::WithRefreshCookie)
+            matches!(
+                granted,
+                Access::WithCredentials | Access::WithRefreshCookie | Access::WithIgnoredCookies
+            )
         }))
         .allow_methods([Method::GET, Method::POST, Method::PUT, Method::PATCH, Method::DELETE])
         .allow_headers([

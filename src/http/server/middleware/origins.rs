@@ -26,6 +26,8 @@ pub struct Origins {
     counts: ArcSwap<Counts>,
     /// The same for the clients with `refresh_cookie`.
     cookie_counts: ArcSwap<Counts>,
+    /// The same for the clients with `keycloak_profile`.
+    keycloak_counts: ArcSwap<Counts>,
     /// The tenants that were counted.
     counted: Mutex<OrdMap<Slug, Arc<TenantEntry>>>,
 }
@@ -38,6 +40,7 @@ impl Origins {
             ui,
             counts: ArcSwap::default(),
             cookie_counts: ArcSwap::default(),
+            keycloak_counts: ArcSwap::default(),
             counted: Mutex::default(),
         }
     }
@@ -47,20 +50,21 @@ impl Origins {
         let mut counted = self.counted.lock().unwrap_or_else(PoisonError::into_inner);
         let mut counts = Counts::clone(&self.counts.load());
         let mut cookie_counts = Counts::clone(&self.cookie_counts.load());
+        let mut keycloak_counts = Counts::clone(&self.keycloak_counts.load());
         for_each_difference(&counted, view.tenants(), |old, new| {
             for_each_difference(&clients_of(old), &clients_of(new), |old, new| {
                 recount(&mut counts, old, new);
+                let [before, after] =
+                    [old, new].map(|client| client.filter(|client| client.keycloak_profile));
+                recount(&mut keycloak_counts, before, after);
                 let [old, new] = [old, new].map(|client| client.filter(|client| client.refresh_cookie));
                 recount(&mut cookie_counts, old, new);
             });
         });
         *counted = view.tenants().clone();
-        if !counts.ptr_eq(&self.counts.load()) {
-            self.counts.store(Arc::new(counts));
-        }
-        if !cookie_counts.ptr_eq(&self.cookie_counts.load()) {
-            self.cookie_counts.store(Arc::new(cookie_counts));
-        }
+        publish(&self.counts, counts);
+        publish(&self.cookie_counts, cookie_counts);
+        publish(&self.keycloak_counts, keycloak_counts);
     }
 
     /// What a page of `origin` may do at `path`. Origins are compared exactly.
@@ -72,6 +76,10 @@ impl Origins {
             && self.cookie_counts.load().contains_key(origin)
         {
             Access::WithRefreshCookie
+        } else if matches!(below_tenant(path), "oauth2/token" | "oauth2/revoke" | "userinfo")
+            && self.keycloak_counts.load().contains_key(origin)
+        {
+            Access::WithIgnoredCookies
         } else if self.configured.contains(origin)
             || area_of(path) == Some(".well-known")
             || is_for_applications(path) && self.counts.load().contains_key(origin)
@@ -80,6 +88,12 @@ impl Origins {
         } else {
             Access::Refused
         }
+    }
+}
+
+fn publish(published: &ArcSwap<Counts>, counts: Counts) {
+    if !counts.ptr_eq(&published.load()) {
+        published.store(Arc::new(counts));
     }
 }
 
@@ -110,11 +124,16 @@ fn leave(counts: &mut Counts, origin: &str) {
     }
 }
 
+/// The path without `/t/{slug}` and without its first slash.
+fn below_tenant(path: &str) -> &str {
+    let below = path.strip_prefix("/t/").and_then(|rest| rest.split_once('/')).map(|(_, path)| path);
+    below.unwrap_or_else(|| path.trim_start_matches('/'))
+}
+
 /// Whether applications call this path from a browser, to get tokens or with one. Other paths are for users, servers
 /// and operators, or take cookies.
 fn is_for_applications(path: &str) -> bool {
-    let below = path.strip_prefix("/t/").and_then(|rest| rest.split_once('/')).map(|(_, path)| path);
-    let path = below.unwrap_or_else(|| path.trim_start_matches('/'));
+    let path = below_tenant(path);
     matches!(
         path,
         "oauth2/token"

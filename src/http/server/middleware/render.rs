@@ -59,7 +59,7 @@ where
     F: Future<Output = Response>,
 {
     let is_page = pages::is_page_path(request.uri().path());
-    let asker = Asker {
+    let mut asker = Asker {
         is_page,
         method: request.method().clone(),
         route: request.extensions().get().cloned(),
@@ -76,6 +76,9 @@ where
     let mut response = next(request).await;
     if let Some(error) = response.extensions_mut().remove::<ApiError>() {
         code = Some(error.service().code());
+        if response.extensions().get::<oauth::ErrorForProgram>().is_some() {
+            (asker.is_page, asker.reads) = (false, None);
+        }
         // A device that waits for its user is not refused.
         if error.service().code() != Code::AuthorizationPending {
             if oauth::serves_clients(asker.uri.path()) {
@@ -112,6 +115,9 @@ where
     // A browser gets these responses from a protected site, and would apply our HSTS to that host and its subdomains.
     let is_for_site = asker.route.as_ref().is_some_and(|route| route.as_str() == forward_auth::ROUTE);
     security_headers::add(headers, edge.settings().public_https && !is_for_site);
+    if response.extensions().get::<security_headers::Frameable>().is_some() {
+        response.headers_mut().remove(header::X_FRAME_OPTIONS);
+    }
     response
 }
 

@@ -7,6 +7,10 @@ const CSP: &str = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; 
 /// Two years, as the preload lists ask.
 const HSTS: &str = "max-age=63072000; includeSubDomains";
 
+/// Marks a response that any site may show in a frame. It needs its own `Content-Security-Policy`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Frameable;
+
 /// Adds the headers. An answer without `Cache-Control` gets `no-store`, because most answers have tokens, profiles or
 /// keys.
 pub fn add(headers: &mut HeaderMap, public_https: bool) {

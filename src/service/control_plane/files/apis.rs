@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 
 use super::draft::TenantDraft;
 use crate::Result;
-use crate::control_plane::clients::check_runs_no_api;
+use crate::control_plane::clients::check_is_unnamed;
 
 impl TenantDraft<'_> {
     /// Takes an API out of the clients whose files lack it. The tenant's step can then remove its URL.
@@ -49,7 +49,7 @@ impl TenantDraft<'_> {
         let Some(before) = self.before.clone() else { return Ok(()) };
         let after = self.entry()?;
         for name in before.clients.keys().filter(|name| !after.clients.contains_key(*name)) {
-            self.report(TENANT_DOCUMENT, check_runs_no_api(&after.tenant, name))?;
+            self.report(TENANT_DOCUMENT, check_is_unnamed(&after, name))?;
         }
         Ok(())
     }

@@ -7,6 +7,7 @@ use hellojohn_control::documents::{Patch, SettingsPatch, Tenant, TenantPatch};
 use hellojohn_control::{Command, Outcome, Slug, TenantEntry, limits};
 use hellojohn_domain::tenant_files::DocumentProblem;
 
+use super::clients::bring_short_secret;
 use super::draft::TenantDraft;
 use super::permissions::replace_permissions;
 use crate::audit::Administrator;
@@ -37,6 +38,8 @@ impl ControlPlaneService {
         }
         let mut draft =
             Box::pin(self.begin_draft(&context.principal.rights, slug, &files, prune, stores)).await?;
+        let hidden = Box::pin(self.hide_request_body(context, slug, bring_short_secret(&files))).await?;
+        let context = hidden.as_deref().unwrap_or(context);
         let permissions = if self.was_done(context) {
             // The leader may have failed between the command and the permissions.
             draft.plan_permissions(&files.roles)?

@@ -6,12 +6,14 @@ use std::sync::Arc;
 use hellojohn_control::documents::{AuthMethod, Client, NewClientSecret, ScopeCatalogue};
 use hellojohn_control::{ClientId, Command, TenantEntry};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::tenant_files::{CLIENT_FILE, CLIENT_SECRET, client_document};
+use hellojohn_domain::client_secret::is_short_client_secret;
+use hellojohn_domain::tenant_files::{CLIENT_FILE, CLIENT_SECRET, TenantFiles, client_document};
 use serde_json::{Map, Value, json};
 
 use super::draft::TenantDraft;
 use super::patch::NONE_STORED;
-use crate::control_plane::clients::{check_strength, has_secret};
+use crate::control_plane::client_secrets::check_strength;
+use crate::control_plane::clients::has_secret;
 use crate::control_plane::new_documents::{complete_client, share_usernames};
 use crate::control_plane::tenant_admin_rules;
 use crate::{AdminRights, Error, Result};
@@ -43,7 +45,7 @@ impl TenantDraft<'_> {
         let mut entry = TenantEntry::clone(&*self.entry()?);
         entry.scopes = Arc::clone(scopes);
         let stored = entry.clients.get(&client_id).map(Arc::as_ref);
-        let brought = self.read_secret(file.remove(CLIENT_SECRET), stored);
+        let brought = self.take_secret(&client_id, &mut file, stored).await;
         let brought = self.report(&document, brought)?.flatten();
         let staying = fields_set_by_others(&file);
         let patch = self.read_patch(&document, &CLIENT_FILE, file, &json!(stored), &staying)?;
@@ -63,12 +65,19 @@ impl TenantDraft<'_> {
         brought.map_or(Ok(()), |secret| self.replace_secret(client_id, secret))
     }
 
-    fn read_secret(&self, given: Option<Value>, stored: Option<&Client>) -> Result<Option<NewClientSecret>> {
-        match given {
+    async fn take_secret(
+        &self,
+        client_id: &ClientId,
+        file: &mut Map<String, Value>,
+        stored: Option<&Client>,
+    ) -> Result<Option<NewClientSecret>> {
+        match file.remove(CLIENT_SECRET) {
             Some(Value::String(text)) => {
                 let secret = SecretString::from(text);
-                check_strength(&secret)?;
-                Ok(Some(self.control_plane.sealing.hash_client_secret(&secret)))
+                // The stored exception does not count, because a file without it removes it.
+                let exception = file.get("exceptions").and_then(|exceptions| exceptions.get("short_secret"));
+                check_strength(&secret, exception == Some(&Value::Bool(true)))?;
+                self.control_plane.hash_brought_secret(self.slug, client_id, secret).await.map(Some)
             }
             Some(Value::Bool(true)) if stored.is_none_or(|client| client.secrets.is_empty()) => {
                 Err(Error::invalid_field(CLIENT_SECRET, "required", NONE_STORED))
@@ -103,6 +112,11 @@ impl TenantDraft<'_> {
         })
         .map(drop)
     }
+}
+
+/// Whether the file of any client has a secret that can be guessed.
+pub(super) fn bring_short_secret(files: &TenantFiles) -> bool {
+    files.clients.values().filter_map(|file| file.get(CLIENT_SECRET)?.as_str()).any(is_short_client_secret)
 }
 
 /// The fields that follow from others of the file. `null` in the patch would prevent that.

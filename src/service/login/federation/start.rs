@@ -190,6 +190,8 @@ pub(super) fn requested_freshness(target: &SocialTarget, client: Option<&Client>
             })
             .is_some_and(|client| client.scopes.iter().any(|scope| is_privileged_scope(scope.as_str()))),
     };
+    let mut defaults = client.iter().flat_map(|client| &client.default_scopes);
+    let is_privileged = is_privileged || defaults.any(|scope| is_privileged_scope(scope.as_str()));
     let max_age = longest_login_age(client, max_age, is_privileged);
     // OpenID Connect Core §3.1.2.1 calls `max_age=0` equal to `prompt=login`, and some issuers refuse it.
     Freshness { new_login: new_login || max_age == Some(0), max_age: max_age.filter(|seconds| *seconds > 0) }

@@ -92,7 +92,7 @@ const DRIVERS: &[(&str, &[Credential], RouteDriver)] = &[
     ("POST /v1/auth/logout", &[AccessToken, RefreshToken, RefreshCookie], EndsAccess),
     ("POST /v1/session/logout", &[SessionCookie], EndsAccess),
     ("GET /oauth2/logout", &[SessionCookie, IdToken], EndsAccess),
-    ("POST /oauth2/logout", &[SessionCookie, IdToken], EndsAccess),
+    ("POST /oauth2/logout", &[SessionCookie, IdToken, ClientProof, RefreshToken], EndsAccess),
     ("GET /mfa", &[MfaToken, SessionCookie], StartsNoSession),
     ("POST /v1/mfa/sms/send", &[MfaToken], StartsNoSession),
     ("GET /reset", &[MailedToken], StartsNoSession),

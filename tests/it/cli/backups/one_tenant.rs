@@ -119,20 +119,31 @@ async fn what_was_switched_off_after_the_backup_stays_off() {
         let service = json!({"client_type": "confidential", "grant_types": ["client_credentials"], "admin_role": AUDITOR});
         world.put_client("acme", client, service).await;
     }
+    let rights = json!({"service_roles": ["billing"], "service_claims": {"plan": "text:pro"},
+        "exceptions": {"short_secret": true}});
+    world.put_client("acme", "disabled", rights).await;
     host.succeeds("backup");
     world.delete_client("acme", "deleted").await;
+    let removed = json!({"service_roles": null, "service_claims": null, "exceptions": null});
+    world.put_client("acme", "disabled", removed).await;
     world.put_client("acme", "disabled", json!({"enabled": false, "admin_role": null})).await;
     world.put_tenant("acme", json!({"status": "suspended"})).await;
     let entry = || world.plane.view().tenant(&slug("acme")).cloned().unwrap();
     let enabled = || entry().clients.values().map(|client| client.enabled).collect::<Vec<_>>();
+    let has_rights = || {
+        let client = entry().clients.get("disabled").cloned().unwrap();
+        client.admin_role.is_some()
+            || client.exceptions.is_some()
+            || client.service_roles.len() + client.service_claims.len() > 0
+    };
 
     host.succeeds("restore --tenant acme --replace");
     assert_eq!((json!(entry().tenant.status), enabled()), (json!("suspended"), vec![false, false, true]));
-    assert_eq!(entry().clients.get("disabled").unwrap().admin_role, None);
+    assert!(!has_rights());
     host.succeeds("tenants delete acme");
     host.succeeds("restore --tenant acme");
     assert_eq!((json!(entry().tenant.status), enabled()), (json!("suspended"), vec![false, false, true]));
-    assert_eq!(entry().clients.get("disabled").unwrap().admin_role, None);
+    assert!(!has_rights());
     world.end().await;
 }
 

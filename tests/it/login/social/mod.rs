@@ -7,6 +7,7 @@ mod collect;
 mod google;
 mod group_roles;
 mod habits;
+mod hint;
 mod imported_links;
 mod links;
 mod login;

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use uuid::Uuid;
 
-use super::support::TestMachine;
-use crate::format::FIRST_FORMAT;
+use super::support::{ACME, TestMachine, WEB, client_id, slug};
+use crate::documents::{NewClientSecret, SecretHash};
+use crate::format::{CLAIMS_FORMAT, FIRST_FORMAT};
 use crate::{
     Batch, Command, Envelope, FORMAT, Image, ImageError, Outcome, Reject, Timestamp, UnknownEntry,
     UnknownVersion,
@@ -22,6 +23,29 @@ fn formed() -> TestMachine {
 
 fn admit(name: &str, format: u16) -> Command {
     Command::AdmitNode { name: name.to_owned(), admission: None, format }
+}
+
+#[test]
+fn a_slow_hash_of_a_secret_needs_its_format() {
+    for (hash, format) in
+        [(SecretHash::new([1; 32]), FIRST_FORMAT), (SecretHash::slow([1; 32]), CLAIMS_FORMAT)]
+    {
+        let secret = NewClientSecret { id: Uuid::from_u128(1), hash };
+        let put = Command::PutClient {
+            slug: slug(ACME),
+            client_id: client_id(WEB),
+            patch: Box::default(),
+            new_id: Uuid::from_u128(2),
+            new_secret: secret.clone(),
+        };
+        let rotate = Command::RotateClientSecret {
+            slug: slug(ACME),
+            client_id: client_id(WEB),
+            secret,
+            overlap_seconds: 0,
+        };
+        assert_eq!([put.format(), rotate.format()], [format; 2]);
+    }
 }
 
 #[test]
