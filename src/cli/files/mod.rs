@@ -6,6 +6,7 @@ mod plan;
 mod plan_text;
 mod read;
 mod secrets;
+mod unread;
 mod write;
 
 use std::path::{Path, PathBuf};

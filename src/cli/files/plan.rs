@@ -64,7 +64,7 @@ pub(super) async fn plan_directory(
     prune: bool,
 ) -> Result<(Vec<TenantPlan>, Vec<TenantFiles>), CommandError> {
     let root = context.directory.join(&selection.directory);
-    let mut tenants = read_tenants(&root, selection.tenant.as_ref(), &context.variables()?)?;
+    let mut tenants = read_tenants(&root, selection.tenant.as_ref(), prune, &context.variables()?)?;
     let calls = plan_calls(&tenants, prune);
     let requests: Vec<_> = calls.iter().map(|call| call_patiently(api, context.rng.as_ref(), call)).collect();
     let answers: Vec<ApiAnswer<TenantPlans>> =

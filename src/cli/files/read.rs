@@ -13,6 +13,7 @@ use hellojohn_domain::tenant_files::{
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
+use super::unread::{misnamed_files, unread_directories};
 use super::{ScopesFile, secrets};
 use crate::context::Variables;
 use crate::error::CommandError;
@@ -25,6 +26,8 @@ pub(super) struct TenantDirectory {
     pub(super) files: TenantFiles,
     pub(super) problems: Vec<DocumentProblem>,
     path: PathBuf,
+    /// Whether what the files lack will be deleted.
+    prune: bool,
     /// The file of each document, with its text if that is YAML.
     sources: BTreeMap<String, (PathBuf, Option<String>)>,
 }
@@ -32,6 +35,7 @@ pub(super) struct TenantDirectory {
 pub(super) fn read_tenants(
     root: &Path,
     only: Option<&Slug>,
+    prune: bool,
     variables: &Variables,
 ) -> Result<BTreeMap<Slug, TenantDirectory>, CommandError> {
     let paths = match only {
@@ -48,11 +52,11 @@ pub(super) fn read_tenants(
             CommandError::usage(format!("{} must be named after its tenant", path.display()))
                 .because(why.to_string())
         })?;
-        let mut tenant = TenantDirectory { path, ..TenantDirectory::default() };
+        let mut tenant = TenantDirectory { path, prune, ..TenantDirectory::default() };
         for (document, file) in documents {
             tenant.add_file(&document, file, root, variables);
         }
-        tenant.refuse_other_directories()?;
+        tenant.refuse_unread()?;
         tenants.insert(slug, tenant);
     }
     if tenants.is_empty() {
@@ -72,10 +76,7 @@ pub(super) fn documents_in(directory: &Path) -> Result<Vec<(String, PathBuf)>, C
             continue;
         }
         for file in visible_entries(&directory)? {
-            if file
-                .extension()
-                .is_some_and(|end| end.eq_ignore_ascii_case("yaml") || end.eq_ignore_ascii_case("yml"))
-            {
+            if is_yaml(&file) {
                 let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
                 found.push((if of_clients { client_document(&name) } else { name }, file));
             }
@@ -84,8 +85,12 @@ pub(super) fn documents_in(directory: &Path) -> Result<Vec<(String, PathBuf)>, C
     Ok(found)
 }
 
+pub(super) fn is_yaml(file: &Path) -> bool {
+    file.extension().is_some_and(|end| end.eq_ignore_ascii_case("yaml") || end.eq_ignore_ascii_case("yml"))
+}
+
 /// Git, editors and Kubernetes keep their own entries under names that begin with a dot.
-fn visible_entries(directory: &Path) -> Result<Vec<PathBuf>, CommandError> {
+pub(super) fn visible_entries(directory: &Path) -> Result<Vec<PathBuf>, CommandError> {
     let unreadable = |why: std::io::Error| {
         CommandError::usage(format!("cannot read {}", directory.display())).because(why.to_string())
     };
@@ -100,13 +105,16 @@ fn visible_entries(directory: &Path) -> Result<Vec<PathBuf>, CommandError> {
     Ok(paths)
 }
 
-fn read_yaml(document: &str, file: &Path) -> Result<(String, Map<String, Value>), String> {
+fn read_yaml(document: &str, file: &Path, prune: bool) -> Result<(String, Map<String, Value>), String> {
     let text = text_file::read(file, MAX_BYTES).map_err(|why| why.to_string())?;
     match yaml::to_merged_json(&text).map_err(|why| why.to_string())? {
         Value::Object(fields) => Ok((text, fields)),
         // A failed template leaves such a file. The defaults would open a client to all users.
         Value::Null if document == TENANT_DOCUMENT || document.contains('/') => {
             Err("is empty; restore its content, or write {} for the defaults".to_owned())
+        }
+        Value::Null if prune && [SCOPES_DOCUMENT, ROLES_DOCUMENT].contains(&document) => {
+            Err("is empty; restore its content, or write {} to let --prune delete all that it had".to_owned())
         }
         Value::Null => Ok((text, Map::new())),
         _ => {
@@ -119,7 +127,7 @@ impl TenantDirectory {
     fn add_file(&mut self, document: &str, file: PathBuf, root: &Path, variables: &Variables) {
         let read = match self.sources.get(document) {
             Some((other, _)) => Err(format!("{} is the same document; remove one of them", other.display())),
-            None => read_yaml(document, &file),
+            None => read_yaml(document, &file, self.prune),
         };
         let (text, fields) = read.map_err(|why| self.refuse(document, "", &why)).ok().unzip();
         self.sources.insert(document.to_owned(), (file, text));
@@ -146,14 +154,19 @@ impl TenantDirectory {
         }
     }
 
-    /// With a misspelled `clients`, `--prune` would delete every client.
-    fn refuse_other_directories(&mut self) -> Result<(), CommandError> {
-        for entry in visible_entries(&self.path)? {
-            if !entry.ends_with(CLIENTS_DIRECTORY) && !documents_in(&entry)?.is_empty() {
-                let name = entry.display().to_string();
-                self.refuse(&name, "", "has YAML files that are not read; name it clients, or move it away");
-                self.sources.insert(name, (entry, None));
-            }
+    fn refuse_unread(&mut self) -> Result<(), CommandError> {
+        const MISNAMED: &str =
+            "is not read, so --prune would delete what it has; let its name end in .yaml, or move it away";
+        let mut unread = unread_directories(&self.path)?;
+        if self.prune {
+            let misnamed = misnamed_files(&self.path)?.into_iter();
+            let missed = misnamed.filter(|(_, document)| !self.sources.contains_key(document));
+            unread.extend(missed.map(|(file, _)| (file, MISNAMED)));
+        }
+        for (path, why) in unread {
+            let name = path.display().to_string();
+            self.refuse(&name, "", why);
+            self.sources.insert(name, (path, None));
         }
         Ok(())
     }

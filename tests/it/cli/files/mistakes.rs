@@ -92,3 +92,50 @@ async fn all_mistakes_are_named_at_once_and_no_tenant_is_applied() {
     assert_eq!(files.world.plane.view().tenants().len(), 2);
     files.world.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn prune_deletes_nothing_because_a_file_was_unread_or_empty() {
+    let files = Checkout::new().await;
+    let written = [
+        ("shop/clients/wiki.yaml", "{}"),
+        ("shop/roles.yaml", "editor: [read]\n"),
+        ("shop/scopes.yaml", "scopes:\n- name: orders\n"),
+    ];
+    files.write("shop/tenant.yaml", "{}");
+    files.write("shop/clients/README.md", "Our applications");
+    for (name, content) in written {
+        files.write(name, content);
+    }
+    files.run("apply DIR", 0).await;
+    files.write("shop/clients/wiki.yaml.bak", "{}");
+    files.run("plan DIR --prune", 0).await;
+    files.remove("shop/clients/wiki.yaml.bak");
+    let [wiki, roles, scopes] = written;
+    for ((name, content), new_name, new_content, message) in [
+        (wiki, "shop/clients/team/a/wiki.yaml", "{}", "clients/team: has YAML files that are not read"),
+        (wiki, "shop/clients/wiki.yaml.txt", "{}", "wiki.yaml.txt: is not read"),
+        (wiki, "shop/clients/wiki.ymal", "{}", "wiki.ymal: is not read"),
+        (roles, "shop/roles.json", "{}", "roles.json: is not read"),
+        (roles, roles.0, "", "roles.yaml: is empty"),
+        (scopes, scopes.0, "# nothing\n", "scopes.yaml: is empty"),
+    ] {
+        files.remove(name);
+        files.write(new_name, new_content);
+        assert_has(&files.run("apply DIR --prune", 2).await.err, &[message]);
+        files.remove(new_name);
+        files.write(name, content);
+    }
+    files.run("plan DIR --prune", 0).await;
+    files.write(roles.0, "{}");
+    files.run("plan DIR --prune", 6).await;
+    files.world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_option_replaces_a_files_field_in_either_spelling() {
+    let files = Checkout::new().await;
+    files.write("web.json", r#"{"requireConsent": false}"#);
+    let put = "admin clients put --tenant acme web --file DIR/web.json --require-consent true --output json";
+    assert_has(&files.run(put, 0).await.out.replace(' ', ""), &[r#""require_consent":true"#]);
+    files.world.end().await;
+}
