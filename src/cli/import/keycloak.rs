@@ -11,7 +11,10 @@ use hellojohn_client::ApiClient;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::validate::DocumentErrors;
 use hellojohn_control::{Slug, field};
-use hellojohn_import::keycloak::{ConvertedRealm, RealmKey, convert_realm, find_signing_key};
+use hellojohn_import::keycloak::{
+    ConvertedRealm, RealmKey, convert_realm, fill_placeholders, find_signing_key,
+};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::Value;
 use url::Url;
 
@@ -28,6 +31,8 @@ use crate::users::sender::{BulkClient, NotSent};
 
 /// Fewer than the route takes, because each link costs two statements.
 const USERS_PER_REQUEST: usize = 200;
+/// What Keycloak encodes of a realm's name in its issuer, besides all that is not ASCII.
+const ENCODED: &AsciiSet = &CONTROLS.add(b' ');
 
 /// Move a realm of Keycloak into a new tenant
 ///
@@ -39,15 +44,16 @@ const USERS_PER_REQUEST: usize = 200;
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn import keycloak realm.json --keycloak-url https://sso.acme.example --dry-run
+  hellojohn import keycloak realm.json --keycloak-url https://sso.acme.example --compatible
   hellojohn import keycloak export/shop-*.json --keycloak-url https://sso.acme.example --keep-key")]
 pub struct ImportKeycloak {
-    /// Files of one realm from kc.sh export
+    /// Files of one realm, from kc.sh export or written by hand
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
     /// URL of Keycloak, up to /realms. It is never called [default: the realm's frontend URL]
     #[arg(long, value_name = "URL")]
     keycloak_url: Option<String>,
-    /// Tenant to create [default: the realm's name]
+    /// Tenant to create [default: made from the realm's name]
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Option<Slug>,
     /// Directory for the configuration files
@@ -56,6 +62,12 @@ pub struct ImportKeycloak {
     /// Go on signing with the realm's RS256 key
     #[arg(long)]
     keep_key: bool,
+    /// Keep wildcards in the paths of redirect URIs, applications' own schemes and short secrets, as exceptions
+    #[arg(long)]
+    compatible: bool,
+    /// Fill the placeholders in the files from environment variables
+    #[arg(long)]
+    fill_placeholders: bool,
     /// Only list what cannot come along. This needs no node, and writes nothing
     #[arg(long)]
     dry_run: bool,
@@ -65,11 +77,12 @@ pub struct ImportKeycloak {
 
 impl ImportKeycloak {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let realm = realm_files::read(&self.files)?;
+        let mut realm = realm_files::read(&self.files)?;
+        let unfilled = fill_placeholders(&mut realm, self.fill_placeholders.then_some(&context.env));
         let name = realm["realm"].as_str().unwrap_or_default();
-        let slug = self.tenant.clone().or_else(|| Slug::parse(&name.to_lowercase()).ok());
+        let slug = self.tenant.clone().or_else(|| slug_of(name));
         let slug = slug.ok_or_else(|| {
-            CommandError::usage("the realm's name is no slug").remedy("name the tenant with --tenant")
+            CommandError::usage("the realm's name gives no slug").remedy("name the tenant with --tenant")
         })?;
         let issuer = self.issuer(&realm, name)?;
         let key = find_signing_key(&realm).filter(|_| self.keep_key);
@@ -77,7 +90,14 @@ impl ImportKeycloak {
             return Err(CommandError::usage("the export lacks the private part of the active RS256 key")
                 .remedy("use a file from kc.sh export, or leave out --keep-key"));
         }
-        let mut converted = convert_realm(&realm, &slug, issuer.as_str());
+        let mut converted = convert_realm(realm, &slug, issuer.as_str(), self.compatible);
+        for name in &unfilled {
+            converted.notes.add(
+                name,
+                "Placeholders are not filled. URLs, secrets and passwords that have one are left out.",
+                "Set these environment variables, and pass --fill-placeholders.",
+            );
+        }
         if key.is_none() {
             converted.notes.add(
                 "realm",
@@ -101,12 +121,11 @@ impl ImportKeycloak {
     fn issuer(&self, realm: &Value, name: &str) -> Result<Url, CommandError> {
         let base =
             self.keycloak_url.as_deref().or(realm["attributes"]["frontendUrl"].as_str()).unwrap_or_default();
-        let path = format!("/realms/{name}");
+        let path = realm_path(name)?;
         let issuer = format!("{}{path}", base.trim_end_matches('/').trim_end_matches(path.as_str()));
         let mut errors = DocumentErrors::default();
         errors.web_url("issuer", &issuer);
-        // The path goes into the configuration of a proxy.
-        let is_plain = issuer.chars().all(|c| c.is_ascii_alphanumeric() || ":/._-".contains(c));
+        let is_plain = is_plain_url(issuer.trim_end_matches(path.as_str()));
         Url::parse(&issuer).ok().filter(|_| is_plain && errors.into_result().is_ok()).ok_or_else(|| {
             CommandError::usage(format!("{issuer} cannot be the issuer"))
                 .because("it must be an https URL of letters, digits and ._-")
@@ -122,6 +141,10 @@ impl ImportKeycloak {
         key: Option<&RealmKey>,
         context: &mut CommandContext<'_>,
     ) -> Result<RealmImportOutcome, CommandError> {
+        converted.hash_plain_passwords().map_err(|error| {
+            CommandError::failed("cannot hash the passwords that are in plain text")
+                .because(error.to_string())
+        })?;
         let api = self.connection.authorised(context).await?;
         // The users of another tenant would get the realm's applications, and the realm's users theirs.
         let existing = api.find(GetTenant::call(slug)).await?;
@@ -204,6 +227,30 @@ impl ImportKeycloak {
     }
 }
 
+/// `My Shop` becomes `my-shop`.
+fn slug_of(name: &str) -> Option<Slug> {
+    let name = name.to_lowercase();
+    let words: Vec<&str> =
+        name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    Slug::parse(&name).or_else(|_| Slug::parse(&words.join("-"))).ok()
+}
+
+/// The issuer's path goes into the configuration of a proxy.
+fn is_plain_url(text: &str) -> bool {
+    text.chars().all(|c| c.is_ascii_alphanumeric() || ":/._-".contains(c))
+}
+
+fn realm_path(name: &str) -> Result<String, CommandError> {
+    if !is_plain_url(&name.replace(|c: char| c == ' ' || c.is_alphanumeric(), "")) {
+        return Err(CommandError::usage(format!("the realm's name {name:?} cannot be part of an issuer"))
+            .because("it may have only letters, digits, blanks and ._-")
+            .remedy(
+                "rename the realm in the files, or pass --fill-placeholders if the name is a placeholder",
+            ));
+    }
+    Ok(format!("/realms/{}", utf8_percent_encode(name, ENCODED)))
+}
+
 /// A second run must not undo a rotation, so a key that the tenant knows is left as it is.
 async fn import_key(api: &ApiClient, slug: &Slug, key: &RealmKey) -> Result<(), CommandError> {
     let known = api.read(ListTenantKeys::call(slug)).await?.items;
@@ -213,4 +260,18 @@ async fn import_key(api: &ApiClient, slug: &Slug, key: &RealmKey) -> Result<(), 
         api.send(ImportTenantKey::call(slug).body(&body)).await?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_realms_name_gives_a_slug_and_a_path() {
+        assert_eq!(slug_of("My Shop").unwrap().as_str(), "my-shop");
+        assert_eq!(realm_path("My Shop").ok().as_deref(), Some("/realms/My%20Shop"));
+        for bad in ["${REALM}", "a;b", "a\nb", "a%20b"] {
+            assert!(realm_path(bad).is_err(), "{bad:?}");
+        }
+    }
 }

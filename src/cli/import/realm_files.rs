@@ -15,6 +15,7 @@ use crate::error::CommandError;
 use crate::files::{TenantFiles, write_tenant};
 
 const MAX_FILE: usize = 512 * MIB;
+const USER_LISTS: [&str; 2] = ["users", "federatedUsers"];
 
 /// The realm, with the users of all files.
 pub(super) fn read(paths: &[PathBuf]) -> Result<Value, CommandError> {
@@ -35,13 +36,12 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<Value, CommandError> {
         }
         parts.push(part);
     }
-    let (realms, of_users): (Vec<Value>, Vec<Value>) =
-        parts.into_iter().partition(|part| part.get("clients").is_some());
+    let (of_users, realms): (Vec<Value>, Vec<Value>) = parts.into_iter().partition(has_only_users);
     let Ok([mut realm]) = <[Value; 1]>::try_from(realms) else {
-        return Err(refused("exactly one file must have the realm's clients".to_owned()));
+        return Err(refused("exactly one file must have the realm's settings".to_owned()));
     };
     for mut part in of_users {
-        for field in ["users", "federatedUsers"] {
+        for field in USER_LISTS {
             let Value::Array(more) = part[field].take() else { continue };
             match &mut realm[field] {
                 Value::Array(users) => users.extend(more),
@@ -50,6 +50,11 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<Value, CommandError> {
         }
     }
     Ok(realm)
+}
+
+fn has_only_users(part: &Value) -> bool {
+    let mut fields = part.as_object().into_iter().flatten();
+    fields.all(|(name, _)| name == "realm" || USER_LISTS.contains(&name.as_str()))
 }
 
 pub(super) fn write(directory: &Path, slug: &Slug, converted: &ConvertedRealm) -> Result<(), CommandError> {

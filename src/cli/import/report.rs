@@ -51,7 +51,7 @@ pub(super) fn show_report(
         document["proxy_rules"] = json!(proxy);
         summary.extend([("result", users.in_words(false)), ("files", directory)]);
         ending = format!(
-            "The tenant has Keycloak's issuer (issuerOverride) and role claims (each client's claim_sources).\n\
+            "The tenant has Keycloak's issuer (issuerOverride) and its form of tokens (each client's keycloak_profile and claims).\n\
              To keep its URLs, add one of these to the proxy of Keycloak's host, and list that proxy in TRUSTED_PROXIES.\n\n{}\n{}",
             proxy.nginx, proxy.caddy
         );

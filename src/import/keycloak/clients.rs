@@ -1,19 +1,26 @@
-//! The realm's clients: their secrets, grants, URLs and login rules.
-
-use std::collections::BTreeSet;
+//! The realm's clients: their secrets, grants, tokens and login rules.
 
 use hellojohn_control::{ClientId, limits};
-use hellojohn_domain::client_secret::check_client_secret;
+use hellojohn_domain::client_secret::{check_client_secret, check_short_client_secret};
 use serde_json::{Value, json};
-use url::Url;
 
-use super::export::{compact, find, is_on, is_on_or_absent, label, list, positive, some_text, text, texts};
+use super::export::{
+    compact, is_demanded, is_on, is_on_or_absent, label, list, positive, some_text, text, texts,
+};
 use super::flows::FlowDemands;
+use super::placeholders::is_real_secret;
 use super::{RealmConversion, check_client};
 
 /// Keycloak's own pages and APIs.
-pub(super) const BUILT_IN_CLIENTS: [&str; 6] =
-    ["account", "account-console", "admin-cli", "broker", "realm-management", "security-admin-console"];
+pub(super) const BUILT_IN_CLIENTS: [&str; 7] = [
+    "_system",
+    "account",
+    "account-console",
+    "admin-cli",
+    "broker",
+    "realm-management",
+    "security-admin-console",
+];
 
 /// Switches of a client, as JSON pointers, each with its loss and the remedy.
 const LEFT_OUT: [(&str, &str, &str); 6] = [
@@ -21,7 +28,7 @@ const LEFT_OUT: [(&str, &str, &str); 6] = [
     (
         "/directAccessGrantsEnabled",
         "Clients lose the password grant.",
-        "Use the code flow, or POST /v1/auth/login.",
+        "Use the code flow, or the password API at POST /v1/auth/login.",
     ),
     (
         "/authorizationServicesEnabled",
@@ -44,9 +51,20 @@ const PROOFS: [&str; 3] = [
     "require.pushed.authorization.requests",
 ];
 
+/// Attributes by which a client demands that tokens or userinfo are encrypted.
+const ENCRYPTIONS: [&str; 2] = ["id.token.encrypted.response.alg", "user.info.encrypted.response.alg"];
+
+/// Limits of a client's sessions: the client's attribute, and the realm's default for it.
+const MAX_LIFESPAN: (&str, &str) = ("client.session.max.lifespan", "clientSessionMaxLifespan");
+const MAX_OFFLINE_LIFESPAN: (&str, &str) =
+    ("client.offline.session.max.lifespan", "clientOfflineSessionMaxLifespan");
+const IDLE_TIMEOUTS: [(&str, &str); 2] = [
+    ("client.session.idle.timeout", "clientSessionIdleTimeout"),
+    ("client.offline.session.idle.timeout", "clientOfflineSessionIdleTimeout"),
+];
+
 impl<'a> RealmConversion<'a> {
     pub(super) fn convert_clients(&mut self) {
-        let mut all_get_profile = true;
         for client in list(&self.realm["clients"]) {
             let id = text(&client["clientId"]);
             if BUILT_IN_CLIENTS.contains(&id) {
@@ -68,37 +86,39 @@ impl<'a> RealmConversion<'a> {
                     "Rename them in Keycloak, with letters, digits and ._~- only.",
                 );
             } else {
-                let scopes: Vec<_> = texts(&client["defaultClientScopes"]).collect();
-                all_get_profile &=
-                    !logs_users_in(client) || (scopes.contains(&"profile") && scopes.contains(&"email"));
                 self.convert_client(id, client);
             }
         }
-        self.convert_default_profile(all_get_profile);
+        self.add_audience_clients();
     }
 
     fn convert_client(&mut self, id: &str, client: &'a Value) {
         let (attributes, is_public) = (&client["attributes"], is_on(&client["publicClient"]));
         let has_pkce = some_text(&attributes["pkce.code.challenge.method"]).is_some();
-        let lifetime = positive(&attributes["access.token.lifespan"]);
         let mut document = compact(json!({
             "name": label(&client["name"]),
             "client_type": (!is_public).then_some("confidential"),
             "enabled": (!is_on_or_absent(&client["enabled"])).then_some(false),
             "require_pkce": has_pkce.then_some(true),
-            "require_verified_email": is_on(&self.realm["verifyEmail"]).then_some(true),
-            "access_ttl_seconds": lifetime.map(|seconds| seconds.min(u64::from(limits::ACCESS_TTL_SECONDS))),
+            "require_verified_email": is_demanded(&self.realm["verifyEmail"]).then_some(true),
+            "keycloak_profile": true,
+            "response_modes": ["query", "form_post", "fragment"],
         }));
-        let consent = if is_on(&client["consentRequired"]) { "require_consent" } else { "first_party" };
+        let consent = if is_demanded(&client["consentRequired"]) { "require_consent" } else { "first_party" };
         document[consent] = json!(true);
-        document["grant_types"] = json!(self.convert_grants(id, client));
-        self.convert_scopes(client, &mut document);
+        let mapped = self.convert_scopes(client, &mut document);
+        let mut grants = user_grants(client);
+        if self.convert_service_account(client, &mapped, &mut document) {
+            grants.push("client_credentials");
+        }
+        document["grant_types"] = json!(grants);
+        self.convert_lifetimes(id, client, &mut document);
+        self.convert_signatures(id, attributes, &mut document);
         if logs_users_in(client) {
             self.convert_urls(id, client, &mut document);
             self.convert_login_rules(id, client, &mut document);
         } else {
-            // The JSON login needs no grant.
-            document["access"] = json!({"allow": []});
+            close_logins(&mut document);
         }
         if is_public && !has_pkce && has_code_flow(client) {
             self.note(id, "Public clients must use PKCE.", "Switch on S256 in the application.");
@@ -108,79 +128,145 @@ impl<'a> RealmConversion<'a> {
                 self.note(id, problem, remedy);
             }
         }
-        if PROOFS.iter().any(|proof| is_on(&attributes[*proof])) {
-            document["enabled"] = json!(false);
-            self.note(
-                id,
-                "Clients are disabled, because they require DPoP, mutual TLS or PAR.",
-                "Enable them if they can do without.",
-            );
-        }
+        self.disable_for_demands(id, attributes, &mut document);
         if let Err(fault) = check_client(document.clone()) {
             self.note(id, &format!("Clients are left out: {fault}."), "Add them in the console.");
             return;
         }
         if !is_public {
-            self.convert_secret(id, client, &mut document);
+            self.convert_secret(id, client, !grants.is_empty(), &mut document);
         }
+        self.add_client(id, document);
+    }
+
+    pub(super) fn add_client(&mut self, id: &str, document: Value) {
         if let Value::Object(fields) = document {
             self.result.clients.insert(id.to_owned(), fields);
         }
     }
 
-    fn convert_secret(&mut self, id: &str, client: &Value, document: &mut Value) {
+    fn disable_for_demands(&mut self, id: &str, attributes: &Value, document: &mut Value) {
+        let needs_request_object =
+            !matches!(text(&attributes["request.object.required"]), "" | "not required");
+        let needs_proof = PROOFS.iter().any(|proof| is_demanded(&attributes[*proof]));
+        let needs_encryption = ENCRYPTIONS.iter().any(|name| some_text(&attributes[*name]).is_some());
+        for (is_needed, demand) in [
+            (needs_proof || needs_request_object, "DPoP, mutual TLS, PAR or request objects"),
+            (needs_encryption, "encrypted ID tokens or userinfo"),
+        ] {
+            if is_needed {
+                document["enabled"] = json!(false);
+                self.note(
+                    id,
+                    &format!("Clients are disabled, because they require {demand}."),
+                    "Enable them if they can do without.",
+                );
+            }
+        }
+    }
+
+    fn convert_secret(&mut self, id: &str, client: &Value, gets_tokens: bool, document: &mut Value) {
         // A client with another authenticator can still have a secret, which Keycloak refuses.
-        let usable = some_text(&client["secret"]).filter(|secret| {
+        let secret = some_text(&client["secret"]).filter(|secret| {
             matches!(text(&client["clientAuthenticatorType"]), "" | "client-secret")
                 && positive(&client["attributes"]["client.secret.expiration.time"]).is_none()
-                && check_client_secret(secret).is_ok()
+                && is_real_secret(secret)
         });
-        if let Some(secret) = usable.and_then(|secret| self.keep_secret(&format!("client-{id}"), secret)) {
-            document["client_secret"] = secret;
-        } else {
+        let is_strong = secret.is_some_and(|secret| check_client_secret(secret).is_ok());
+        let is_short = !is_strong && secret.is_some_and(|secret| check_short_client_secret(secret).is_ok());
+        let usable = secret.filter(|_| is_strong || (is_short && self.compatible));
+        if let Some(reference) = usable.and_then(|secret| self.keep_secret(&format!("client-{id}"), secret)) {
+            document["client_secret"] = reference;
+            if is_short {
+                document["exceptions"]["short_secret"] = json!(true);
+                self.note(
+                    id,
+                    "Short or guessable secrets are kept as exceptions.",
+                    "Give these clients new secrets, and remove exceptions.short_secret.",
+                );
+            }
+            return;
+        }
+        let outcome = if gets_tokens {
             document["enabled"] = json!(false);
+            "are disabled"
+        } else {
+            // A disabled client would count as no audience.
+            document["client_type"] = json!("public");
+            "without grants become public and cannot introspect tokens"
+        };
+        if is_short {
             self.note(
                 id,
-                "Clients are disabled, because their secret is missing, weak, \
-                 expiring, or not how they authenticate.",
-                "Give them a new secret or jwks, and enable them.",
+                &format!("Clients {outcome}, because their secret is short or can be guessed."),
+                "Pass --compatible to keep the secret, or give them a new one and check enabled and client_type.",
+            );
+        } else {
+            self.note(
+                id,
+                &format!(
+                    "Clients {outcome}, because their secret is missing, invalid, expiring, or not how they authenticate."
+                ),
+                "Give them a new secret or jwks, and check enabled and client_type.",
             );
         }
     }
 
-    fn convert_grants(&mut self, id: &str, client: &Value) -> Vec<&'static str> {
-        let mut grants = Vec::new();
-        if has_code_flow(client) {
-            grants.push("authorization_code");
+    /// No token lives longer than in Keycloak. A refresh does not extend a lifetime here, so an idle timeout becomes one.
+    fn convert_lifetimes(&mut self, id: &str, client: &Value, document: &mut Value) {
+        let (realm, attributes) = (self.realm, &client["attributes"]);
+        let limit = |(own, default): (&str, &str)| positive(&attributes[own]).or(positive(&realm[default]));
+        let of_realm = |field: &str| positive(&realm[field]).unwrap_or(u64::MAX);
+        let (usual_access, usual_refresh) =
+            (of_realm("accessTokenLifespan"), of_realm("ssoSessionMaxLifespan"));
+        let session = limit(MAX_LIFESPAN).unwrap_or(u64::MAX);
+        let access = positive(&attributes["access.token.lifespan"]).unwrap_or(usual_access).min(session);
+        if access != usual_access {
+            document["access_ttl_seconds"] = json!(access.min(u64::from(limits::ACCESS_TTL_SECONDS)));
         }
-        if has_device_grant(client) {
-            grants.push("device_code");
+        if !logs_users_in(client) {
+            return;
         }
-        if logs_users_in(client) && is_on_or_absent(&client["attributes"]["use.refresh.tokens"]) {
-            grants.push("refresh_token");
+        let longest = session.min(limit(MAX_OFFLINE_LIFESPAN).unwrap_or(u64::MAX)).min(usual_refresh);
+        let refresh = IDLE_TIMEOUTS.into_iter().filter_map(limit).fold(longest, u64::min);
+        if refresh < usual_refresh {
+            document["refresh_ttl_seconds"] = json!(refresh.min(u64::from(limits::REFRESH_TTL_SECONDS)));
         }
-        if is_on(&client["serviceAccountsEnabled"])
-            && !is_on(&client["publicClient"])
-            && !is_on(&client["bearerOnly"])
-        {
-            if find(&self.realm["users"], "serviceAccountClientId", id)
-                .is_some_and(|user| is_on(&user["enabled"]))
-            {
-                grants.push("client_credentials");
-                self.note(
+        if refresh < longest {
+            self.note(
+                id,
+                "Refresh tokens expire after the client's idle timeout, also while they are in use.",
+                "Raise refresh_ttl_seconds if a longer idle time is acceptable.",
+            );
+        }
+    }
+
+    fn convert_signatures(&mut self, id: &str, attributes: &Value, document: &mut Value) {
+        let realm = self.realm;
+        for (attribute, field) in [
+            ("id.token.signed.response.alg", "id_token_signed_response_alg"),
+            ("access.token.signed.response.alg", "access_token_signed_response_alg"),
+        ] {
+            match some_text(&attributes[attribute]).or(some_text(&realm["defaultSignatureAlgorithm"])) {
+                None | Some("RS256") => {}
+                Some("ES256") => {
+                    document[field] = json!("ES256");
+                    self.settings["signingAlgs"] = json!(["RS256", "ES256"]);
+                }
+                Some(other) => self.note(
                     id,
-                    "Tokens of service accounts have no roles, and the client ID as subject.",
-                    "Let APIs check scopes. Set admin_role for a client that administers users.",
-                );
-            } else {
-                self.note(
-                    id,
-                    "Service accounts are off, because their user is disabled or not in the export.",
-                    "Add client_credentials to grant_types.",
-                );
+                    &format!("Tokens are signed with RS256 in place of {other}."),
+                    "Let the applications accept it.",
+                ),
             }
         }
-        grants
+        if !matches!(text(&attributes["user.info.response.signature.alg"]), "" | "unsigned") {
+            self.note(
+                id,
+                "Clients receive userinfo as JSON, without a signature.",
+                "Let the application accept it.",
+            );
+        }
     }
 
     fn convert_login_rules(&mut self, id: &str, client: &Value, document: &mut Value) {
@@ -191,6 +277,17 @@ impl<'a> RealmConversion<'a> {
         let providers = self.providers.values().filter_map(|provider| provider.name.as_deref());
         document["providers"] =
             flow.takes_password.then_some("password").into_iter().chain(providers).collect();
+        // The password API follows the rules of the browser flow, so another flow for passwords would be lost.
+        let has_password_flow = some_text(&client["authenticationFlowBindingOverrides"]["direct_grant"])
+            .is_some()
+            || !matches!(text(&self.realm["directGrantFlow"]), "" | "direct grant");
+        // Keycloak asks a confidential client for its secret. The password API would not.
+        if has_password_flow
+            || !is_on(&client["publicClient"])
+            || !is_on(&client["directAccessGrantsEnabled"])
+        {
+            document["password_api"] = json!(false);
+        }
         if !flow.takes_password {
             flow.unknown_steps.insert("a login without a password".to_owned());
         }
@@ -231,70 +328,25 @@ impl<'a> RealmConversion<'a> {
             );
         }
     }
-
-    fn convert_urls(&mut self, id: &str, client: &Value, document: &mut Value) {
-        let (root, attributes) = (text(&client["rootUrl"]).trim_end_matches('/'), &client["attributes"]);
-        let absolute = |url: &str| if url.starts_with('/') { format!("{root}{url}") } else { url.to_owned() };
-        let redirects: Vec<String> = texts(&client["redirectUris"]).map(absolute).collect();
-        let origins: Vec<String> = redirects
-            .iter()
-            .filter_map(|url| Url::parse(url.trim_end_matches('*')).ok())
-            .map(|url| url.origin())
-            .filter(url::Origin::is_tuple)
-            .map(|origin| origin.ascii_serialization())
-            .collect();
-        // `+` stands for the redirect URIs.
-        let expand =
-            |url: &str, plus: &[String]| if url == "+" { plus.to_vec() } else { vec![absolute(url)] };
-        let after_logout = some_text(&attributes["post.logout.redirect.uris"]).unwrap_or("+").split("##");
-        let lists: [(&str, Vec<String>); 3] = [
-            ("redirect_uris", redirects.clone()),
-            ("post_logout_redirect_uris", after_logout.flat_map(|url| expand(url, &redirects)).collect()),
-            ("allowed_origins", texts(&client["webOrigins"]).flat_map(|url| expand(url, &origins)).collect()),
-        ];
-        for (field, urls) in lists {
-            let mut kept = BTreeSet::new();
-            for url in urls.iter().filter(|url| !matches!(url.as_str(), "" | "-")) {
-                let exact = url.trim_end_matches('*');
-                if exact.contains('*') || check_client(json!({field: [exact]})).is_err() {
-                    self.note_unusable_url(id, url);
-                    continue;
-                }
-                if url.ends_with('*') {
-                    self.note(
-                        &format!("{id}: {url}"),
-                        "URLs lose their wildcard.",
-                        "Add the application's exact URLs to the client's file.",
-                    );
-                }
-                kept.insert(exact);
-            }
-            if !kept.is_empty() {
-                document[field] = json!(kept);
-            }
-        }
-        for (field, value) in [
-            ("client_uri", &client["baseUrl"]),
-            ("backchannel_logout_uri", &attributes["backchannel.logout.url"]),
-        ] {
-            match some_text(value).map(absolute) {
-                Some(url) if check_client(json!({field: url})).is_ok() => document[field] = json!(url),
-                Some(url) => self.note_unusable_url(id, &url),
-                None => {}
-            }
-        }
-    }
-
-    fn note_unusable_url(&mut self, client: &str, url: &str) {
-        self.note(
-            &format!("{client}: {url}"),
-            "URLs are left out.",
-            "Add exact https URLs to the client's file.",
-        );
-    }
 }
 
-fn logs_users_in(client: &Value) -> bool {
+/// Closes every login method. An empty `access` would also keep the client out of the audience of other clients' tokens.
+pub(super) fn close_logins(document: &mut Value) {
+    document["providers"] = json!([]);
+    document["password_api"] = json!(false);
+}
+
+fn user_grants(client: &Value) -> Vec<&'static str> {
+    let refreshes = logs_users_in(client) && is_on_or_absent(&client["attributes"]["use.refresh.tokens"]);
+    let grants = [
+        has_code_flow(client).then_some("authorization_code"),
+        has_device_grant(client).then_some("device_code"),
+        refreshes.then_some("refresh_token"),
+    ];
+    grants.into_iter().flatten().collect()
+}
+
+pub(super) fn logs_users_in(client: &Value) -> bool {
     has_code_flow(client) || has_device_grant(client)
 }
 
@@ -303,5 +355,7 @@ fn has_device_grant(client: &Value) -> bool {
 }
 
 fn has_code_flow(client: &Value) -> bool {
-    is_on_or_absent(&client["standardFlowEnabled"]) && !is_on(&client["bearerOnly"])
+    is_on_or_absent(&client["standardFlowEnabled"])
+        && !is_on(&client["bearerOnly"])
+        && texts(&client["redirectUris"]).any(|uri| !uri.is_empty())
 }

@@ -60,6 +60,11 @@ impl RealmConversion<'_> {
             "Directories arrive disabled. They need TLS, and are never written to.",
             "Set SERVER_DIRECTORY_NETWORKS, ca and domains, test them in the console, and enable them.",
         );
+        self.note(
+            &name,
+            "A directory with bareNames cannot be enabled while local users log in with their username.",
+            "First set the directory's bareNames, or logins.username, to false. Those users then enter their email address.",
+        );
         if text(&config["searchScope"]) != "2" {
             self.note(
                 &name,

@@ -23,6 +23,11 @@ pub(super) fn is_on(value: &Value) -> bool {
     *value == true || text(value).eq_ignore_ascii_case("true")
 }
 
+/// For a switch that restricts. A placeholder that nobody has filled may mean true.
+pub(super) fn is_demanded(value: &Value) -> bool {
+    is_on(value) || text(value).starts_with("${")
+}
+
 pub(super) fn is_on_or_absent(value: &Value) -> bool {
     value.is_null() || is_on(value)
 }

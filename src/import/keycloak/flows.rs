@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::export::{find, is_on, list, some_text, text};
+use super::export::{find, is_demanded, list, some_text, text};
 use super::roles::RealmRoles;
 
 const PASSWORD_STEPS: [&str; 2] = ["auth-username-password-form", "auth-password-form"];
@@ -132,7 +132,7 @@ fn narrow(audience: StepAudience, conditions: &[&Value], realm: &Value, roles: &
     }
     condition("conditional-user-role")
         .and_then(|step| find(&realm["authenticatorConfig"], "alias", text(&step["authenticatorConfig"])))
-        .filter(|found| !is_on(&found["config"]["negate"]))
+        .filter(|found| !is_demanded(&found["config"]["negate"]))
         .map(|found| roles.of_dotted(text(&found["config"]["condUserRole"])))
         .filter(|roles| !roles.is_empty())
         .map_or(audience, StepAudience::HoldersOf)

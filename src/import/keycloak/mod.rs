@@ -1,15 +1,26 @@
 //! Converts a realm export of Keycloak into a tenant's documents and the lines of a user import. It has no side effects.
 //!
-//! A restriction that cannot be expressed closes what it protected, and every loss is noted.
+//! A restriction that cannot be expressed closes what it protected, and every loss is noted. `fields` notes what
+//! no other module reads.
 
+mod audiences;
 mod claims;
+mod client_urls;
 mod clients;
+mod completion;
 mod directories;
 mod export;
+mod fields;
 mod flows;
+mod mappers;
+mod placeholders;
+mod plain_passwords;
 mod providers;
 mod roles;
+mod service_accounts;
 mod settings;
+#[cfg(test)]
+mod short_realm_tests;
 mod signing_key;
 #[cfg(test)]
 mod tests;
@@ -20,12 +31,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use hellojohn_control::documents::{Client, ClientPatch, Tenant, TenantPatch};
-use hellojohn_control::format::ACCESS_FORMAT;
+use hellojohn_control::format::CLAIMS_FORMAT;
 use hellojohn_control::{ClientId, DocumentError, Slug, Timestamp};
 use hellojohn_crypto::secret::SecretString;
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
+use self::mappers::ValueShape;
+pub use self::placeholders::fill_placeholders;
+use self::placeholders::is_real_secret;
+use self::plain_passwords::PlainPassword;
 use self::roles::RealmRoles;
 pub use self::signing_key::{RealmKey, find_signing_key};
 
@@ -50,10 +65,11 @@ pub struct ConvertedRealm {
     /// By the path that the documents name in `fromFile`.
     pub secrets: BTreeMap<String, SecretString>,
     pub users: Vec<Value>,
+    plain_passwords: Vec<PlainPassword>,
     pub notes: RealmNotes,
 }
 
-/// The users have password hashes.
+/// The users have passwords and their hashes.
 impl fmt::Debug for ConvertedRealm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ConvertedRealm").finish_non_exhaustive()
@@ -73,28 +89,40 @@ struct RealmConversion<'a> {
     realm: &'a Value,
     slug: &'a Slug,
     issuer: &'a str,
+    /// Whether clients keep what needs an exception.
+    compatible: bool,
     settings: Value,
     roles: RealmRoles,
     /// By alias.
     providers: BTreeMap<&'a str, RealmSource<'a>>,
     /// By the id of their component.
     directories: BTreeMap<&'a str, RealmSource<'a>>,
-    /// The attributes that claims need, and whether each is a list.
-    attributes: BTreeMap<&'a str, bool>,
+    /// The attributes that claims need.
+    attributes: BTreeMap<&'a str, ValueShape<'a>>,
+    /// The attributes that are standard claims of the scope `profile`, each with its claim.
+    profile_attributes: BTreeMap<&'a str, &'a str>,
+    /// The client IDs among all default audiences.
+    audiences: BTreeSet<&'a str>,
     result: ConvertedRealm,
 }
 
-pub fn convert_realm(realm: &Value, slug: &Slug, issuer: &str) -> ConvertedRealm {
+/// With `compatible`, clients keep wildcards, their own schemes and short secrets as `exceptions`.
+pub fn convert_realm(mut export: Value, slug: &Slug, issuer: &str, compatible: bool) -> ConvertedRealm {
+    completion::complete_realm(&mut export);
+    let realm = &export;
     let mut result = ConvertedRealm::default();
     let mut conversion = RealmConversion {
         realm,
         slug,
         issuer,
+        compatible,
         settings: json!({}),
         roles: RealmRoles::read(realm, &mut result.notes),
         providers: BTreeMap::new(),
         directories: BTreeMap::new(),
         attributes: BTreeMap::new(),
+        profile_attributes: BTreeMap::new(),
+        audiences: BTreeSet::new(),
         result,
     };
     conversion.convert_settings();
@@ -102,6 +130,7 @@ pub fn convert_realm(realm: &Value, slug: &Slug, issuer: &str) -> ConvertedRealm
     conversion.convert_directories();
     conversion.convert_clients();
     conversion.convert_users();
+    conversion.note_unread_fields();
     let RealmConversion { settings, mut result, .. } = conversion;
     result.tenant.insert("settings".to_owned(), settings);
     result
@@ -114,7 +143,7 @@ impl RealmConversion<'_> {
 
     /// The reference to the secret's file. `None` if the export has only a mask or a placeholder.
     fn keep_secret(&mut self, name: &str, secret: &str) -> Option<Value> {
-        if secret.bytes().all(|byte| byte == b'*') || secret.starts_with("${") {
+        if !is_real_secret(secret) {
             return None;
         }
         let path = format!("{SECRETS_DIRECTORY}/{}/{name}", self.slug);
@@ -126,7 +155,7 @@ impl RealmConversion<'_> {
     fn accepts_settings(&mut self, subject: &str, settings: &Value) -> bool {
         let tenant = Tenant::new(self.slug.clone(), Timestamp::default());
         let fault = match serde_json::from_value::<TenantPatch>(json!({"settings": settings})) {
-            Ok(patch) => tenant.merged(&patch, ACCESS_FORMAT).err().as_deref().map(describe),
+            Ok(patch) => tenant.merged(&patch, CLAIMS_FORMAT).err().as_deref().map(describe),
             Err(error) => Some(error.to_string()),
         };
         if let Some(fault) = &fault {
@@ -141,7 +170,7 @@ fn check_client(fields: Value) -> Result<(), String> {
     let patch: ClientPatch = serde_json::from_value(fields).map_err(|error| error.to_string())?;
     let id = ClientId::parse("any").map_err(|error| error.to_string())?;
     let client = Client::new(Uuid::nil(), id, Timestamp::default());
-    client.merged(&patch, ACCESS_FORMAT).map(drop).map_err(|errors| describe(&errors))
+    client.merged(&patch, CLAIMS_FORMAT).map(drop).map_err(|errors| describe(&errors))
 }
 
 fn describe(errors: &[DocumentError]) -> String {

@@ -6,7 +6,7 @@ use hellojohn_crypto::x509::PinnedCertificate;
 use hellojohn_domain::first_factor::FirstFactor;
 use serde_json::{Value, json};
 
-use super::export::{compact, find, is_on, is_on_or_absent, label, list, some_text, text};
+use super::export::{compact, find, is_demanded, is_on, is_on_or_absent, label, list, some_text, text};
 use super::flows::FlowDemands;
 use super::{RealmConversion, RealmSource};
 
@@ -127,8 +127,8 @@ impl RealmConversion<'_> {
         let own = &provider["firstBrokerLoginFlowAlias"];
         let named = if some_text(own).is_some() { own } else { &self.realm["firstBrokerLoginFlow"] };
         let first_login = FlowDemands::of(self.realm, &self.roles, named, "first broker login");
-        is_on(&provider["linkOnly"])
-            || is_on(&config["filteredByClaim"])
+        is_demanded(&provider["linkOnly"])
+            || is_demanded(&config["filteredByClaim"])
             || text(&config["hostedDomain"]) == "*"
             || some_text(&provider["postBrokerLoginFlowAlias"]).is_some()
             || (self.settings["selfRegistration"] == true

@@ -159,6 +159,13 @@ impl RealmRoles {
         names
     }
 
+    /// The roles and groups of a user or a service account.
+    pub(super) fn held_by(&self, user: &Value) -> BTreeSet<String> {
+        let mut names = self.named(&user["realmRoles"], &user["clientRoles"]);
+        names.extend(texts(&user["groups"]).filter_map(|path| self.of_group(path)));
+        names
+    }
+
     /// `settings.groups`.
     pub(super) fn to_groups(&self, realm: &Value) -> Value {
         let defaults: Vec<String> = texts(&realm["defaultGroups"])

@@ -4,7 +4,7 @@ use hellojohn_control::limits;
 use serde_json::{Value, json};
 
 use super::RealmConversion;
-use super::export::{compact, is_on, label, list, positive, some_text, text};
+use super::export::{compact, is_demanded, is_on, label, list, positive, some_text, text};
 use super::flows::FlowDemands;
 use super::roles::MFA_ROLE;
 
@@ -21,16 +21,6 @@ const LEFT_OUT: [(&str, &str); 11] = [
     ("/organizations", "Use groups, or a tenant for each organization."),
     ("/clientPolicies/policies", "Check each client's file against your policies."),
     ("/federatedUsers", "These users get new ids at their first login. Give them their roles again."),
-];
-
-/// What differs for every realm.
-const DIFFERENCES: [(&str, &str); 3] = [
-    ("Sessions, tokens and consents are left out.", "Users log in again."),
-    ("Users log in with their email address, not with their username.", "Tell your users."),
-    (
-        "Access tokens have no name or email address, and their audience is the client.",
-        "Let APIs call userinfo, and check which audience they expect.",
-    ),
 ];
 
 impl RealmConversion<'_> {
@@ -61,18 +51,19 @@ impl RealmConversion<'_> {
                 "refreshTtlSeconds": seconds("ssoSessionMaxLifespan", limits::REFRESH_TTL_SECONDS),
             })),
         });
-        self.convert_mfa();
+        self.convert_logins();
         self.convert_registration();
         self.convert_password_policy();
         self.convert_smtp();
         self.note_differences();
     }
 
-    fn convert_mfa(&mut self) {
+    fn convert_logins(&mut self) {
         let mut flow = FlowDemands::of(self.realm, &self.roles, &self.realm["browserFlow"], "browser");
         flow.mfa_roles.insert(MFA_ROLE.to_owned());
         let for_all = flow.mfa_for_all.then_some(true);
-        self.settings["logins"] = compact(json!({"requireMfa": for_all, "twoFactorRoles": flow.mfa_roles}));
+        self.settings["logins"] =
+            compact(json!({"username": true, "requireMfa": for_all, "twoFactorRoles": flow.mfa_roles}));
         if flow.mfa_for_all {
             self.note(
                 "realm",
@@ -137,7 +128,7 @@ impl RealmConversion<'_> {
         let server = &self.realm["smtpServer"];
         let Some(host) = some_text(&server["host"]) else { return };
         let username = some_text(&server["user"]).filter(|_| is_on(&server["auth"]));
-        let (tls, port) = match (is_on(&server["ssl"]), is_on(&server["starttls"])) {
+        let (tls, port) = match (is_demanded(&server["ssl"]), is_demanded(&server["starttls"])) {
             (true, _) => ("implicit", 465),
             (false, true) => ("starttls", 25),
             (false, false) => ("none", 25),
@@ -170,20 +161,13 @@ impl RealmConversion<'_> {
                 self.note(pointer.trim_start_matches('/'), "Settings of the realm are left out.", remedy);
             }
         }
-        for (problem, remedy) in DIFFERENCES {
-            self.note("realm", problem, remedy);
-        }
+        self.note("realm", "Sessions, tokens and consents are left out.", "Users log in again.");
         if !is_on(&realm["resetPasswordAllowed"]) {
             self.note(
                 "realm",
                 "Users can reset their password by email, which the realm did not allow.",
                 "Check the users' email addresses before the import.",
             );
-        }
-        if let Some(algorithm) =
-            some_text(&realm["defaultSignatureAlgorithm"]).filter(|name| *name != "RS256")
-        {
-            self.note(algorithm, "Tokens are signed with RS256.", "Let the applications accept it.");
         }
     }
 }

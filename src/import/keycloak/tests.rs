@@ -14,13 +14,16 @@ fn converted(export: &str, changes: &Value) -> Value {
         let (parent, field) = pointer.rsplit_once('/').unwrap();
         realm.pointer_mut(parent).unwrap()[field] = value.clone();
     }
-    let ConvertedRealm { tenant, clients, users, notes, .. } =
-        convert_realm(&realm, &Slug::parse("shop").unwrap(), "https://sso.example/realms/shop");
+    summary(&convert_realm(realm, &Slug::parse("shop").unwrap(), "https://sso.example/realms/shop", false))
+}
+
+pub(super) fn summary(converted: &ConvertedRealm) -> Value {
+    let ConvertedRealm { tenant, clients, users, notes, .. } = converted;
     json!({"settings": tenant["settings"], "status": tenant.get("status"), "clients": clients, "users": users,
         "notes": format!("{notes:?}")})
 }
 
-fn assert_fields(result: &Value, expected: &Value) {
+pub(super) fn assert_fields(result: &Value, expected: &Value) {
     for (pointer, value) in expected.as_object().unwrap() {
         assert_eq!(result.pointer(pointer).unwrap_or(&Value::Null), value, "{pointer} in {result:#}");
     }
@@ -32,7 +35,7 @@ fn realms_of_keycloak_22_and_26_are_converted() {
         let result = converted(export, &json!({}));
         let settings = json!({
             "/selfRegistration": false,
-            "/logins": {"twoFactorRoles": ["_import/mfa"]},
+            "/logins": {"username": true, "twoFactorRoles": ["_import/mfa"]},
             "/passwordPolicy": {"minLength": 12, "requireDigit": true},
             "/groups/~1staff~1it": {"roles": ["Manager"]},
             "/groups/Manager": {"roles": ["reader", "wiki/editor"]},
@@ -47,11 +50,20 @@ fn realms_of_keycloak_22_and_26_are_converted() {
             "/wiki/redirect_uris": ["https://wiki.example/oauth2/callback"],
             "/wiki/scopes": ["email", "offline_access", "openid", "profile"],
             "/wiki/access": null,
+            "/wiki/password_api": false,
+            "/wiki/keycloak_profile": true,
+            "/wiki/response_modes": ["query", "form_post", "fragment"],
+            "/wiki/default_scopes": ["email", "profile"],
+            "/wiki/claims/groups": "keycloak.group_paths",
+            "/wiki/claim_sources": null,
+            "/spa/password_api": null,
             "/spa/redirect_uris": ["https://spa.example/"],
             "/spa/allowed_origins": ["https://spa.example"],
             "/spa/visible_groups": ["reader"],
             "/backup/grant_types": ["client_credentials"],
-            "/backup/access": {"allow": []},
+            "/backup/access": null,
+            "/backup/providers": [],
+            "/backup/password_api": false,
             "/admin-cli": null,
         });
         assert_fields(&result["clients"], &clients);
@@ -69,6 +81,7 @@ fn realms_of_keycloak_22_and_26_are_converted() {
         {
             assert!(result["notes"].as_str().unwrap().contains(lost), "{lost}");
         }
+        assert!(!result["notes"].as_str().unwrap().contains("does not read"));
         assert!(!result.to_string().contains("secret of the"));
     }
 }

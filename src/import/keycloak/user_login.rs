@@ -2,9 +2,11 @@
 //! an account with less.
 
 use data_encoding::BASE32_NOPAD;
-use serde_json::Value;
+use hellojohn_crypto::secret::SecretString;
+use serde_json::{Value, json};
 
-use super::export::{find, is_on, list, text, texts};
+use super::export::{find, is_demanded, list, positive, some_text, text, texts};
+use super::placeholders::is_real_secret;
 
 /// Every other kind of credential, also one of an extension, counts as a second factor.
 const FIRST_FACTORS: [&str; 4] = ["password", "password-history", "webauthn-passwordless", "kerberos"];
@@ -12,9 +14,11 @@ const FIRST_FACTORS: [&str; 4] = ["password", "password-history", "webauthn-pass
 pub(crate) enum KeycloakPassword {
     Missing,
     Hash(String),
+    /// A realm file that was written by hand has the password itself.
+    Plain(SecretString),
     /// It only allowed the user to choose another one.
     Temporary,
-    /// Neither PBKDF2 nor Argon2.
+    /// A mask, a placeholder, or a hash that is neither PBKDF2 nor Argon2.
     Unreadable,
 }
 
@@ -37,13 +41,11 @@ pub(crate) struct KeycloakLogin {
 impl KeycloakLogin {
     /// Reads the user's fields `credentials`, `requiredActions` and `totp`.
     pub(crate) fn read(credentials: &Value, required_actions: &Value, totp: &Value) -> Self {
-        let totp_secret = find(credentials, "type", "otp").and_then(base32);
+        let totp_secret =
+            find(credentials, "type", "otp").or(find(credentials, "type", "totp")).and_then(base32);
         let factors = list(credentials).filter(|one| !FIRST_FACTORS.contains(&text(&one["type"]))).count();
-        let loses_mfa = totp_secret.is_none() && (factors > 0 || is_on(totp));
-        let password = match find(credentials, "type", "password") {
-            Some(password) => phc(password).map_or(KeycloakPassword::Unreadable, KeycloakPassword::Hash),
-            None => KeycloakPassword::Missing,
-        };
+        let loses_mfa = totp_secret.is_none() && (factors > 0 || is_demanded(totp));
+        let password = find(credentials, "type", "password").map_or(KeycloakPassword::Missing, read_password);
         let mut login = Self {
             password,
             totp_secret,
@@ -69,6 +71,17 @@ impl KeycloakLogin {
     }
 }
 
+fn read_password(credential: &Value) -> KeycloakPassword {
+    if is_demanded(&credential["temporary"]) {
+        return KeycloakPassword::Temporary;
+    }
+    match some_text(&credential["value"]) {
+        Some(plain) if is_real_secret(plain) => KeycloakPassword::Plain(SecretString::from(plain)),
+        Some(_) => KeycloakPassword::Unreadable,
+        None => phc(credential).map_or(KeycloakPassword::Unreadable, KeycloakPassword::Hash),
+    }
+}
+
 fn base32(otp: &Value) -> Option<String> {
     let (secret, data) = secret_and_data(otp)?;
     let is_usual = data["subType"] == "totp"
@@ -85,7 +98,21 @@ fn base32(otp: &Value) -> Option<String> {
 /// Both are JSON inside a string.
 fn secret_and_data(credential: &Value) -> Option<(Value, Value)> {
     let inner = |name: &str| serde_json::from_str::<Value>(credential.get(name)?.as_str()?).ok();
-    inner("secretData").zip(inner("credentialData"))
+    inner("secretData").zip(inner("credentialData")).or_else(|| older_secret_and_data(credential))
+}
+
+/// Up to Keycloak 7, the credential itself has these fields. `hashedSaltedValue` of a TOTP credential is its secret.
+fn older_secret_and_data(credential: &Value) -> Option<(Value, Value)> {
+    let secret = json!({"value": some_text(&credential["hashedSaltedValue"])?, "salt": credential["salt"]});
+    let usual_algorithm = if credential["type"] == "password" { "pbkdf2" } else { "HmacSHA1" };
+    let data = json!({
+        "subType": credential["type"],
+        "algorithm": some_text(&credential["algorithm"]).unwrap_or(usual_algorithm),
+        "hashIterations": credential["hashIterations"],
+        "digits": positive(&credential["digits"]).unwrap_or(6),
+        "period": positive(&credential["period"]).unwrap_or(30),
+    });
+    Some((secret, data))
 }
 
 fn phc(password: &Value) -> Option<String> {

@@ -2,15 +2,19 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use hellojohn_crypto::password::check_stored;
+use hellojohn_control::documents::ScopeCatalogue;
+use hellojohn_control::limits;
+use hellojohn_crypto::password::{MAX_PASSWORD_BYTES, Password, check_stored};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::personal_name::valid_name;
 use serde_json::{Value, json};
+use url::Url;
 use uuid::Uuid;
 
 use super::RealmConversion;
 use super::directories::entry_id;
 use super::export::{compact, entries, find, is_on, is_on_or_absent, list, some_text, text, texts};
+use super::plain_passwords::PlainPassword;
 use super::roles::{MFA_ROLE, note_administrator};
 use super::user_login::{KeycloakLogin, KeycloakPassword};
 
@@ -23,6 +27,7 @@ struct RealmUser<'a> {
     exported: &'a Value,
     line: Value,
     groups: BTreeSet<String>,
+    plain_password: Option<Password>,
 }
 
 impl RealmConversion<'_> {
@@ -46,12 +51,37 @@ impl RealmConversion<'_> {
             let email = email.as_ref().filter(|email| holders.get(email.key()) == Some(&1));
             self.convert_user(user, email.map(Email::as_str));
         }
+        self.extend_profile_scope();
+    }
+
+    /// Lets userinfo give the standard claims that imported users have as attributes.
+    fn extend_profile_scope(&mut self) {
+        let is_used = |claim: &&str| self.result.users.iter().any(|user| !user["custom"][*claim].is_null());
+        let claims: BTreeSet<&str> = self
+            .profile_attributes
+            .values()
+            .copied()
+            .filter(|claim| *claim != "picture")
+            .filter(is_used)
+            .collect();
+        let standard =
+            ScopeCatalogue::standard().scopes.into_iter().find(|scope| scope.name.as_str() == "profile");
+        let Some(mut scope) = standard.filter(|_| !claims.is_empty()) else { return };
+        for claim in claims {
+            scope.claims.push(claim.to_owned());
+            self.note(
+                claim,
+                "Claims of the scope profile are only in userinfo.",
+                "Let applications read them there.",
+            );
+        }
+        self.result.scopes.insert("profile".to_owned(), json!(scope));
     }
 
     fn convert_user(&mut self, exported: &Value, email: Option<&str>) {
         let name = text(&exported["username"]);
         let id = Uuid::parse_str(text(&exported["id"])).ok();
-        if id.is_none() {
+        if id.is_none() && some_text(&exported["id"]).is_some() {
             self.note(
                 name,
                 "Users get a new id, because theirs is no UUID.",
@@ -62,7 +92,7 @@ impl RealmConversion<'_> {
             self.note(
                 name,
                 "Users have no email address, because it is missing, invalid or shared.",
-                "Set one. A login with a local password needs it.",
+                "They log in with their username. Set an address, so that they can reset their password.",
             );
         }
         let line = json!({
@@ -78,13 +108,16 @@ impl RealmConversion<'_> {
             "skip_default_groups": true,
         });
         note_administrator(name, &exported["clientRoles"], &mut self.result.notes);
-        let mut groups = self.roles.named(&exported["realmRoles"], &exported["clientRoles"]);
-        groups.extend(texts(&exported["groups"]).filter_map(|path| self.roles.of_group(path)));
-        let mut user = RealmUser { name, exported, line, groups };
+        let groups = self.roles.held_by(exported);
+        let mut user = RealmUser { name, exported, line, groups, plain_password: None };
         self.convert_login(&mut user);
         self.convert_links(&mut user);
         self.convert_attributes(&mut user);
         user.line["groups"] = json!(user.groups);
+        if let Some(password) = user.plain_password {
+            let plain = PlainPassword::new(self.result.users.len(), self.issuer, name, password);
+            self.result.plain_passwords.push(plain);
+        }
         self.result.users.push(compact(user.line));
     }
 
@@ -103,10 +136,13 @@ impl RealmConversion<'_> {
             KeycloakPassword::Hash(hash) if check_stored(&hash).is_ok() => {
                 user.line["password_hash"] = Value::String(hash);
             }
-            KeycloakPassword::Hash(_) | KeycloakPassword::Unreadable => {
+            KeycloakPassword::Plain(plain) if plain.expose().len() <= MAX_PASSWORD_BYTES => {
+                user.plain_password = Password::parse(&plain).ok();
+            }
+            KeycloakPassword::Hash(_) | KeycloakPassword::Plain(_) | KeycloakPassword::Unreadable => {
                 self.note(
                     user.name,
-                    "Passwords are left out, because they are no PBKDF2 or Argon2 hashes.",
+                    "Passwords are left out, because they are masks, placeholders, or hashes other than PBKDF2 and Argon2.",
                     REMEDY,
                 );
             }
@@ -180,6 +216,7 @@ impl RealmConversion<'_> {
         }
         if let Some(component) = some_text(&exported["federationLink"]) {
             user.line["password_hash"] = Value::Null;
+            user.plain_password = None;
             let link = self.directories.get(component).and_then(|directory| {
                 user.groups.retain(|role| !directory.managed_roles.contains(role));
                 let subject = entry_id(directory.config, some_text(&exported["attributes"]["LDAP_ID"])?)?;
@@ -230,16 +267,36 @@ impl RealmConversion<'_> {
 
     fn convert_attributes(&mut self, user: &mut RealmUser<'_>) {
         for (name, values) in entries(&user.exported["attributes"]) {
-            match self.attributes.get(name).copied() {
-                Some(true) => user.line["custom"][name] = values.clone(),
-                Some(false) => user.line["custom"][name] = json!(text(values)),
-                None if OWN_ATTRIBUTES.contains(&name) => {}
-                None => self.note(
+            let mut is_kept = OWN_ATTRIBUTES.contains(&name);
+            match self.profile_attributes.get(name).copied() {
+                Some("picture") if is_picture_url(text(values)) => {
+                    user.line["picture"] = json!(text(values));
+                    is_kept = true;
+                }
+                Some("picture") | None => {}
+                Some(claim) => {
+                    user.line["custom"][claim] = json!(text(values));
+                    is_kept = true;
+                }
+            }
+            if let Some(value) = self.attributes.get(name).and_then(|shape| shape.convert(values)) {
+                user.line["custom"][name] = value;
+                is_kept = true;
+            }
+            if !is_kept {
+                self.note(
                     name,
-                    "Attributes of users are left out, because no imported claim needs them.",
-                    "Add a mapper in Keycloak before the export, or set the users' custom attributes.",
-                ),
+                    "Attributes of users are left out, because no imported claim can have their value.",
+                    "If an application needs one, set it as a custom attribute, and add it to the client's claims.",
+                );
             }
         }
     }
+}
+
+/// A node refuses the whole user for another picture.
+fn is_picture_url(written: &str) -> bool {
+    let authority = written.strip_prefix("https://").and_then(|rest| rest.split(['/', '?', '#']).next());
+    authority.is_some_and(|authority| !authority.contains('@'))
+        && Url::parse(written).is_ok_and(|url| url.as_str().len() <= limits::URL && url.username().is_empty())
 }

@@ -313,6 +313,19 @@ mod tests {
     }
 
     #[test]
+    fn an_older_hash_of_keycloak_is_read_and_a_plain_password_is_not_sent() {
+        let older = json!({"type": "password", "hashedSaltedValue": "aGFzaA==", "salt": "c2FsdA==", "hashIterations": 9});
+        assert_eq!(
+            account(&[], json!({"credentials": [older]}))["password_hash"],
+            "$pbkdf2$i=9$c2FsdA$aGFzaA"
+        );
+        let plain = json!({"credentials": [{"type": "password", "value": "alice"}]});
+        let refused = Columns::new(Vec::new(), None, Timestamp::default()).account_of(plain.clone(), false);
+        assert_eq!(refused.unwrap_err().field, "password_hash");
+        assert_eq!(account(&["password_hash="], plain), json!({"email": "ann@example.com"}));
+    }
+
+    #[test]
     fn only_a_real_time_confirms_an_address() {
         for (at, confirmed) in
             [("2019-05-01 09:00:00", json!(true)), ("0000-00-00 00:00:00", json!(null)), ("NaT", json!(null))]

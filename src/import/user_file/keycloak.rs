@@ -9,6 +9,7 @@ use crate::keycloak::user_login::{KeycloakLogin, KeycloakPassword};
 const NEEDS_MFA: &str = "must be TOTP with SHA-1, 6 digits and 30 seconds, because the user needs MFA in Keycloak; \
     --map totp_secret= imports without MFA";
 const UNREADABLE: &str = "is neither PBKDF2 nor Argon2 as Keycloak exports them";
+const PLAIN: &str = "is in plain text; `hellojohn import keycloak` hashes it, and --map password_hash= imports without passwords";
 
 /// Brings roles and groups into our form.
 ///
@@ -79,6 +80,7 @@ pub(super) fn convert_login(
                 account.insert("password_hash".to_owned(), Value::String(hash));
             }
             KeycloakPassword::Temporary => losses.push("temporary passwords".to_owned()),
+            KeycloakPassword::Plain(_) => return Err(problem("password_hash", "invalid_hash", PLAIN)),
             KeycloakPassword::Unreadable => return Err(problem("password_hash", "invalid_hash", UNREADABLE)),
         }
     }

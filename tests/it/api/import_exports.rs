@@ -138,3 +138,30 @@ async fn people_of_okta_and_cognito_set_a_password_by_mail() {
     );
     mailing.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_short_realm_file_arrives_with_its_plain_password_and_again_without_effect() {
+    let world = World::new().await;
+    world.wait_for_newest_format().await;
+    world.admin().await;
+    let (url, _) = serve(world.router.clone(), &[]).await;
+    let directory = tempfile::tempdir().unwrap();
+    let web = json!({"clientId": "web", "publicClient": true, "directAccessGrantsEnabled": true,
+        "redirectUris": ["${APP_URL:https://app.example}/*"]});
+    let ann = json!({"username": "ann", "email": "ann@example.com", "enabled": true,
+        "credentials": [{"type": "password", "value": OLD}]});
+    let realm = json!({"realm": "My Shop", "enabled": true, "clients": [web], "users": [ann]});
+    std::fs::write(directory.path().join("realm.json"), realm.to_string()).unwrap();
+    let command = "hellojohn import keycloak DIR/realm.json --keycloak-url https://sso.example --out DIR/out \
+        --compatible --fill-placeholders --output json";
+    for result in ["created", "unchanged"] {
+        let done = ran(&url, directory.path(), command, None).await;
+        assert_eq!(done.code, 0, "{} {}", done.out, done.err);
+        assert_eq!(done.json()[result], 1, "{}", done.out);
+        assert_eq!(done.json()["issuer"], "https://sso.example/realms/My%20Shop");
+    }
+    let client = std::fs::read_to_string(directory.path().join("out/my-shop/clients/web.yaml")).unwrap();
+    assert!(client.contains("https://app.example/*"), "{client}");
+    assert_eq!(world.try_login("my-shop", "ann@example.com", OLD).await.status, 200);
+    world.end().await;
+}

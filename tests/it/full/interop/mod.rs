@@ -9,6 +9,7 @@ mod fixture;
 mod generated_clients;
 mod grpc;
 mod guide;
+mod keycloak;
 mod mcp;
 mod new_services;
 mod node;

@@ -1,0 +1,231 @@
+//! Protocol mappers, as claim sources and audiences.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hellojohn_control::documents::{ClaimSource, KeycloakClaim, UserField};
+use serde_json::{Value, json};
+
+use super::export::{entries, is_on, list, some_text, text, texts};
+use super::{RealmConversion, check_client};
+
+/// The claims of the scope `profile` that come from attributes, each with its usual attribute (OpenID Connect Core §5.4).
+pub(super) const PROFILE_ATTRIBUTES: [(&str, &str); 7] = [
+    ("birthdate", "birthdate"),
+    ("gender", "gender"),
+    ("middle_name", "middleName"),
+    ("picture", "picture"),
+    ("profile", "profile"),
+    ("website", "website"),
+    ("zoneinfo", "zoneinfo"),
+];
+/// The scope `profile` has them without a mapper.
+const OWN_PROFILE_CLAIMS: [&str; 3] = ["locale", "nickname", "updated_at"];
+/// As attributes they would replace the username, and users may have chosen them.
+const NAME_ATTRIBUTES: [&str; 2] = ["preferred_username", "nickname"];
+/// Mappers of every realm, for the claims of the protocol.
+const PROTOCOL_MAPPERS: [&str; 3] = ["oidc-sub-mapper", "oidc-acr-mapper", "oidc-allowed-origins-mapper"];
+const ATTRIBUTE_MAPPER: &str = "oidc-usermodel-attribute-mapper";
+const PROPERTY_MAPPER: &str = "oidc-usermodel-property-mapper";
+const IN_ACCESS_TOKEN: &str = "access.token.claim";
+
+/// What the mappers of a client or of its scopes add to tokens.
+#[derive(Default)]
+pub(super) struct MappedClaims<'a> {
+    pub(super) claims: BTreeMap<String, ClaimSource>,
+    pub(super) audiences: BTreeSet<&'a str>,
+    /// The claims that have the client's ID in the tokens of its service account.
+    pub(super) client_id_claims: BTreeSet<&'a str>,
+}
+
+/// How a mapper turns Keycloak's texts into JSON.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct ValueShape<'a> {
+    is_list: bool,
+    json_type: &'a str,
+}
+
+impl<'a> ValueShape<'a> {
+    fn of(config: &'a Value) -> Self {
+        let json_type = some_text(&config["jsonType.label"]).unwrap_or("String");
+        Self { is_list: is_on(&config["multivalued"]), json_type }
+    }
+
+    /// `values` is a text or a list of texts. `None` if one does not have the type.
+    pub(super) fn convert(self, values: &Value) -> Option<Value> {
+        if !self.is_list {
+            return self.convert_text(text(values));
+        }
+        let items = texts(values).chain(values.as_str()).map(|item| self.convert_text(item));
+        items.collect::<Option<Vec<Value>>>().map(Value::Array)
+    }
+
+    fn convert_text(self, written: &str) -> Option<Value> {
+        match self.json_type {
+            "String" => Some(json!(written)),
+            "boolean" => Some(json!(written.eq_ignore_ascii_case("true"))),
+            "int" | "long" => written.parse::<i64>().ok().map(Value::from),
+            "JSON" => serde_json::from_str(written).ok(),
+            _ => None,
+        }
+    }
+}
+
+impl<'a> RealmConversion<'a> {
+    /// `owner` is the client, or one of its scopes.
+    pub(super) fn convert_mappers(&mut self, client: &str, owner: &'a Value, mapped: &mut MappedClaims<'a>) {
+        let owner_name = some_text(&owner["clientId"]).unwrap_or(text(&owner["name"]));
+        for mapper in list(&owner["protocolMappers"]) {
+            let (kind, config) = (text(&mapper["protocolMapper"]), &mapper["config"]);
+            let is_converted = match kind {
+                "oidc-audience-mapper" => add_audience(client, config, mapped),
+                "oidc-usersessionmodel-note-mapper" => add_session_note(config, mapped),
+                "oidc-audience-resolve-mapper" => {
+                    self.note_resolved_audiences(client);
+                    true
+                }
+                _ => {
+                    PROTOCOL_MAPPERS.contains(&kind)
+                        || self.leave_to_scope(owner_name, kind, config)
+                        || self.add_claim(client, kind, config, mapped)
+                }
+            };
+            if !is_converted {
+                self.note(
+                    &format!("{owner_name}: {}", text(&mapper["name"])),
+                    "Protocol mappers are left out.",
+                    "Set the client's claims or default_audiences.",
+                );
+            }
+        }
+    }
+
+    /// Returns whether the tenant's scope `profile` or `email` gives the mapper's claim without a source.
+    fn leave_to_scope(&mut self, scope: &str, kind: &str, config: &'a Value) -> bool {
+        let (claim, attribute) = (text(&config["claim.name"]), text(&config["user.attribute"]));
+        if let Some(field) = user_field(kind, attribute) {
+            let is_standard = field == UserField::Name || field.standard_claim() == claim;
+            return ["profile", "email"].contains(&scope) && is_standard && !is_on(&config[IN_ACCESS_TOKEN]);
+        }
+        if scope != "profile" || kind != ATTRIBUTE_MAPPER {
+            return false;
+        }
+        let is_attribute = PROFILE_ATTRIBUTES.iter().any(|(known, _)| *known == claim);
+        if is_attribute && is_sent(config) {
+            self.profile_attributes.insert(attribute, claim);
+        }
+        is_attribute || OWN_PROFILE_CLAIMS.contains(&claim)
+    }
+
+    /// Returns whether the mapper has an equivalent.
+    fn add_claim(
+        &mut self,
+        client: &str,
+        kind: &str,
+        config: &'a Value,
+        mapped: &mut MappedClaims<'a>,
+    ) -> bool {
+        let found = claim_of(kind, config, client).filter(|(claim, source)| accepts_claim(claim, source));
+        let Some((claim, source)) = found else { return false };
+        if matches!(source, ClaimSource::Custom(_)) {
+            // An attribute is stored once, so it cannot be a list for one client and a text for another.
+            let shape = ValueShape::of(config);
+            if *self.attributes.entry(text(&config["user.attribute"])).or_insert(shape) != shape {
+                return false;
+            }
+        }
+        mapped.claims.insert(claim, source);
+        true
+    }
+}
+
+fn add_audience<'a>(client: &str, config: &'a Value, mapped: &mut MappedClaims<'a>) -> bool {
+    let named = some_text(&config["included.client.audience"]);
+    match named.or(some_text(&config["included.custom.audience"])) {
+        Some(audience) if audience == client => true,
+        Some(audience) if is_on(&config[IN_ACCESS_TOKEN]) => {
+            mapped.audiences.insert(audience);
+            true
+        }
+        _ => false,
+    }
+}
+
+/// Returns whether it is one of the notes that Keycloak maps for every login or service account.
+fn add_session_note<'a>(config: &'a Value, mapped: &mut MappedClaims<'a>) -> bool {
+    let note = text(&config["user.session.note"]);
+    let is_client_id = ["clientId", "client_id"].contains(&note);
+    if is_client_id {
+        mapped.client_id_claims.insert(text(&config["claim.name"]));
+    }
+    is_client_id || ["AUTH_TIME", "clientHost", "clientAddress"].contains(&note)
+}
+
+pub(super) fn accepts_claim(claim: &str, source: &ClaimSource) -> bool {
+    check_client(json!({"claims": {claim: source}})).is_ok()
+}
+
+/// `None` if the value is null or too long.
+pub(super) fn fixed_source(value: &Value) -> Option<ClaimSource> {
+    let source = value.as_str().map_or_else(|| format!("json:{value}"), |written| format!("text:{written}"));
+    ClaimSource::parse(&source).ok()
+}
+
+fn is_sent(config: &Value) -> bool {
+    [IN_ACCESS_TOKEN, "id.token.claim", "userinfo.token.claim"].iter().any(|place| is_on(&config[*place]))
+}
+
+fn claim_of(kind: &str, config: &Value, client: &str) -> Option<(String, ClaimSource)> {
+    if !is_sent(config)
+        || entries(config).any(|(name, value)| name.ends_with(".rolePrefix") && some_text(value).is_some())
+    {
+        return None;
+    }
+    let (path, owner) = (text(&config["claim.name"]), text(&config["usermodel.clientRoleMapping.clientId"]));
+    let (claim, source) = match (kind, path) {
+        ("oidc-full-name-mapper", _) => ("name", ClaimSource::User(UserField::Name)),
+        ("oidc-usermodel-realm-role-mapper", "realm_access.roles") => {
+            ("realm_access", ClaimSource::Keycloak(KeycloakClaim::RealmAccess))
+        }
+        ("oidc-usermodel-client-role-mapper", "resource_access.${client_id}.roles") if owner.is_empty() => {
+            ("resource_access", ClaimSource::Keycloak(KeycloakClaim::ResourceAccess))
+        }
+        // A dot without a backslash makes a nested claim.
+        _ if path.replace("\\.", "").contains(['.', '$']) => return None,
+        _ => (path, source_of(kind, config, owner == client)?),
+    };
+    Some((claim.replace("\\.", "."), source))
+}
+
+fn source_of(kind: &str, config: &Value, is_for_own_roles: bool) -> Option<ClaimSource> {
+    let attribute = text(&config["user.attribute"]);
+    if let Some(field) = user_field(kind, attribute) {
+        return Some(ClaimSource::User(field));
+    }
+    let shape = match kind {
+        "oidc-usermodel-realm-role-mapper" => KeycloakClaim::RealmRoles,
+        "oidc-usermodel-client-role-mapper" if is_for_own_roles => KeycloakClaim::ClientRoles,
+        "oidc-group-membership-mapper" if is_on(&config["full.path"]) => KeycloakClaim::GroupPaths,
+        "oidc-group-membership-mapper" => KeycloakClaim::GroupNames,
+        "oidc-hardcoded-claim-mapper" => {
+            return fixed_source(&ValueShape::of(config).convert_text(some_text(&config["claim.value"])?)?);
+        }
+        ATTRIBUTE_MAPPER if !NAME_ATTRIBUTES.contains(&attribute) => {
+            return Some(ClaimSource::Custom(attribute.to_owned()));
+        }
+        _ => return None,
+    };
+    Some(ClaimSource::Keycloak(shape))
+}
+
+fn user_field(kind: &str, attribute: &str) -> Option<UserField> {
+    Some(match (kind, attribute) {
+        ("oidc-full-name-mapper", _) => UserField::Name,
+        (PROPERTY_MAPPER, "id") => UserField::Id,
+        (PROPERTY_MAPPER | ATTRIBUTE_MAPPER, "username") => UserField::Username,
+        (PROPERTY_MAPPER | ATTRIBUTE_MAPPER, "email") => UserField::Email,
+        (PROPERTY_MAPPER | ATTRIBUTE_MAPPER, "emailVerified") => UserField::EmailVerified,
+        (PROPERTY_MAPPER | ATTRIBUTE_MAPPER, "firstName") => UserField::GivenName,
+        (PROPERTY_MAPPER | ATTRIBUTE_MAPPER, "lastName") => UserField::FamilyName,
+        _ => return None,
+    })
+}
