@@ -6,7 +6,7 @@ use super::SecretField;
 use super::declare::object;
 use super::value::TextRule;
 use crate::Sealed;
-use crate::format::ACCESS_FORMAT;
+use crate::format::{ACCESS_FORMAT, CLAIMS_FORMAT};
 
 object! {
     /// An LDAP directory or an Active Directory domain.
@@ -46,6 +46,9 @@ object! {
         RecentLogin link_by_email / "linkByEmail": bool = false;
         /// Maps a group to the role that its users get, such as `{"Finance": "finance"}`. Give the group's name or DN.
         RecentLogin group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
+        /// Maps an attribute of the user to the LDAP attribute that fills it, such as `{"department": "departmentNumber"}`.
+        RecentLogin attributes: BTreeMap<String, String>
+            [TextRule::Short("departmentNumber")] = BTreeMap::new(), since CLAIMS_FORMAT;
         /// Whether `server` must be in `budgets.directoryNetworks` even if that list is empty. This becomes true when
         /// the tenant's own administrator or a setup link chooses the server. Default: false.
         RecentLogin check_address / "checkAddress": bool = false, since ACCESS_FORMAT;
@@ -67,6 +70,10 @@ object! {
         /// Maps a group to the role that its users get, such as `{"Finance": "finance"}`. Give the group's name or
         /// external ID.
         RecentLogin group_roles / "groupRoles": BTreeMap<String, String> [TextRule::Short("staff")] = BTreeMap::new();
+        /// Maps an attribute of the user to the SCIM attribute that fills it, such as `{"job": "title"}`. An attribute of
+        /// the enterprise extension, such as `department`, needs no URN.
+        RecentLogin attributes: BTreeMap<String, String>
+            [TextRule::Short("department")] = BTreeMap::new(), since CLAIMS_FORMAT;
     }
 }
 

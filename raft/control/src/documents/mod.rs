@@ -3,6 +3,7 @@
 
 mod agents;
 mod apis;
+mod attributes;
 mod budgets;
 mod claim_source;
 pub mod client;
@@ -34,6 +35,10 @@ mod webhooks;
 mod workloads;
 
 pub use apis::{TenantApi, TenantApiPatch, is_same_resource};
+pub use attributes::{
+    AttributeAccess, AttributeKind, AttributeMisfit, UserAttribute, UserAttributePatch, is_attribute_name,
+    is_identifying_attribute,
+};
 pub use budgets::Budgets;
 pub use claim_source::{ClaimSource, KeycloakClaim, UnknownClaimSource, UserField};
 pub use client::{

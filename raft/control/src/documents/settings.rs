@@ -14,9 +14,9 @@ use super::webhooks::Webhook;
 use super::workloads::WorkloadIssuer;
 use super::{
     Alg, Directory, EventSettings, Group, LoginRules, PasskeySettings, Patch, SamlSettings, ScimSource,
-    SecretField, SetupLink, SmsSettings,
+    SecretField, SetupLink, SmsSettings, UserAttribute,
 };
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, REGISTRATION_FORMAT};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, REGISTRATION_FORMAT};
 use crate::validate::DocumentErrors;
 use crate::{Sealed, limits};
 
@@ -193,6 +193,9 @@ object! {
         SysAdmin budgets: Option<Budgets> = None, since ACCESS_FORMAT;
         /// The groups by name. `null` deletes a group, and its members leave it.
         Harmless groups: BTreeMap<String, Group> = BTreeMap::new(), since ACCESS_FORMAT;
+        /// The attributes of users, by name. Registration, the account page and the console show them as fields. Setting an
+        /// entry to `null` removes the declaration, and keeps the users' values.
+        Harmless attributes: BTreeMap<String, UserAttribute> = BTreeMap::new(), since CLAIMS_FORMAT;
         /// The APIs and MCP servers that accept the tenant's tokens, by name. Set an entry to `null` to remove it.
         RecentLogin apis: BTreeMap<String, TenantApi> = BTreeMap::new(), since ACCESS_FORMAT;
         /// The settings for events, which programs and browsers can follow. Set `{}` to switch events on. Default: off.
@@ -278,6 +281,7 @@ impl TenantSettings {
         }
         SocialProvider::check_all(&self.social_providers, errors);
         self.check_apis(errors);
+        self.check_attributes(errors);
         for (name, directory) in &self.directories {
             let field = format!("settings.directories.{name}");
             // The directory would receive the passwords of local users.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::declare::object;
 use super::value::{TextRule, choices};
 use super::{Patch, SamlProvider, SecretField};
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, FIRST_FORMAT, OIDC_FORMAT};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, FIRST_FORMAT, OIDC_FORMAT};
 use crate::validate::DocumentErrors;
 use crate::{ClientId, Sealed};
 
@@ -115,6 +115,9 @@ object! {
         /// uses `saml.groupRoles` instead.
         RecentLogin group_roles / "groupRoles": BTreeMap<String, String>
             [TextRule::Short("staff")] = BTreeMap::new(), since ACCESS_FORMAT;
+        /// Maps an attribute of the user to the claim or SAML attribute that fills it, such as `{"department": "dept"}`.
+        RecentLogin attributes: BTreeMap<String, String>
+            [TextRule::Short("department")] = BTreeMap::new(), since CLAIMS_FORMAT;
         /// The settings of a `saml` provider.
         RecentLogin saml: Option<SamlProvider> = None, since APPLICATIONS_FORMAT;
     }
