@@ -79,6 +79,11 @@ impl FieldErrors {
         }
     }
 
+    /// Adds an error of one custom attribute.
+    pub fn attribute(&mut self, name: &str, code: &'static str, message: String) {
+        self.0.push(FieldError::new(format!("custom.{name}"), code, message));
+    }
+
     /// Adds the error that a field cannot be removed.
     pub fn required(&mut self, field: &'static str) {
         self.add(field, "required", "cannot be removed".to_owned());

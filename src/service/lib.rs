@@ -16,6 +16,7 @@ pub mod console;
 pub mod control_plane;
 pub mod correlation;
 mod database_visits;
+pub mod declared_attributes;
 pub mod delivery;
 pub mod error;
 pub mod events;

@@ -10,9 +10,11 @@ use hellojohn_domain::mfa::TotpCode;
 use hellojohn_domain::user::{User, UserId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
+use serde_json::{Map, Value};
 
 use super::mail::{ACCEPTED, AcceptedBody};
 use super::mfa::{MaybeRecoveryCodeSchema, MaybeTotpCodeSchema, MfaRequiredBody};
+use super::users::CustomSchema;
 use crate::Auth;
 use crate::Credential::{
     AccessToken, ClientProof, IdToken, MfaToken, Password, RefreshCookie, RefreshToken, SecondFactor,
@@ -132,6 +134,10 @@ pub struct RegisterBody {
     pub given_name: Option<String>,
     #[schemars(length(max = 200), extend("example" = "Lee"))]
     pub family_name: Option<String>,
+    /// The attributes that the tenant declares with `user: write`. Any other gets the error `not_writable`.
+    #[serde(default)]
+    #[schemars(with = "CustomSchema")]
+    pub custom: Map<String, Value>,
 }
 
 /// The new account, with tokens if the registration also logs in.
@@ -267,14 +273,19 @@ pub struct OwnAccountBody {
     #[schemars(extend("format" = "uri"))]
     pub picture: Option<String>,
     pub locale: Option<String>,
+    /// The attributes that the tenant shows to its users. The field is left out if the user has none.
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    #[schemars(with = "CustomSchema")]
+    pub custom: Map<String, Value>,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
     #[schemars(with = "MaybeTimeSchema")]
     pub last_login_at: Option<Timestamp>,
 }
 
-impl From<User> for OwnAccountBody {
-    fn from(user: User) -> Self {
+impl OwnAccountBody {
+    /// `custom` has the attributes that the user may see.
+    pub fn new(user: User, custom: Map<String, Value>) -> Self {
         Self {
             id: user.id,
             email: user.email.shown().to_owned(),
@@ -283,6 +294,7 @@ impl From<User> for OwnAccountBody {
             family_name: user.family_name,
             picture: user.picture,
             locale: user.locale,
+            custom,
             created_at: user.created_at,
             updated_at: user.updated_at,
             last_login_at: user.last_login_at,

@@ -9,10 +9,11 @@ use hellojohn_domain::user::{User, UserId};
 use hellojohn_domain::user_export::UserExport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use super::accounts::{OwnAccountBody, TokensBody};
 use super::mfa::{MaybeRecoveryCodeSchema, MaybeTotpCodeSchema};
-use super::users::SessionBody;
+use super::users::{CustomSchema, SessionBody};
 use crate::Auth;
 use crate::operation::operations;
 use crate::page::{PageItem, PageOf};
@@ -36,7 +37,7 @@ operations! {
 
     /// Change the caller's account
     ///
-    /// The body is a merge patch (RFC 7396). `null` or an empty text clears a field.
+    /// The body is a merge patch (RFC 7396). `null` or an empty text clears a field, and `custom` is merged.
     EditMe() = Put "/v1/me" {
         tag: "me", plane: User, guard: Auth::Owner,
         request: RequiredJson<ProfilePatch>,
@@ -190,9 +191,14 @@ pub struct ProfilePatch {
     #[serde(default)]
     #[schemars(with = "LocaleInputSchema")]
     pub locale: Patch<String>,
+    /// A merge patch of the attributes that the user may write. A change of any other gets the error `not_writable`.
+    #[serde(default)]
+    #[schemars(with = "CustomSchema")]
+    pub custom: Map<String, Value>,
 }
 
 impl ProfilePatch {
+    /// Leaves `custom` to the caller, because its rules depend on the tenant.
     pub fn apply(&self, user: &mut User) {
         let fields = [
             (&mut user.given_name, &self.given_name),
@@ -312,5 +318,9 @@ pub struct ProfileBody {
     pub family_name: Option<String>,
     #[schemars(extend("format" = "uri"))]
     pub picture: Option<String>,
+    /// The attributes that the tenant shows to its users. The field is left out if the user has none.
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    #[schemars(with = "CustomSchema")]
+    pub custom: Map<String, Value>,
     pub updated_at: Timestamp,
 }

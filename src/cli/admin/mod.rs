@@ -1,6 +1,7 @@
 //! `hellojohn admin …`: the administration API.
 
 mod apis;
+mod attributes;
 mod audit;
 mod clients;
 mod groups;
@@ -14,6 +15,7 @@ pub mod tenants;
 mod webhooks;
 
 pub use apis::ApisCommand;
+pub use attributes::AttributesCommand;
 pub use audit::ShowAudit;
 use clap::Subcommand;
 pub use clients::ClientsCommand;
@@ -51,6 +53,9 @@ pub enum AdminCommand {
     /// List, create, change and delete the APIs and MCP servers of a tenant
     #[command(subcommand)]
     Apis(ApisCommand),
+    /// List, declare and delete the attributes of a tenant's users
+    #[command(subcommand)]
+    Attributes(AttributesCommand),
     /// Show and change the scopes of a tenant
     #[command(subcommand)]
     Scopes(ScopesCommand),
@@ -76,6 +81,7 @@ impl AdminCommand {
                 AdminCommand::Tenants(tenants) => tenants.run(context).await,
                 AdminCommand::Clients(clients) => clients.run(context).await,
                 AdminCommand::Apis(apis) => Box::pin(apis.run(context)).await,
+                AdminCommand::Attributes(attributes) => Box::pin(attributes.run(context)).await,
                 AdminCommand::Scopes(scopes) => scopes.run(context).await,
                 AdminCommand::Webhooks(webhooks) => Box::pin(webhooks.run(context)).await,
                 AdminCommand::Groups(groups) => groups.run(context).await,

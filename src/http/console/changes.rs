@@ -13,7 +13,8 @@ use serde_json::Value;
 
 use super::Shown;
 use super::fields::{
-    CLIENT, DIRECTORY, GROUP, PROVIDER, SCIM_SOURCE, SCOPE, SETUP_LINK, TENANT, TENANT_API, WEBHOOK, label_of,
+    ATTRIBUTE, CLIENT, DIRECTORY, GROUP, PROVIDER, SCIM_SOURCE, SCOPE, SETUP_LINK, TENANT, TENANT_API,
+    WEBHOOK, label_of,
 };
 use super::names::UserNames;
 use super::sentences::{RecordedAction, SentencePart};
@@ -147,6 +148,7 @@ impl ChangeLabels<'_> {
             (field!(TenantSettings.webhooks), &WEBHOOK),
             (field!(TenantSettings.groups), &GROUP),
             (field!(TenantSettings.apis), &TENANT_API),
+            (field!(TenantSettings.attributes), &ATTRIBUTE),
         ];
         let fields = if map == "scopes" { &SCOPE } else { maps.iter().find(|(of, _)| of.name() == map)?.1 };
         Some(format!("{} › {name} › {}", self.find_own(map)?, label_of(self.language, fields, field)?))

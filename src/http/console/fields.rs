@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use hellojohn_control::documents::{
     ClaimSource, Client, Directory, Group, MemberSchemas, MemberValue as _, SchemaSide, Schemas, ScimSource,
-    SetupLink, SocialProvider, Tenant, TenantApi, Webhook,
+    SetupLink, SocialProvider, Tenant, TenantApi, UserAttribute, Webhook,
 };
 use hellojohn_control::limits;
 use hellojohn_texts::{self as texts, Language};
@@ -19,6 +19,7 @@ const ELSEWHERE: &[&str] = &[
     "settings.scimSources",
     "settings.setupLinks",
     "settings.apis",
+    "settings.attributes",
     "settings.groups",
     "settings.webhooks",
     "access",
@@ -34,6 +35,8 @@ pub(super) type DocumentFields = LazyLock<Vec<FormField>>;
 pub(super) static TENANT: DocumentFields = LazyLock::new(|| declared("tenant", Tenant::describe));
 pub(super) static CLIENT: DocumentFields = LazyLock::new(|| declared("client", Client::describe));
 pub(super) static TENANT_API: DocumentFields = LazyLock::new(|| declared("api", TenantApi::describe));
+pub(super) static ATTRIBUTE: DocumentFields =
+    LazyLock::new(|| declared("attribute", UserAttribute::describe));
 pub(super) static GROUP: DocumentFields = LazyLock::new(|| declared("group", Group::describe));
 pub(super) static WEBHOOK: DocumentFields = LazyLock::new(|| declared("webhook", Webhook::describe));
 pub(super) static PROVIDER: DocumentFields = LazyLock::new(|| declared("provider", SocialProvider::describe));
@@ -254,6 +257,7 @@ mod tests {
         let documents = [
             &TENANT,
             &TENANT_API,
+            &ATTRIBUTE,
             &CLIENT,
             &GROUP,
             &WEBHOOK,

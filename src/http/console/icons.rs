@@ -6,6 +6,7 @@ const PATHS: &[(&str, &str)] = &[
     ("add", "M12 5v14M5 12h14"),
     ("apis", "M8 7l-5 5 5 5M16 7l5 5-5 5M13 5l-2 14"),
     ("applications", "M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h6v6h-6z"),
+    ("attributes", "M3 3h8l10 10-8 8L3 11zM7.5 7.5h.01"),
     ("audit", "M5 3h14v18H5zM9 8h6M9 12h6M9 16h3"),
     ("brand", "M7 4v16M7 14a5 5 0 0 1 10 0v6"),
     ("changes", "M3 12a9 9 0 1 0 18 0a9 9 0 1 0-18 0M12 7v5l3 3"),

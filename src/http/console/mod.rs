@@ -7,6 +7,7 @@
 mod api;
 mod applications;
 mod assets;
+mod attributes;
 mod audit;
 mod changes;
 mod charts;
@@ -162,6 +163,9 @@ pub fn surface() -> Surface<ConsoleState> {
         .page(Get, "/tenants/{slug}/apis", Administrator, tenant_apis::list)
         .form("/tenants/{slug}/apis/_new", EVERY_WRITE, tenant_apis::edit)
         .form("/tenants/{slug}/apis/{id}", EVERY_WRITE, tenant_apis::edit)
+        .page(Get, "/tenants/{slug}/attributes", Administrator, attributes::list)
+        .form("/tenants/{slug}/attributes/_new", EVERY_WRITE, attributes::edit)
+        .form("/tenants/{slug}/attributes/{id}", EVERY_WRITE, attributes::edit)
         .page(Get, "/tenants/{slug}/applications", Administrator, applications::list)
         .form("/tenants/{slug}/applications/{id}", ToEdit(applications::changes_access), applications::edit)
         .form("/tenants/{slug}/applications/{id}/access", EVERY_WRITE, client_access::edit)

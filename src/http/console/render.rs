@@ -40,6 +40,8 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "application_setup",
     "application_tags",
     "applications",
+    "attribute_settings",
+    "attributes",
     "audit",
     "change",
     "changes",
@@ -119,6 +121,10 @@ const TEMPLATES: &[(&str, &str)] = templates![
 /// The login page shows the same marks.
 const PROVIDER_MARK: (&str, &str) = ("provider_mark", include_str!("../pages/templates/provider_mark.html"));
 
+/// The account page has the same fields.
+const ATTRIBUTE_FIELDS: (&str, &str) =
+    ("attribute_fields", include_str!("../pages/templates/attribute_fields.html"));
+
 static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     let mut environment = Environment::new();
     // A condition may ask whether a value is there. Any other use of a missing value is an error.
@@ -131,7 +137,7 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     environment.set_formatter(
         |out, state, value| if value.is_none() { Ok(()) } else { escape_formatter(out, state, value) },
     );
-    for (name, source) in TEMPLATES.iter().chain(&[PROVIDER_MARK]) {
+    for (name, source) in TEMPLATES.iter().chain(&[PROVIDER_MARK, ATTRIBUTE_FIELDS]) {
         if let Err(error) = environment.add_template(name, source) {
             tracing::error!(%error, name, "cannot render the template of a page");
         }

@@ -14,6 +14,7 @@ const SECTIONS: &[(&str, AdminTask, &[&str])] = &[
     ("overview", AdminTask::Read, &["/overview"]),
     ("users", AdminTask::FindUsers, &["/people", "/import", "/invite"]),
     ("groups", AdminTask::FindUsers, &["/groups"]),
+    ("attributes", AdminTask::Read, &["/attributes"]),
     ("applications", AdminTask::Read, &["/applications", "/connect"]),
     ("apis", AdminTask::Read, &["/apis"]),
     ("logins", AdminTask::Read, &["/logins", "/providers"]),

@@ -77,7 +77,7 @@ const fn destructive(
     ConsoleStep { name, subject, call, then, is_destructive: true }
 }
 
-static STEPS: [ConsoleStep; 25] = [
+static STEPS: [ConsoleStep; 26] = [
     harmless("unlock", |at| UnlockUser::call(at.of).tenant(at.slug).untyped),
     harmless("enable", |at| EnableUser::call(at.of).tenant(at.slug).untyped),
     harmless("invite", |at| InviteUser::call(at.of).tenant(at.slug).untyped),
@@ -111,6 +111,9 @@ static STEPS: [ConsoleStep; 25] = [
     }),
     destructive("delete_api", Named, "/tenants/{slug}/apis", |at| {
         remove_entry(at, &field!(Tenant.settings.apis[at.of]))
+    }),
+    destructive("delete_attribute", Named, "/tenants/{slug}/attributes", |at| {
+        remove_entry(at, &field!(Tenant.settings.attributes[at.of]))
     }),
     destructive("delete_provider", Named, "/tenants/{slug}/logins", remove_connection),
     destructive("delete_connection", Named, "/tenants/{slug}/companies", remove_connection),

@@ -1,6 +1,5 @@
 //! Everything about one user.
 
-use hellojohn_api::PageOf;
 use hellojohn_api::operations::audit::AuditListQuery;
 use hellojohn_api::operations::consents::{ConsentBody, ListUserConsents, UserConsentFilter};
 use hellojohn_api::operations::rbac::{
@@ -10,12 +9,14 @@ use hellojohn_api::operations::users::{
     AccountLink, EditUser, GetUserMfa, ListUserLinks, ListUserPasskeys, ListUserSessions, SessionBody,
     UserPasskey, UserPatch,
 };
+use hellojohn_api::{FieldError, PageOf};
+use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::Patch;
 use hellojohn_domain::role::Role;
 use hellojohn_service::AdminTask;
 use hellojohn_texts::device;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::Shown;
 use super::api::{ApiProblem, ApiReply, segment};
@@ -26,6 +27,7 @@ use super::offered_names::OfferedNames;
 use super::sentences::SentencePart;
 use super::users::UserLine;
 use super::visit::{Visit, VisitParts, go_to};
+use crate::pages::attribute_fields::{AttributeForm, AttributeOffer, read_attribute_patch};
 
 /// Events and sessions on the page.
 const LATEST: usize = 15;
@@ -33,6 +35,7 @@ const LATEST: usize = 15;
 #[derive(Serialize)]
 struct UserView<'a> {
     user: UserLine,
+    attributes: AttributeForm<'a>,
     /// The sessions.
     page: PageOf<SessionLine>,
     factors: Vec<String>,
@@ -59,17 +62,22 @@ struct SessionLine {
 /// Shows a user, and takes the forms that change their profile and roles.
 pub(super) async fn show(visit: Visit) -> Shown {
     let (id, mut problem) = (segment(&visit.id), None);
+    let entry = visit.tenant_entry().await?;
+    let posted = visit.posted().iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let custom = read_attribute_patch(&entry.tenant, posted);
     if visit.is_post() {
-        match change(&visit, &visit.id).await {
+        match change(&visit, &visit.id, &custom).await {
             Ok(_) => return go_to(&visit.tenant_page(&format!("/people/{id}?done=saved"))),
             Err(refusal) => problem = Some(refusal),
         }
     }
-    let page = Box::pin(read_page(&visit, &visit.id)).await?;
+    let body = problem.as_ref().and_then(|problem| problem.body.as_ref());
+    let errors = body.map(|body| body.errors.as_slice()).unwrap_or_default();
+    let page = Box::pin(read_page(&visit, &visit.id, &entry, (&custom, errors))).await?;
     visit.show_again("person", page, problem.as_ref())
 }
 
-async fn change(visit: &Visit, id: &str) -> Result<ApiReply, ApiProblem> {
+async fn change(visit: &Visit, id: &str, custom: &Map<String, Value>) -> Result<ApiReply, ApiProblem> {
     if visit.values("email").next().is_none() {
         // An old login is refused before a bad name.
         visit.check_write(&Value::Null).await?;
@@ -84,12 +92,18 @@ async fn change(visit: &Visit, id: &str) -> Result<ApiReply, ApiProblem> {
             visit.given(name).map_or(Patch::Clear, Patch::Set)
         }
     });
-    let patch = UserPatch { email, given_name, family_name, ..UserPatch::default() };
+    let custom = if custom.is_empty() { Patch::Keep } else { Patch::Set(custom.clone()) };
+    let patch = UserPatch { email, given_name, family_name, custom, ..UserPatch::default() };
     visit.send(EditUser::call(id).tenant(&visit.slug).body(&patch)).await
 }
 
-async fn read_page<'a>(visit: &'a Visit, id: &str) -> Result<UserView<'a>, ApiProblem> {
-    let (mut user, entry) = futures::try_join!(UserLine::read(visit, id), visit.tenant_entry())?;
+async fn read_page<'a>(
+    visit: &'a Visit,
+    id: &str,
+    entry: &'a TenantEntry,
+    refused: (&Map<String, Value>, &[FieldError]),
+) -> Result<UserView<'a>, ApiProblem> {
+    let mut user = UserLine::read(visit, id).await?;
     if !user.account.has_password && user.account.last_login_at.is_none() {
         user.summary =
             find_user(visit, &user.account.email).await?.and_then(|found| found.summary).unwrap_or_default();
@@ -115,8 +129,12 @@ async fn read_page<'a>(visit: &'a Visit, id: &str) -> Result<UserView<'a>, ApiPr
         application: session.client_id.as_deref().map(|client| name_client(visit, &visit.slug, client)),
         session,
     };
+    let offer = |_: &str| AttributeOffer::ToAdministrator;
+    let attributes =
+        AttributeForm::new(&entry.tenant, offer, &user.account.custom, refused, visit.requester.language);
     Ok(UserView {
         user,
+        attributes,
         page: PageOf {
             items: sessions.items.into_iter().map(line).collect(),
             next_cursor: sessions.next_cursor,
@@ -130,7 +148,7 @@ async fn read_page<'a>(visit: &'a Visit, id: &str) -> Result<UserView<'a>, ApiPr
         check,
         access,
         allowed,
-        known: OfferedNames::of(visit, &entry),
+        known: OfferedNames::of(visit, entry),
         is_admin_tenant: visit.app().settings.admin.tenants.contains(&entry.tenant.slug),
     })
 }

@@ -55,6 +55,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "account_providers.html",
     "account_security.html",
     "account_sessions.html",
+    "attribute_fields.html",
     "code.html",
     "consent.html",
     "device.html",

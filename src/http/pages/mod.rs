@@ -6,6 +6,7 @@
 //! and pass no address with a token on to other sites. Templates escape every value.
 
 mod account;
+pub(crate) mod attribute_fields;
 mod busy_retry;
 mod consent;
 mod console_login;

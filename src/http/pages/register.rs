@@ -5,13 +5,17 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::audit::Requester;
+use hellojohn_service::declared_attributes::WritableAttributes;
 use hellojohn_service::login::{FirstSession, LoginService, Registration, RegistrationOutcome};
 use hellojohn_service::oauth::Params;
 use hellojohn_service::sessions::NewSession;
 use hellojohn_service::{Code, Error, FieldError, Payload, Result};
 use hellojohn_texts::text;
+use minijinja::value::Serde;
 use minijinja::{Value, context};
+use serde_json::Map;
 
+use super::attribute_fields::{AttributeForm, AttributeOffer, read_attribute_patch};
 use super::form_page::{FormPage, form_error};
 use super::login;
 use super::password_rules::{describe_password_errors, describe_password_rules};
@@ -73,6 +77,7 @@ fn registration(form_page: &FormPage, params: &Params) -> Result<Registration> {
         password: params.secret("password").cloned().unwrap_or_else(|| SecretString::from("")),
         given_name: params.get("given_name").map(str::to_owned),
         family_name: params.get("family_name").map(str::to_owned),
+        custom: read_attribute_patch(form_page.tenant.document(), params.iter()),
         first_session: FirstSession::Browser {
             return_to: form_page.request.return_to.clone(),
             sessions: form_page.request.sessions(),
@@ -101,6 +106,7 @@ struct TypedUser<'a> {
     given_name: Option<&'a str>,
     family_name: Option<&'a str>,
     email: Option<&'a str>,
+    custom: Option<&'a Map<String, serde_json::Value>>,
 }
 
 /// The texts beside the fields.
@@ -110,6 +116,8 @@ struct RegisterErrors {
     family_name: &'static str,
     email: &'static str,
     password: String,
+    /// The errors from which the fields of attributes take their texts.
+    others: Vec<FieldError>,
 }
 
 fn values(
@@ -118,8 +126,15 @@ fn values(
     typed: TypedUser<'_>,
     wrong: &RegisterErrors,
 ) -> Value {
-    let TypedUser { given_name, family_name, email } = typed;
+    let TypedUser { given_name, family_name, email, custom } = typed;
+    let (tenant, none) = (form_page.tenant.document(), Map::new());
+    let writable = WritableAttributes::of_new_user(tenant);
+    let offer =
+        |name: &str| if writable.allows(name) { AttributeOffer::ToUser } else { AttributeOffer::LeftOut };
+    let refused = (custom.unwrap_or(&none), wrong.others.as_slice());
+    let attributes = AttributeForm::new(tenant, offer, &none, refused, form_page.request.language);
     context! {
+        attributes => Serde(attributes),
         given_name => given_name.unwrap_or_default(),
         family_name => family_name.unwrap_or_default(),
         email => email.unwrap_or_default(),
@@ -161,6 +176,7 @@ fn show_error(
                 family_name: beside("family_name", "name_wrong"),
                 email: beside("email", "email_wrong"),
                 password: describe_password_errors(language, &of_password),
+                others,
             };
             (wrong, Some((StatusCode::UNPROCESSABLE_ENTITY, "")))
         }
@@ -174,6 +190,7 @@ fn show_error(
         given_name: sent.given_name.as_deref(),
         family_name: sent.family_name.as_deref(),
         email: Some(&sent.email),
+        custom: Some(&sent.custom),
     };
     form_page.show_error("register", values(login_service, form_page, typed, &wrong), error, told)
 }

@@ -10,12 +10,14 @@ use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_domain::rng;
 use hellojohn_domain::user::{PasswordHash, User, UserId};
+use serde_json::{Map, Value};
 
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
 use crate::access::{check_password_api, is_in_sso_only_domain};
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::declared_attributes::check_registered_attributes;
 use crate::delivery::mail::Recipient;
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login_target::{BrowserTarget, LoginTarget, TenantClient};
@@ -40,6 +42,8 @@ pub struct Registration {
     pub given_name: Option<String>,
     /// OpenID Connect Core §5.1.
     pub family_name: Option<String>,
+    /// The declared attributes that the user has filled in.
+    pub custom: Map<String, Value>,
     /// The session that starts with the account.
     pub first_session: FirstSession,
 }
@@ -100,6 +104,7 @@ impl LoginService {
         findings.new_password("password", &password, &input.email, tenant, &policy, settings);
         let given_name = findings.name("given_name", input.given_name.as_deref());
         let family_name = findings.name("family_name", input.family_name.as_deref());
+        let custom = check_registered_attributes(tenant, &input.custom, &mut findings);
         findings.into_result()?;
         let email = email.ok_or_else(|| Error::internal("an invalid address was accepted"))?;
         // The account would stand in the way of the directory's user.
@@ -125,7 +130,7 @@ impl LoginService {
         let id = UserId(rng::uuid(self.0.rng.as_ref()));
         let new = User::new(id, email, Some(PasswordHash::new(hash)), now);
         let must_confirm_email = !tenant.settings.registration_domains.is_empty();
-        let mut user = User { given_name, family_name, must_confirm_email, ..new };
+        let mut user = User { given_name, family_name, custom, must_confirm_email, ..new };
 
         if settings.enumeration_safe {
             return self.register_without_revealing(requester, input, &tenant_client, &mut user).await;

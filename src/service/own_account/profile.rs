@@ -7,11 +7,13 @@ use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::{
     UnitOfWork, {self as store},
 };
+use serde_json::{Map, Value};
 
 use super::{OwnAccountService, event};
 use crate::account_fields::FieldErrors;
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::token_user_of;
+use crate::declared_attributes::{WritableAttributes, shown_declaration};
 use crate::login::BUSY_RETRY;
 use crate::pictures::picture_id;
 use crate::user_store::UserStores;
@@ -55,11 +57,37 @@ impl OwnAccountService {
         self.read_account_of(principal).await
     }
 
+    /// The attributes of the token's account that its user may see.
+    ///
+    /// # Errors
+    /// `invalid_token` if the tenant was deleted.
+    pub fn shown_attributes(&self, principal: &Principal, user: &User) -> Result<Map<String, Value>> {
+        let (token_user, view) = (token_user_of(principal)?, self.0.plane.view());
+        let tenant = &view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?.tenant;
+        let mut shown = user.custom.clone();
+        shown.retain(|name, _| shown_declaration(tenant, name).is_some());
+        Ok(shown)
+    }
+
+    /// The attributes that a form may offer to the user.
+    ///
+    /// # Errors
+    /// `storage_unavailable`.
+    pub async fn writable_attributes(&self, tenant: &Tenant, user: &User) -> Result<WritableAttributes> {
+        let declared = WritableAttributes::of_new_user(tenant);
+        if !declared.depends_on_links(tenant) {
+            return Ok(declared);
+        }
+        let mut work = self.0.stores.read(tenant).await?;
+        let writable = Box::pin(WritableAttributes::of_user(&mut work, tenant, user)).await?;
+        work.commit().await?;
+        Ok(writable)
+    }
+
     /// Edits the account and returns it.
     ///
     /// # Errors
-    /// `validation_failed` with all errors; `invalid_token` if the account was deleted; `busy` if others keep changing it;
-    /// `storage_unavailable`.
+    /// `validation_failed` with all errors; `invalid_token` if the account was deleted; `storage_unavailable`.
     pub async fn edit_profile(
         &self,
         requester: &Requester,
@@ -68,18 +96,20 @@ impl OwnAccountService {
     ) -> Result<User> {
         let mut findings = FieldErrors::default();
         let patch = check_profile(patch, &mut findings);
-        findings.into_result()?;
         let token_user = token_user_of(principal)?;
         let view = self.0.plane.view();
-        let entry = view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?;
-        let apply = |user: &mut User| {
-            patch.apply(user);
-            Ok(())
-        };
-        let (work, user) =
-            update_account(&self.0.stores, self.0.clock.as_ref(), &entry.tenant, token_user.user, apply)
-                .await?;
-        let user = user.ok_or(Code::InvalidToken)?;
+        let tenant = &view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?.tenant;
+        let mut work = self.0.stores.begin(tenant).await?;
+        // With the lock, no source links the account between the check and the write.
+        let mut user = work.users().find_for_update(token_user.user).await?.ok_or(Code::InvalidToken)?;
+        if !patch.custom.is_empty() {
+            let writable = Box::pin(WritableAttributes::of_user(&mut work, tenant, &user)).await?;
+            writable.merge(tenant, &mut user.custom, &patch.custom, &mut findings);
+        }
+        findings.into_result()?;
+        let former_picture = user.picture.clone();
+        patch.apply(&mut user);
+        store_account(&mut work, self.0.clock.as_ref(), &mut user, former_picture.as_deref()).await?;
         let event = event(requester, AccountAction::EditProfile, &token_user, principal);
         self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(user)
@@ -99,28 +129,40 @@ pub(crate) async fn update_account(
         let mut work = stores.begin(tenant).await?;
         let found = work.users().find_by_id(id).await?;
         let Some(mut user) = found else { return Ok((work, None)) };
-        let uploaded = user.picture.as_deref().and_then(picture_id);
+        let former_picture = user.picture.clone();
         apply(&mut user)?;
-        match work.users().update(&user, clock.now()).await {
-            Ok(updated_at) => user.updated_at = updated_at,
-            Err(store::StoreError::Conflict(_)) => continue,
+        match store_account(&mut work, clock, &mut user, former_picture.as_deref()).await {
+            Ok(()) => return Ok((work, Some(user))),
+            Err(store::StoreError::Conflict(_)) => {}
             Err(error) => return Err(error.into()),
         }
-        if uploaded.is_some() && uploaded != user.picture.as_deref().and_then(picture_id) {
-            work.delete_picture_of(id).await?;
-        }
-        return Ok((work, Some(user)));
     }
     Err(Error::busy(BUSY_RETRY).context("the account keeps being changed"))
 }
 
-/// Checks the values and normalises them.
+/// Writes the account, and deletes an uploaded picture that it no longer has.
+async fn store_account(
+    work: &mut UnitOfWork,
+    clock: &dyn Clock,
+    user: &mut User,
+    former_picture: Option<&str>,
+) -> std::result::Result<(), store::StoreError> {
+    user.updated_at = work.users().update(user, clock.now()).await?;
+    let uploaded = former_picture.and_then(picture_id);
+    if uploaded.is_some() && uploaded != user.picture.as_deref().and_then(picture_id) {
+        work.delete_picture_of(user.id).await?;
+    }
+    Ok(())
+}
+
+/// Checks the values and normalises them, except those of `custom`.
 pub(crate) fn check_profile(patch: ProfilePatch, findings: &mut FieldErrors) -> ProfilePatch {
     ProfilePatch {
         given_name: check_patch(patch.given_name, |text| findings.name("given_name", Some(text))),
         family_name: check_patch(patch.family_name, |text| findings.name("family_name", Some(text))),
         picture: check_patch(patch.picture, |text| findings.picture(text)),
         locale: check_patch(patch.locale, |text| findings.locale(text)),
+        custom: patch.custom,
     }
 }
 

@@ -13,6 +13,7 @@ use hellojohn_store::pg::usernames::ProposedUsername;
 use super::UserService;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::declared_attributes::check_new_attributes;
 use crate::login::{hash_pool_error, parse_password};
 use crate::new_accounts::{AccountOrigin, create_account};
 use crate::usernames::{USERNAME_TAKEN, reserve_preferred_username};
@@ -40,7 +41,7 @@ impl UserService {
         let family_name = findings.name("family_name", input.family_name.as_deref());
         let picture = input.picture.as_deref().and_then(|text| findings.picture(text));
         let locale = input.locale.as_deref().and_then(|text| findings.locale(text));
-        findings.custom(&input.custom);
+        let custom = check_new_attributes(&entry.tenant, &input.custom, &mut findings);
         let address = input.email.as_deref().or(email.as_ref().map(Email::as_str)).unwrap_or_default();
         let password_hash =
             self.check_and_hash_password(&entry.tenant, input.password.as_ref(), address, findings).await?;
@@ -51,7 +52,7 @@ impl UserService {
             family_name,
             picture,
             locale,
-            custom: input.custom.clone(),
+            custom,
             status: if input.disabled { UserStatus::Disabled } else { UserStatus::Active },
             ..User::new(id, email, password_hash, self.0.clock.now())
         };

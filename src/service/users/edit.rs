@@ -16,6 +16,7 @@ use super::{UserService, find_user, lock_user};
 use crate::account_fields::FieldErrors;
 use crate::account_linker::unlink_directory;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::declared_attributes::convert_attribute_patch;
 use crate::own_account::{check_profile, update_account};
 use crate::sessions::drop_pending_logins_and_trust;
 use crate::usernames::reserve_preferred_username;
@@ -60,7 +61,8 @@ impl UserService {
         let present = self.read_user(event.by, tenant, id).await?;
         let mut findings = FieldErrors::default();
         let UserPatch { given_name, family_name, picture, locale, .. } = patch;
-        let profile = check_profile(ProfilePatch { given_name, family_name, picture, locale }, &mut findings);
+        let profile = ProfilePatch { given_name, family_name, picture, locale, ..ProfilePatch::default() };
+        let profile = check_profile(profile, &mut findings);
         let email = match &patch.email {
             Patch::Keep => None,
             Patch::Clear => {
@@ -69,7 +71,10 @@ impl UserService {
             }
             Patch::Set(text) => findings.email(text),
         };
-        if let Patch::Set(custom) = &patch.custom {
+        let custom = patch
+            .custom
+            .map(|given| convert_attribute_patch(&entry.tenant, &present.custom, given, &mut findings));
+        if let Patch::Set(custom) = &custom {
             let mut merged = present.custom.clone();
             merge(&mut merged, custom);
             findings.custom(&merged);
@@ -81,8 +86,7 @@ impl UserService {
         let hash =
             self.check_and_hash_password(&entry.tenant, patch.password.as_set(), &address, findings).await?;
 
-        let fields =
-            UserFields { email, email_verified: patch.email_verified, profile, custom: patch.custom };
+        let fields = UserFields { email, email_verified: patch.email_verified, profile, custom };
         let (mut work, user) =
             update_account(&self.0.stores, self.0.clock.as_ref(), &entry.tenant, id, |user| {
                 fields.apply(user)

@@ -25,6 +25,7 @@ use super::import_links::{self, ResolvedLink};
 use super::{ImportedAccess, UserService, import_names};
 use crate::account_fields::FieldErrors;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::declared_attributes::check_new_attributes;
 use crate::new_accounts::create_imported_accounts;
 use crate::usernames::USERNAME_TAKEN;
 use crate::{Error, FieldError, Result};
@@ -225,7 +226,7 @@ impl UserService {
         if line.created_at.is_some_and(|at| at > now) {
             findings.add("created_at", "in_the_future", "must not be in the future".to_owned());
         }
-        findings.custom(&line.custom);
+        let custom = check_new_attributes(tenant, &line.custom, &mut findings);
         self.check_imported_access(by, tenant, &line.access, &mut findings);
         let links = import_links::resolve(by, tenant, &line.access.links, &mut findings);
         let errors = [line.faults, findings.into_errors()].concat();
@@ -249,6 +250,8 @@ impl UserService {
             vec![FieldError::new("", "invalid", format!("cannot be written as JSON: {error}"))]
         })?;
         let digest = line.access.extend_digest(digest, username.as_deref());
+        // The digest is of the attributes as they were sent, so a line is still recognised after a declaration changes.
+        user.custom = custom;
         if let Some(name) = username {
             import_names::keep_name(&mut user, name);
         }

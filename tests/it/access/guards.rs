@@ -73,6 +73,8 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
         "/scopes/{id}",
         "/apis/_new",
         "/apis/{id}",
+        "/attributes/_new",
+        "/attributes/{id}",
         "/applications/{id}",
         "/applications/{id}/access",
         "/applications/{id}/try",

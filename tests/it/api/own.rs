@@ -46,9 +46,7 @@ async fn people_edit_what_is_theirs_and_a_null_clears_it() {
 async fn fields_that_are_not_theirs_and_values_that_make_no_sense_are_refused_by_name() {
     let world = World::new().await;
     let tokens = world.session("acme", "ann@example.com").await;
-    for field in
-        ["email", "email_verified", "status", "sys_admin", "roles", "tenant_id", "custom", "id", "password"]
-    {
+    for field in ["email", "email_verified", "status", "sys_admin", "roles", "tenant_id", "id", "password"] {
         let answer =
             world.ask("PUT", "/v1/me", &tokens.access, json!({"given_name": "Eve", field: true})).await;
         assert_eq!(answer.status, 422, "{field}");

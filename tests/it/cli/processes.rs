@@ -234,7 +234,7 @@ fn webhooks_are_managed_by_commands() {
 }
 
 #[test]
-fn apis_are_managed_by_commands() {
+fn apis_and_attributes_are_managed_by_commands() {
     let mut machine = DevMachine::new();
     let dev = machine.start();
     let run = |line: &str| {
@@ -255,6 +255,11 @@ fn apis_are_managed_by_commands() {
         ("apis list", "editors"),
         ("apis delete wiki", "removed"),
         ("apis delete wiki", "has no API"),
+        ("attributes put team --choice Blue --user write", "Blue"),
+        ("attributes put team --kind number", "only a text or a list can have choices"),
+        ("attributes list", "write"),
+        ("attributes delete team", "removed"),
+        ("attributes delete team", "declares no attribute"),
     ] {
         let printed = run(line);
         assert!(printed.contains(expected), "{line}: {printed}");

@@ -31,6 +31,7 @@ async fn fill_tenant(world: &World) {
     let ann = world.session("acme", "ann@example.com").await.claims().sub;
     world.change_role(&world.root(), &ann, json!({"add": ["staff"]})).await;
     world.stored_passkey(&ann, "Phone").await;
+    world.set(json!({"attributes": {"desk": {"label": "Desk", "kind": "list"}}})).await;
     world.try_login("acme", "ann@example.com", "wrong wrong wrong").await;
 }
 

@@ -28,6 +28,7 @@ fn members(describe: fn(SchemaSide, &mut Schemas) -> MemberSchemas) -> Vec<(Stri
             "scimSources",
             "setupLinks",
             ".settings.apis",
+            ".settings.attributes",
             ".settings.groups",
             ".settings.webhooks",
             ".access.allow",

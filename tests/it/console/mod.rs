@@ -4,6 +4,7 @@
 
 mod access;
 mod apis;
+mod attributes;
 mod cluster;
 mod connections;
 mod controls;

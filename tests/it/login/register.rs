@@ -95,7 +95,6 @@ async fn fields_that_are_not_ones_own_are_refused_by_name() {
         ("mfa_enabled", json!(true)),
         ("id", json!("00000000-0000-0000-0000-000000000000")),
         ("tenant", json!("local")),
-        ("custom", json!({"a": 1})),
     ] {
         let answer = world.post("/v1/auth/register", &with(body("ann@example.com"), member, value)).await;
         assert_eq!(answer.refusal(), (422, "validation_failed".to_owned()), "{member}");

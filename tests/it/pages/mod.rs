@@ -4,6 +4,7 @@
 
 mod account;
 mod apps;
+mod attributes;
 pub(crate) mod busy;
 mod consent;
 mod email;

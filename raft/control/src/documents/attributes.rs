@@ -16,8 +16,16 @@ const MAX_NAME: usize = 64;
 const MAX_TEXT: usize = 2048;
 
 /// Names by which applications know a user, or which state that something was verified (OpenID Connect Core §5.1).
-const IDENTIFYING: [&str; 7] =
-    ["sub", "id", "username", "preferred_username", "email", "email_verified", "phone_number_verified"];
+const IDENTIFYING: [&str; 8] = [
+    "sub",
+    "id",
+    "username",
+    "preferred_username",
+    "nickname",
+    "email",
+    "email_verified",
+    "phone_number_verified",
+];
 /// The attribute whose value `phone_number_verified` is about.
 const PHONE_NUMBER: &str = "phone_number";
 
@@ -61,7 +69,8 @@ object! {
         Harmless label: Option<String> [TextRule::Short("Department")] = None;
         /// The allowed values of a text or a list. Default: any value.
         RecentLogin choices: Vec<String> [TextRule::Short("Finance")] = Vec::new();
-        /// Whether users must fill it in at registration, and cannot empty it. It needs `user: write`. Default: false.
+        /// Whether users must fill it in at registration, and cannot empty it. A boolean must then be true. It needs
+        /// `user: write`. Default: false.
         RecentLogin required: bool = false;
         /// What users may do with their own value: `hidden`, `read` or `write`. Default: `hidden`.
         RecentLogin user: AttributeAccess = AttributeAccess::Hidden;
@@ -297,7 +306,7 @@ mod tests {
     #[test]
     fn users_never_write_what_identifies_them() {
         let writable = UserAttribute { user: AttributeAccess::Write, ..UserAttribute::default() };
-        for name in ["preferred_username", "Email", "phone_number", "phone_number_verified"] {
+        for name in ["preferred_username", "nickname", "Email", "phone_number", "phone_number_verified"] {
             assert_eq!(codes(name, &writable), ["reserved_attribute"], "{name}");
             assert!(codes(name, &UserAttribute::default()).is_empty(), "{name}");
         }

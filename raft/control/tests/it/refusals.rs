@@ -38,6 +38,7 @@ fn is_map(path: &str) -> bool {
         "/webhooks",
         "/recovery_keys",
         "/apis",
+        "/settings/attributes",
         "/workloadIssuers",
         "/claims",
         "/service_claims",

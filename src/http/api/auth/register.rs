@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use hellojohn_api::operations::accounts::{RegisterBody, RegisteredBody};
+use hellojohn_api::operations::accounts::{OwnAccountBody, RegisterBody, RegisteredBody};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{FirstSession, LoginService, Registration, RegistrationOutcome};
 use hellojohn_service::sessions::NewSession;
@@ -29,6 +29,7 @@ pub(super) async fn register(
         password: body.password,
         given_name: body.given_name,
         family_name: body.family_name,
+        custom: body.custom,
         first_session: FirstSession::Tokens(optional_client(&headers)),
     };
     let registered = match login_service.register(&requester, &registration).await? {
@@ -41,7 +42,9 @@ pub(super) async fn register(
         }
         Some(NewSession::Browser(_)) | None => (None, None),
     };
-    let body = RegisteredBody { user: registered.user.into(), tokens };
+    // A new account has only the attributes that its user wrote.
+    let custom = registered.user.custom.clone();
+    let body = RegisteredBody { user: OwnAccountBody::new(registered.user, custom), tokens };
     let mut response = TypedResponse::json(StatusCode::CREATED, &body);
     response.headers_mut().extend(cookie);
     Ok(response)

@@ -16,5 +16,5 @@ pub(super) async fn edit(
     JsonBody(patch): JsonBody<ProfilePatch>,
 ) -> ApiResult<Json<MeBody>> {
     let user = account.edit_profile(&requester, &principal, patch).await?;
-    Ok(super::me_response(user, principal))
+    super::me_response(&account, user, principal)
 }

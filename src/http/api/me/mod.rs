@@ -15,6 +15,7 @@ mod sessions;
 
 use axum::Json;
 use axum::extract::State;
+use hellojohn_api::operations::accounts::OwnAccountBody;
 use hellojohn_api::operations::me::{
     ChangePassword, ConfirmMyEmail, DeleteMe, EditMe, EndMySession, ExportMyData, GetMe, GetProfile,
     ListMyConsents, ListMySessions, MeBody, RevokeMyConsent, TokenBody,
@@ -50,10 +51,12 @@ pub fn surface() -> Surface<AppState> {
 }
 
 async fn me(State(account): State<OwnAccountService>, Caller(principal): Caller) -> ApiResult<Json<MeBody>> {
-    Ok(me_response(account.read_own_account(&principal).await?, principal))
+    let user = account.read_own_account(&principal).await?;
+    me_response(&account, user, principal)
 }
 
-fn me_response(user: User, principal: Principal) -> Json<MeBody> {
+fn me_response(account: &OwnAccountService, user: User, principal: Principal) -> ApiResult<Json<MeBody>> {
+    let custom = account.shown_attributes(&principal, &user)?;
     let token = TokenBody {
         sub: principal.subject,
         tid: principal.tenant,
@@ -63,5 +66,5 @@ fn me_response(user: User, principal: Principal) -> Json<MeBody> {
         scope: principal.scopes.join(" "),
         expires_at: principal.expires_at,
     };
-    Json(MeBody { user: user.into(), token })
+    Ok(Json(MeBody { user: OwnAccountBody::new(user, custom), token }))
 }

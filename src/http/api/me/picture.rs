@@ -18,7 +18,7 @@ pub(super) async fn put(
 ) -> ApiResult<Json<MeBody>> {
     let user =
         account.upload_picture(&requester, &principal, Box::pin(upload::read_picture(request))).await?;
-    Ok(super::me_response(user, principal))
+    super::me_response(&account, user, principal)
 }
 
 pub(super) async fn delete(

@@ -18,6 +18,7 @@ pub(super) async fn profile(
         email: user.email.shown().to_owned(),
         email_verified: user.email_verified,
         name: user.name(),
+        custom: account.shown_attributes(&principal, &user)?,
         given_name: user.given_name,
         family_name: user.family_name,
         picture: user.picture,

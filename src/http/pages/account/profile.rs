@@ -1,19 +1,23 @@
-//! `/account/profile`: name, picture and language.
+//! `/account/profile`: name, picture, language and the tenant's attributes.
 
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_api::operations::me::ProfilePatch;
 use hellojohn_control::documents::Patch;
-use hellojohn_service::Payload;
 use hellojohn_service::audit::Requester;
+use hellojohn_service::declared_attributes::{WritableAttributes, shown_declaration};
 use hellojohn_service::oauth::Params;
 use hellojohn_service::pictures::picture_id;
+use hellojohn_service::{FieldError, Payload};
 use hellojohn_texts::{Language, text};
+use minijinja::value::Serde;
 use minijinja::{Value, context};
+use serde_json::Map;
 
 use super::account_page::{AccountPage, account_error};
 use crate::ApiResult;
+use crate::pages::attribute_fields::{AttributeForm, AttributeOffer, read_attribute_patch};
 use crate::pages::keep_language;
 use crate::server::extract::Extracted;
 use crate::server::state::AppState;
@@ -38,7 +42,8 @@ const LANGUAGES: [(&str, &str); 7] = [
 ];
 
 pub(super) async fn show(State(state): State<AppState>, page: AccountPage) -> ApiResult<Response> {
-    Ok(page.show(PAGE, stored_values(&state, &page))?)
+    let writable = state.own_account.writable_attributes(page.tenant.document(), &page.login.user).await?;
+    Ok(page.show(PAGE, stored_values(&state, &page, &writable))?)
 }
 
 pub(super) async fn submit(
@@ -47,12 +52,17 @@ pub(super) async fn submit(
     mut page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
+    let writable = state.own_account.writable_attributes(page.tenant.document(), &page.login.user).await?;
+    let mut custom = read_attribute_patch(page.tenant.document(), params.iter());
+    // A field that became read-only while the form was open must not block the others.
+    custom.retain(|name, _| writable.allows(name));
     let field = |name| params.get(name).map_or(Patch::Clear, |text| Patch::Set(text.to_owned()));
     let patch = ProfilePatch {
         given_name: field("given_name"),
         family_name: field("family_name"),
         picture: if picture_page(&state, &page).is_some() { Patch::Keep } else { field("picture") },
         locale: field("locale"),
+        custom: custom.clone(),
     };
     let edited = match page.check(&params) {
         Ok(()) => state.own_account.edit_profile(&requester, &page.principal(), patch).await,
@@ -65,7 +75,7 @@ pub(super) async fn submit(
                 page.request = page.request.with_new_profile(user.locale.as_deref());
             }
             page.login.user = user;
-            let mut response = page.show_done(PAGE, stored_values(&state, &page), "saved")?;
+            let mut response = page.show_done(PAGE, stored_values(&state, &page, &writable), "saved")?;
             if is_new_language {
                 keep_language(response.headers_mut(), None, page.request.rules.is_https());
             }
@@ -73,17 +83,18 @@ pub(super) async fn submit(
         }
         Err(error) => error,
     };
-    let (wrong, told) = match error.payload() {
+    let (wrong, errors, told) = match error.payload() {
         Payload::Fields(fields) => {
             let wrong = |name: &str| fields.iter().any(|field| field.field == name);
             let language = page.request.language;
             let wrong = FIELDS.map(|(name, why)| if wrong(name) { text(language, why) } else { "" });
-            (wrong, Some((StatusCode::UNPROCESSABLE_ENTITY, "")))
+            (wrong, fields.clone(), Some((StatusCode::UNPROCESSABLE_ENTITY, "")))
         }
-        _ => ([""; 4], account_error(&error)),
+        _ => ([""; 4], Vec::new(), account_error(&error)),
     };
     let typed =
         values(FIELDS.map(|(name, _)| params.get(name)), wrong, picture_page(&state, &page).as_deref());
+    let typed = with_attributes(typed, &page, &writable, (&custom, errors.as_slice()));
     Ok(page.show_error(PAGE, typed, error, told)?)
 }
 
@@ -93,10 +104,28 @@ fn picture_page(state: &AppState, page: &AccountPage) -> Option<String> {
     state.pictures.is_on().then(|| page.request.link_to("account/picture"))
 }
 
-fn stored_values(state: &AppState, page: &AccountPage) -> Value {
+fn with_attributes(
+    values: Value,
+    page: &AccountPage,
+    writable: &WritableAttributes,
+    refused: (&Map<String, serde_json::Value>, &[FieldError]),
+) -> Value {
+    let tenant = page.tenant.document();
+    let offer = |name: &str| match shown_declaration(tenant, name) {
+        None => AttributeOffer::LeftOut,
+        Some(_) if writable.allows(name) => AttributeOffer::ToUser,
+        Some(_) => AttributeOffer::ReadOnly,
+    };
+    let form = AttributeForm::new(tenant, offer, &page.login.user.custom, refused, page.request.language);
+    let attributes = context! { attributes => Serde(form) };
+    context! { ..values, ..attributes }
+}
+
+fn stored_values(state: &AppState, page: &AccountPage, writable: &WritableAttributes) -> Value {
     let user = &page.login.user;
     let fields = [&user.given_name, &user.family_name, &user.picture, &user.locale];
-    values(fields.map(Option::as_deref), [""; 4], picture_page(state, page).as_deref())
+    let stored = values(fields.map(Option::as_deref), [""; 4], picture_page(state, page).as_deref());
+    with_attributes(stored, page, writable, (&Map::new(), &[]))
 }
 
 fn values(

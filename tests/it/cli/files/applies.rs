@@ -104,6 +104,17 @@ async fn an_apply_ends_sessions_and_empties_groups_and_deletes_only_with_prune()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn files_declare_and_prune_attributes() {
+    let files = Checkout::new().await;
+    files.write("shop/tenant.yaml", "settings:\n  attributes:\n    floor: {kind: number}\n    team: {}\n");
+    files.run("apply DIR", 0).await;
+    files.run("plan DIR", 0).await;
+    files.write("shop/tenant.yaml", "{}");
+    assert_has(&files.run("apply DIR --prune", 0).await.out, &["settings.attributes: removed"]);
+    files.world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_apply_moves_or_deletes_an_api_but_never_opens_its_url() {
     let files = Checkout::new().await;
     for url in ["https://old.example", "https://new.example"] {

@@ -1,0 +1,27 @@
+//! The pages of declared attributes, and their fields on a user's page.
+
+use serde_json::json;
+
+use super::ROOT;
+use crate::world::World;
+
+#[tokio::test]
+async fn an_attribute_is_declared_filled_in_for_a_user_and_deleted() {
+    const NEW: &str = "/tenants/acme/attributes/_new";
+    let world = World::with_console().await;
+    let id = world.session("acme", "ann@example.com").await.claims().sub;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let fields = [("name", "deskFloor"), ("label", "Floor"), ("kind", "number")];
+    root.fill_in(NEW, &fields).await.says(200, "Your changes are saved");
+    root.fill_in(NEW, &fields).await.says(422, "already in use");
+    root.fill_in(NEW, &[("name", "nickname"), ("user", "write")]).await.says(422, "identify users");
+    root.visit("/tenants/acme/attributes").await.says(200, ">deskFloor<");
+
+    let ann = format!("/tenants/acme/people/{id}");
+    let form = |floor: &'static str| [("email", "ann@example.com"), ("custom.deskFloor", floor)];
+    root.fill_in(&ann, &form("top")).await.says(422, "Enter a number");
+    root.fill_in(&ann, &form("3")).await.says(200, "<dt>Floor</dt><dd>3</dd>");
+    root.fill_in("/tenants/acme/do/delete_attribute?of=deskFloor", &[]).await.says(200, "No attributes yet");
+    assert_eq!(world.first_users_attributes().await, json!({"deskFloor": 3}));
+    world.end().await;
+}
