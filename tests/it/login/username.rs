@@ -47,6 +47,9 @@ async fn a_user_without_an_email_address_logs_in_by_username() {
     assert!(!page.text().contains("email-hint"));
     browser.submit_login(&page, "ann.lee").await;
     assert!(browser.is_logged_in("acme").await);
+    let confirmation = browser.open("/account/email?tenant_id=acme").await;
+    confirmation.shows(200, "Your account has no e-mail address");
+    assert!(!confirmation.text().contains("we sent"));
 
     world.set(json!({"logins": {"username": false}})).await;
     assert_eq!(status_of(&world, "ann.lee", PASSWORD).await, 401);

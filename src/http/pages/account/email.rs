@@ -27,6 +27,9 @@ pub(super) async fn show(State(state): State<AppState>, page: AccountPage) -> Ap
     if page.login.user.email_verified {
         return Ok(redirect(&page.request.target())?);
     }
+    if page.login.user.email.is_placeholder() {
+        return Ok(show_without_address(&state, &page).await?);
+    }
     let by_code = state.own_account.confirms_by_code(&page.principal()).await?;
     let shown = page.show(PAGE, values(&state, &page, by_code))?;
     Ok(if by_code { shown } else { look_again(&page, shown)? })
@@ -38,6 +41,9 @@ pub(super) async fn submit(
     page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
+    if page.login.user.email.is_placeholder() {
+        return Ok(show_without_address(&state, &page).await?);
+    }
     let principal = page.principal();
     let outcome = match (page.check(&params), params.get("do"), params.secret("code")) {
         (Err(error), ..) => Err(error),
@@ -74,6 +80,18 @@ pub(super) fn go_on(page: &AccountPage) -> Result<Response> {
     let (language, to) = (page.request.language, page.request.target());
     let title = text(language, "one_moment");
     HtmlPage { go_to: Some(&to), ..HtmlPage::new(language, Some(&page.tenant), title) }.show_message("")
+}
+
+/// A user without an email address has nothing to confirm, and got no message.
+async fn show_without_address(state: &AppState, page: &AccountPage) -> Result<Response> {
+    let can_add = state.login_service.sends_links(page.tenant.slug())
+        && state.own_account.owns_address(&page.principal()).await?;
+    let values = context! {
+        client => page.tenant.client().map(|client| client.name.as_str()),
+        has_no_address => true,
+        add_address => can_add.then(|| page.request.link_to("account/address")),
+    };
+    page.show(PAGE, values)
 }
 
 fn values(state: &AppState, page: &AccountPage, by_code: bool) -> Value {
