@@ -2,6 +2,7 @@
 
 use hellojohn_control::documents::{AuthMethod, Client, SecretHash};
 use hellojohn_control::{ClientId, Timestamp};
+use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
 use sha2::{Digest as _, Sha256};
 use subtle::{Choice, ConstantTimeEq as _};
@@ -75,6 +76,18 @@ impl OAuthService {
         check_enabled(&tenant_client)?;
         self.check_proof(&tenant_client, &presented.proof).await?;
         Ok(tenant_client)
+    }
+
+    /// As [`Self::authenticate_client`], in the token's tenant if the request names none.
+    pub(super) async fn authenticate_token_holder(
+        &self,
+        hint: TenantHint,
+        presented: &PresentedClient,
+        token: Option<&OpaqueToken>,
+    ) -> Result<TenantClient> {
+        let tenant = token.map(|token| token.tenant().clone());
+        let hint = self.with_tenant_of(hint, &presented.client_id, tenant)?;
+        self.authenticate_client(&hint, presented).await
     }
 
     async fn check_proof(&self, tenant_client: &TenantClient, proof: &ClientProof) -> Result<()> {

@@ -40,9 +40,7 @@ impl OAuthService {
         token: &str,
     ) -> Result<()> {
         let token = OpaqueToken::parse(token).ok();
-        let tenant = token.as_ref().map(|token| token.tenant().clone());
-        let whereabouts = self.with_tenant_of(whereabouts, &presented.client_id, tenant)?;
-        let tenant_client = self.authenticate_client(&whereabouts, presented).await?;
+        let tenant_client = self.authenticate_token_holder(whereabouts, presented, token.as_ref()).await?;
         if !tenant_client.client.keycloak_profile {
             return Err(Error::new(Code::UnauthorizedClient).detail(
                 "this client cannot log out by refresh_token: set its keycloak_profile, or revoke the token",

@@ -24,9 +24,7 @@ impl OAuthService {
         token: &str,
     ) -> Result<()> {
         let opaque = OpaqueToken::parse(token).ok();
-        let tenant = opaque.as_ref().map(|token| token.tenant().clone());
-        let whereabouts = self.with_tenant_of(whereabouts, &presented.client_id, tenant)?;
-        let tenant_client = self.authenticate_client(&whereabouts, presented).await?;
+        let tenant_client = self.authenticate_token_holder(whereabouts, presented, opaque.as_ref()).await?;
         match opaque {
             Some(opaque) if *opaque.tenant() == tenant_client.entry.tenant.slug => {
                 self.revoke_refresh(requester, &tenant_client, &opaque).await
