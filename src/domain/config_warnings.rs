@@ -78,7 +78,9 @@ fn is_login_method(settings: &Value, name: &str) -> bool {
 }
 
 fn is_open_to_strangers(settings: &Value, client: &Value) -> bool {
-    let is_service = texts(&client["grant_types"]).eq(["client_credentials"]) && client["saml"].is_null();
+    let is_service = texts(&client["grant_types"]).eq(["client_credentials"])
+        && client["saml"].is_null()
+        && client["exceptions"]["password_grant"] != true;
     if is_service || limits_registration(settings) || client["enabled"] == false {
         return false;
     }

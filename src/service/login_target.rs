@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use hellojohn_control::documents::Client;
-use hellojohn_control::{TenantEntry, View};
+use hellojohn_control::{ScopeName, TenantEntry, View};
 use hellojohn_domain::audit::truncate_visible;
 use hellojohn_domain::browser_session::ClientRef;
 use hellojohn_domain::mfa::PendingTarget;
@@ -28,11 +28,20 @@ pub(crate) struct BrowserTarget {
     pub(crate) return_to: Option<ReturnTo>,
 }
 
+/// Where a client has asked for tokens, and for which.
+#[derive(Debug)]
+pub(crate) enum RequestedTokens {
+    /// At our own API, perhaps for one of the client's resources (RFC 8707).
+    OwnApi(Option<String>),
+    /// At the token endpoint (RFC 6749 §4.3). The client may have this scope and these resources.
+    PasswordGrant { scope: Vec<ScopeName>, resources: Vec<String> },
+}
+
 /// What a login leads to. Both kinds go through the same checks.
 #[derive(Debug)]
 pub(crate) enum LoginTarget {
-    /// Tokens for a client, and perhaps for one of its resources (RFC 8707).
-    Tokens(TenantClient, Option<String>),
+    /// Tokens for a client.
+    Tokens(TenantClient, RequestedTokens),
     /// The session of a browser.
     Browser(BrowserTarget),
 }
@@ -62,17 +71,28 @@ impl LoginTarget {
         self.client().map(|client| client.client_id.as_str())
     }
 
+    pub(crate) fn is_password_grant(&self) -> bool {
+        matches!(self, Self::Tokens(_, RequestedTokens::PasswordGrant { .. }))
+    }
+
     /// The form that is stored with a pending login.
-    pub(crate) fn pending(&self) -> PendingTarget {
-        match self {
-            Self::Tokens(tenant_client, resource) => {
+    ///
+    /// # Errors
+    /// `invalid_grant` for the password grant, whose second step would give the tokens of our own API.
+    pub(crate) fn pending(&self) -> Result<PendingTarget> {
+        Ok(match self {
+            Self::Tokens(tenant_client, RequestedTokens::OwnApi(resource)) => {
                 PendingTarget::Tokens(client_ref(&tenant_client.client), resource.clone())
+            }
+            Self::Tokens(_, RequestedTokens::PasswordGrant { .. }) => {
+                return Err(Error::new(Code::InvalidGrant)
+                    .detail("this login needs a further step: the user must log in with a browser"));
             }
             Self::Browser(BrowserTarget { client, return_to, .. }) => PendingTarget::Browser {
                 client: client.as_deref().map(client_ref),
                 return_to: return_to.clone(),
             },
-        }
+        })
     }
 }
 

@@ -125,7 +125,9 @@ pub(super) fn shown_tenant(entry: &TenantEntry) -> Value {
 
 /// Whether no user logs in to it.
 pub(super) fn is_service(client: &Client) -> bool {
-    client.saml.is_none() && client.grant_types == [GrantType::ClientCredentials]
+    client.saml.is_none()
+        && client.grant_types == [GrantType::ClientCredentials]
+        && !client.allows_password_grant()
 }
 
 /// Whether its logins begin at a device, and never in a browser.

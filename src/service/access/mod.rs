@@ -33,6 +33,7 @@ pub(crate) use self::grant::{AllowedGrant, Grant, GrantWidening};
 pub(crate) use self::login_age::longest_login_age;
 pub(crate) use self::login_methods::{has_sso_only_provider, is_in_sso_only_domain};
 pub(crate) use self::lost_access::{end_lost_access, without_access};
+use self::password_api::takes_password_for;
 pub(crate) use self::password_api::{check_password_api, check_secret, passes_tokens_on};
 pub use self::point::AccessPoint;
 pub use self::refusal::AccessRefusal;
@@ -133,7 +134,7 @@ impl AccessPolicy {
         self.check_method(entry, client, &first)?;
         if point == AccessPoint::TokenLogin
             && first.is_typed_password()
-            && client.is_some_and(|client| !client.password_api)
+            && client.is_some_and(|client| !takes_password_for(client, &request.grant))
         {
             return Err(AccessRefusal::MethodClosed);
         }

@@ -1,11 +1,17 @@
-//! Which clients get tokens for a password at our own API, and with which rights.
+//! Which clients get tokens for a password, and with which rights.
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{AuthMethod, Client, ClientType, GrantType};
 
+use super::Grant;
 use crate::oauth::client_authentication::has_secret;
 use crate::oauth::{ClientProof, PresentedClient};
 use crate::{Code, Error, Result};
+
+/// The password grant asks for a delegated grant, and our own API for all rights of the user.
+pub(super) fn takes_password_for(client: &Client, requested: &Grant) -> bool {
+    if requested.is_delegated() { client.allows_password_grant() } else { client.password_api }
+}
 
 /// `caller` is the client in the `Authorization` header.
 ///

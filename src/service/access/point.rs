@@ -5,7 +5,7 @@
 pub enum AccessPoint {
     /// A login that starts a browser session.
     BrowserLogin,
-    /// A login at our own API that starts a token family.
+    /// A login that starts a token family: at our own API, or by the password grant.
     TokenLogin,
     /// `/account`, and every other page that reads the session cookie.
     AccountPages,

@@ -15,7 +15,7 @@ use hellojohn_store::pg::refresh_tokens::RevokedSessions;
 use super::client_secrets::{SECRET, allows_short_secret_after, check_strength};
 use super::new_documents::{complete_client, protect_public_client, share_usernames};
 use super::token_revocation::{
-    DeletedDocument, TokenCleanup, revoke_all, revoke_client_tokens, revoke_passed_on_tokens,
+    DeletedDocument, TokenCleanup, revoke_all, revoke_before_change, revoke_client_tokens,
     wait_for_revocation,
 };
 use super::{CHECKED_ATTEMPTS, ControlPlaneService, errors, tenant_admin_rules, unexpected};
@@ -214,13 +214,20 @@ impl ControlPlaneService {
             return Ok(false);
         };
         let keeps_access = patch.enabled.is_keep() && patch.providers.is_keep() && patch.access.is_keep();
-        if keeps_access && !passes_tokens_on(old) || self.was_done(context) {
+        if keeps_access && !passes_tokens_on(old) && !old.allows_password_grant() || self.was_done(context) {
             return Ok(false);
         }
         // The write itself says what is wrong with a patch.
         let Ok(new) = old.merged(patch, view.format()) else { return Ok(false) };
+        let (tenant, now) = (&before.tenant, self.plane.now());
+        // These would get all rights of their user once the client is no proxy, agent or SAML client.
         if passes_tokens_on(old) && !passes_tokens_on(&new) {
-            Box::pin(revoke_passed_on_tokens(stores, &before.tenant, old.id, self.plane.now())).await?;
+            Box::pin(revoke_before_change(stores, tenant, old.id, RevokedSessions::WithUserRights, now))
+                .await?;
+        }
+        if old.allows_password_grant() && !new.allows_password_grant() {
+            Box::pin(revoke_before_change(stores, tenant, old.id, RevokedSessions::OfPasswordGrant, now))
+                .await?;
         }
         let (changes_access, mut after) =
             (new.providers != old.providers || new.access != old.access, TenantEntry::clone(before));

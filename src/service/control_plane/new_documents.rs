@@ -89,13 +89,18 @@ pub(super) fn complete_client(patch: ClientPatch, entry: &TenantEntry) -> Client
     let has_codes = patch.grant_types.as_set().is_none_or(|grants| {
         grants.contains(&GrantType::AuthorizationCode) || grants.contains(&GrantType::DeviceCode)
     });
+    let has_users = has_codes
+        || patch
+            .exceptions
+            .as_set()
+            .is_some_and(|exceptions| exceptions.password_grant.as_set() == Some(&true));
     ClientPatch {
         require_pkce: if is_confidential {
             or_default(patch.require_pkce, || false)
         } else {
             patch.require_pkce
         },
-        scopes: if has_codes { or_default(patch.scopes, || usual_scopes(entry)) } else { patch.scopes },
+        scopes: if has_users { or_default(patch.scopes, || usual_scopes(entry)) } else { patch.scopes },
         ..patch
     }
 }

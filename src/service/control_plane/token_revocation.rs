@@ -77,19 +77,19 @@ pub(super) async fn revoke_client_tokens(
     revoke_client(stores, &stores.database(tenant)?, &tenant.slug, client, now).await
 }
 
-/// Revokes the families that get all rights of their user once the client is no proxy, agent or SAML client. Does nothing
-/// without a database.
-pub(super) async fn revoke_passed_on_tokens(
+/// Revokes those `families` of the client that must not outlast a change of it. Does nothing without a database.
+pub(super) async fn revoke_before_change(
     stores: &UserStores,
     tenant: &Tenant,
     client: Uuid,
+    families: fn(Uuid) -> RevokedSessions,
     now: Timestamp,
 ) -> Result<()> {
     if stores.has_no_database(tenant) {
         return Ok(());
     }
     let (database, slug) = (stores.database(tenant)?, &tenant.slug);
-    let families = revoke_all(stores, &database, slug, RevokedSessions::WithUserRights(client), now).await?;
+    let families = revoke_all(stores, &database, slug, families(client), now).await?;
     tracing::info!(target: "audit", action = "client.tokens.revoke", tenant = %slug, %client, families, "tokens revoked");
     Ok(())
 }

@@ -17,7 +17,7 @@ use super::{LoginService, parse_password};
 use crate::access::{check_password_api, check_secret, check_status};
 use crate::audit::{AccountEvent, AuditedResult, Requester};
 use crate::limits::LimitedAction;
-use crate::login_target::{LoginTarget, TenantClient};
+use crate::login_target::{LoginTarget, RequestedTokens, TenantClient};
 use crate::oauth::PresentedClient;
 use crate::second_factors::SecondFactorProof;
 use crate::tokens::resources::find_allowed;
@@ -76,12 +76,12 @@ impl LoginService {
             check_secret(&tenant_client.client, caller, self.0.clock.now())?;
         }
         let resource = resource.map(|resource| check_resource(&tenant_client, resource)).transpose()?;
-        let target = LoginTarget::Tokens(tenant_client, resource);
+        let target = LoginTarget::Tokens(tenant_client, RequestedTokens::OwnApi(resource));
         self.log_in_within_limits(requester, &target, credentials).await
     }
 
     /// Logs in with a password within the rate limits.
-    pub(super) async fn log_in_within_limits(
+    pub(crate) async fn log_in_within_limits(
         &self,
         requester: &Requester,
         target: &LoginTarget,

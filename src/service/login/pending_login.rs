@@ -22,7 +22,7 @@ use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::LoginService;
 use crate::login::password_check::check_status_and_lockout;
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::login_target::{BrowserTarget, LoginTarget, TenantClient, referenced_client};
+use crate::login_target::{BrowserTarget, LoginTarget, RequestedTokens, TenantClient, referenced_client};
 use crate::second_factors::SecondFactorProof;
 use crate::sessions::NewSession;
 use crate::{Code, Error, Result};
@@ -83,7 +83,7 @@ impl LoginService {
             // The session's `auth_time` will be that of the second step.
             auth_time: None,
             bound_to: None,
-            target: target.pending(),
+            target: target.pending()?,
             password: fingerprint(user),
             expires_at: self.0.clock.now().plus(MFA_TOKEN_TTL),
         };
@@ -209,7 +209,7 @@ impl LoginService {
         }
         let target = match (login.target, client) {
             (PendingTarget::Tokens(_, resource), Some(client)) => {
-                LoginTarget::Tokens(TenantClient { view, entry, client }, resource)
+                LoginTarget::Tokens(TenantClient { view, entry, client }, RequestedTokens::OwnApi(resource))
             }
             (PendingTarget::Tokens(..), None) => return Err(invalid("client_gone")),
             (PendingTarget::Browser { return_to, .. }, client) => {

@@ -20,7 +20,7 @@ use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::declared_attributes::check_registered_attributes;
 use crate::delivery::mail::Recipient;
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login_target::{BrowserTarget, LoginTarget, TenantClient};
+use crate::login_target::{BrowserTarget, LoginTarget, RequestedTokens, TenantClient};
 use crate::new_accounts::{AccountOrigin, create_account};
 use crate::oauth::PresentedClient;
 use crate::sessions::NewSession;
@@ -198,7 +198,7 @@ impl LoginService {
                     && check_password_api(&tenant_client.client, caller.as_ref(), self.0.clock.now()).is_ok()
                     && needs_no_consent_page(tenant_client)
                     && !tenant_client.client.require_verified_email;
-                starts.then(|| LoginTarget::Tokens(tenant_client.clone(), None))
+                starts.then(|| LoginTarget::Tokens(tenant_client.clone(), RequestedTokens::OwnApi(None)))
             }
             FirstSession::Browser { return_to, .. } => Some(LoginTarget::Browser(BrowserTarget {
                 entry: tenant_client.entry.clone(),

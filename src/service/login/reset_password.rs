@@ -15,7 +15,7 @@ use crate::access::check_password_api;
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::limits::LimitedAction;
-use crate::login_target::{LoginTarget, TenantClient};
+use crate::login_target::{LoginTarget, RequestedTokens, TenantClient};
 use crate::oauth::PresentedClient;
 use crate::sessions::start::needs_no_consent_page;
 use crate::{Code, Error, Result};
@@ -167,7 +167,8 @@ impl LoginService {
         let was_in_use = account.password_hash.is_some() || account.last_login_at.is_some();
         let told = was_in_use
             && self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
-        let target = tenant_client.map(|client| LoginTarget::Tokens(client.clone(), None));
+        let target =
+            tenant_client.map(|client| LoginTarget::Tokens(client.clone(), RequestedTokens::OwnApi(None)));
         let target = self.optional_login(&mut work, target, &user).await?;
         let Some(target) = target else {
             self.0.stores.commit_with_audit(work, &[*event]).await?;

@@ -151,6 +151,10 @@ impl LoginService {
             account.pending = Some(token);
         }
         account.awaits_mailed_code = login.needs_mailed_code(&methods);
+        // The token endpoint has no second step, so nothing is mailed or stored for one.
+        if target.is_password_grant() && (account.awaits_mailed_code || !methods.is_empty()) {
+            return Err(Code::MfaRequired.into());
+        }
         let verified_factor = match second {
             SecondFactorInput::SameRequest { .. } if account.awaits_mailed_code => {
                 return Ok(Box::pin(self.ask_for_mailed_code(work, &login)).await?);

@@ -23,6 +23,7 @@ mod logout;
 mod page_tenant;
 mod params;
 mod paserk;
+mod password_grant;
 mod refresh_logout;
 mod registration;
 mod revoke;

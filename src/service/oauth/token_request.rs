@@ -23,33 +23,39 @@ pub enum RequestedGrant {
     ClientCredentials,
     /// RFC 8628 §3.4.
     DeviceCode,
+    /// RFC 6749 §4.3. Only a client with `exceptions.password_grant` has it.
+    Password,
 }
 
 impl RequestedGrant {
     /// Parses `grant_type`.
     ///
     /// # Errors
-    /// `invalid_parameter` if it is missing, `unsupported_grant_type` if it is unknown. `password` is not supported
-    /// (RFC 9700 §2.4).
+    /// `invalid_parameter` if it is missing, `unsupported_grant_type` if it is unknown.
     pub fn parse(name: Option<&str>) -> Result<Self> {
         match name {
             Some("authorization_code") => Ok(Self::AuthorizationCode),
             Some("refresh_token") => Ok(Self::RefreshToken),
             Some("client_credentials") => Ok(Self::ClientCredentials),
             Some(DEVICE_GRANT) => Ok(Self::DeviceCode),
-            Some(_) => Err(Error::new(Code::UnsupportedGrantType).detail(format!(
-                "grant_type must be authorization_code, refresh_token, client_credentials or {DEVICE_GRANT}"
-            ))),
+            Some("password") => Ok(Self::Password),
+            Some(_) => Err(unsupported_grant_type()),
             None => Err(missing_parameter("grant_type", "the application must send it in the form")),
         }
     }
+}
+
+fn unsupported_grant_type() -> Error {
+    Error::new(Code::UnsupportedGrantType).detail(format!(
+        "grant_type must be authorization_code, refresh_token, client_credentials or {DEVICE_GRANT}"
+    ))
 }
 
 impl OAuthService {
     /// Issues tokens for a grant.
     ///
     /// # Errors
-    /// Those of RFC 6749 §5.2; `invalid_target`; `storage_unavailable`.
+    /// Those of RFC 6749 §5.2; `invalid_target`; `too_many_requests`; `busy`; `storage_unavailable`.
     pub async fn redeem(
         &self,
         requester: &Requester,
@@ -58,6 +64,10 @@ impl OAuthService {
         params: &Params,
     ) -> Result<TokenSet> {
         let grant = RequestedGrant::parse(params.get("grant_type"))?;
+        // For every other client the grant does not exist (RFC 9700 §2.4), whatever its credentials are.
+        if grant == RequestedGrant::Password && !self.has_password_grant(&whereabouts, &presented.client_id) {
+            return Err(unsupported_grant_type());
+        }
         let whereabouts = self.with_tenant_of(whereabouts, &presented.client_id, tenant_of_grant(params))?;
         let tenant_client = self.authenticate_client(&whereabouts, presented).await?;
         match grant {
@@ -67,6 +77,9 @@ impl OAuthService {
             }
             RequestedGrant::DeviceCode => {
                 Box::pin(self.poll_device_grant(requester, &tenant_client, params)).await
+            }
+            RequestedGrant::Password => {
+                Box::pin(self.redeem_password(requester, tenant_client, params)).await
             }
             RequestedGrant::RefreshToken => {
                 let token = params.secret("refresh_token").ok_or_else(|| {
@@ -101,7 +114,7 @@ pub(super) fn tenant_of_grant(params: &Params) -> Option<Slug> {
         RequestedGrant::DeviceCode => {
             OpaqueToken::parse_of(TokenKind::DeviceCode, params.get("device_code")?)
         }
-        RequestedGrant::ClientCredentials => return None,
+        RequestedGrant::ClientCredentials | RequestedGrant::Password => return None,
     };
     parsed.ok().map(|token| token.tenant().clone())
 }

@@ -18,7 +18,7 @@ use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedResult, Req
 use crate::authenticator::{TokenUser, token_user_of};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::{hash_pool_error, parse_password};
-use crate::login_target::LoginTarget;
+use crate::login_target::{LoginTarget, RequestedTokens};
 use crate::second_factors::both_factors::ShownBothFactors;
 use crate::second_factors::{SecondFactorProof, events_with_factor};
 use crate::sessions::start::NewTokenFamily;
@@ -70,7 +70,7 @@ impl OwnAccountService {
         let client_id = principal.client_id.as_deref().and_then(|id| ClientId::parse(id).ok());
         let goal = LoginTarget::Tokens(
             self.0.login.client_for_users(&token_user.tenant, &client_id.ok_or(Code::InvalidToken)?)?,
-            None,
+            RequestedTokens::OwnApi(None),
         );
         let scope = principal.scopes.iter().filter_map(|scope| ScopeName::parse(scope).ok()).collect();
         let owner = PasswordOwner { token_user: &token_user, goal: &goal, browser: None, scope };

@@ -12,9 +12,9 @@ use hellojohn_domain::rng;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
-use crate::access::{AccessPoint, AccessRequest, AllowedGrant, Grant};
+use crate::access::{AccessPoint, AccessRequest, AllowedGrant, Grant, GrantWidening};
 use crate::audit::Requester;
-use crate::login_target::{LoginTarget, TenantClient};
+use crate::login_target::{LoginTarget, RequestedTokens, TenantClient};
 use crate::sessions::{NewBrowserSession, Sessions};
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, TokenSet};
@@ -79,15 +79,23 @@ impl Sessions {
         shown_at: Option<Timestamp>,
     ) -> AccessRequest<'a> {
         let auth_time = shown_at.unwrap_or_else(|| self.0.clock.now());
-        let grant = Grant::of_login(Authentication { amr, auth_time }, self.end_of_new_session(target));
+        let (shown, end) = (Authentication { amr, auth_time }, self.end_of_new_session(target));
         let (point, grant) = match target {
-            LoginTarget::Browser(_) => (AccessPoint::BrowserLogin, grant),
-            LoginTarget::Tokens(TenantClient { entry, client, .. }, resource) => {
+            LoginTarget::Browser(_) => (AccessPoint::BrowserLogin, Grant::of_login(shown, end)),
+            LoginTarget::Tokens(tenant_client, RequestedTokens::PasswordGrant { scope, resources }) => {
+                // What a code would give in a new browser session.
+                let grant = Grant::of_login(shown, self.0.clock.now().plus(self.0.settings.session_ttl))
+                    .granting(scope, resources)
+                    .delegated()
+                    .widened(GrantWidening::ClientLifetime(&tenant_client.client, end));
+                (AccessPoint::TokenLogin, grant)
+            }
+            LoginTarget::Tokens(TenantClient { entry, client, .. }, RequestedTokens::OwnApi(resource)) => {
                 let of_api =
                     entry.tenant.settings.apis_among(resource.as_slice()).flat_map(|(_, api)| &api.scopes);
                 let mut scope = client.scopes.clone();
                 scope.extend(of_api.filter(|name| !client.scopes.contains(name)).cloned());
-                let grant = grant.granting(&scope, resource.as_slice());
+                let grant = Grant::of_login(shown, end).granting(&scope, resource.as_slice());
                 (
                     AccessPoint::TokenLogin,
                     if is_by_typed_password(&grant) { grant } else { grant.delegated() },
@@ -127,9 +135,10 @@ impl Sessions {
         self.keep_consented_scopes(work, client, user, &mut grant).await?;
         let (amr, end) = (grant.amr().to_vec(), grant.expires_at());
         // A confidential client would have to authenticate for each refresh of the other kind.
-        let is_like_code = grant.is_delegated()
-            && grant.audience().is_empty()
-            && (client.client_type == ClientType::Public || !is_by_typed_password(&grant));
+        let is_like_code = target.is_password_grant()
+            || grant.is_delegated()
+                && grant.audience().is_empty()
+                && (client.client_type == ClientType::Public || !is_by_typed_password(&grant));
         let opening = NewTokenFamily {
             kind: if is_like_code { FamilyGrant::AuthorizationCode } else { FamilyGrant::Login },
             grant,
@@ -143,7 +152,7 @@ impl Sessions {
         Ok(NewSession::Tokens(tokens))
     }
 
-    /// The scope that a client gets by a login at our own API, where no consent page is shown. A client that users type their
+    /// The scope that a client gets by a login for tokens, where no consent page is shown. A client that users type their
     /// password into gets its whole scope, because it could do anything with the password. After a login at a provider, or with
     /// `require_consent`, a client gets only what the user granted before or need not be asked for.
     async fn keep_consented_scopes(

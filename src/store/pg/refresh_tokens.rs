@@ -49,6 +49,9 @@ pub enum RevokedSessions {
     OfClient(Uuid),
     /// The families of a client document that are limited neither to their scope nor to a resource.
     WithUserRights(Uuid),
+    /// The families of a client document that are limited to their scope, began with a password, and have no browser
+    /// session.
+    OfPasswordGrant(Uuid),
     /// Those of the tenant.
     OfTenant,
 }
@@ -141,6 +144,12 @@ const REVOKE_WITH_USER_RIGHTS: &str = revoke_several!(
     "$3",
     "$4",
     " AND client_uuid = $2 AND grant_type = 'login' AND cardinality(resources) = 0 ORDER BY id LIMIT 5000"
+);
+const REVOKE_OF_PASSWORD_GRANT: &str = revoke_several!(
+    "$3",
+    "$4",
+    " AND client_uuid = $2 AND grant_type = 'authorization_code' AND browser_session IS NULL AND 'pwd' = ANY(amr) \
+     ORDER BY id LIMIT 5000"
 );
 
 // Offline access survives the end of the browser session (OpenID Connect Core §11).
@@ -381,6 +390,9 @@ impl RefreshTokens<'_> {
             }
             RevokedSessions::WithUserRights(client) => {
                 (Some(client), RevocationReason::ClientRevoked, vec![REVOKE_WITH_USER_RIGHTS])
+            }
+            RevokedSessions::OfPasswordGrant(client) => {
+                (Some(client), RevocationReason::ClientRevoked, vec![REVOKE_OF_PASSWORD_GRANT])
             }
             RevokedSessions::OfTenant => {
                 let statements = vec![REVOKE_BY_TENANT, browser_sessions::END_BY_TENANT];

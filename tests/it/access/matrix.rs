@@ -4,7 +4,9 @@
 //! each place can refuse it. The places come from the routers, through `drivers`.
 
 mod agent_rows;
+mod audience_rows;
 mod drivers;
+mod password_grant_rows;
 mod route_rows;
 
 use std::time::Duration;
@@ -31,7 +33,7 @@ use crate::world::page_browser::PageBrowser;
 use crate::world::{PASSWORD, TokenPair, World, slug, text_of};
 
 const SCOPE: &str = "openid account sys:admin";
-const CLIENTS: [&str; 5] = ["agent", "app", "spa", "web", "wiki"];
+const CLIENTS: [&str; 6] = ["agent", "app", "script", "spa", "web", "wiki"];
 const RESOURCE: &str = "https://api.example";
 const GATEWAY_PASSWORD: &str = "0123456789abcdef0123456789abcdef";
 
@@ -207,6 +209,7 @@ impl Matrix {
         drop(browser);
         let matrix = Self { mailing, company, passkey };
         matrix.add_agent().await;
+        Box::pin(matrix.add_script()).await;
         for method in methods {
             let world = &matrix.mailing.world;
             assert!(matrix.log_in(method, "&client_id=app").await.is_some(), "{method:?}");
@@ -485,8 +488,10 @@ impl Matrix {
         println!("{method:?} with {reason:?}");
         let (world, held) = (&self.mailing.world, self.credentials(method).await);
         let of_agent = Box::pin(self.agent_credentials(&held.browser)).await;
+        let of_script = Box::pin(self.script_tokens(method)).await;
         self.set_reason(method, reason, true).await;
         let mut wrong = Box::pin(self.wrong_agent_cells(method, reason, &held.browser, &of_agent)).await;
+        wrong.extend(Box::pin(self.wrong_script_cells(method, reason, of_script.as_ref())).await);
         world.sql("DELETE FROM audit_events WHERE outcome = 'refused'").await;
         // Logins last, because they change the account.
         let mut points = driven_points();
@@ -508,6 +513,11 @@ impl Matrix {
             }
             if Box::pin(self.accepts_device(point, &held)).await == Some(!is_open(method, point, reason)) {
                 wrong.push(format!("{method:?} at {point:?} with {reason:?}: wrong for a device"));
+            }
+            if Box::pin(self.accepts_password_grant(method, point)).await
+                == Some(!is_open(method, point, reason))
+            {
+                wrong.push(format!("{method:?} at {point:?} with {reason:?}: wrong for the password grant"));
             }
             if accepted.is_some_and(|accepted| accepted != is_open(method, point, reason)) {
                 wrong.push(format!("{method:?} at {point:?} with {reason:?}: accepted is {accepted:?}"));
@@ -536,7 +546,7 @@ pub(crate) async fn check_rows(ldap: Option<&OpenLdap>) {
         Vec::from(every!(FirstFactor: Password, Provider("corp"), Directory("ldap"), Passkey, MailCode));
     methods.retain(|method| matches!(method, FirstFactor::Directory(_)) == ldap.is_some());
     let matrix = Box::pin(Matrix::new(ldap, &methods)).await;
-    let mut wrong = Vec::new();
+    let mut wrong = Box::pin(matrix.wrong_audience_cells(&methods)).await;
     for reason in reasons() {
         for method in &methods {
             wrong.extend(Box::pin(matrix.wrong_cells(method, reason)).await);
@@ -568,6 +578,8 @@ async fn every_grant_is_in_the_access_matrix() {
                 && matches!(route.driver, RouteDriver::Point(_))
         })
     };
+    // The password grant is an exception of a client, and no `GrantType`.
+    assert!(has_row(Credential::Password));
     for grant_type in every!(GrantType: AuthorizationCode, RefreshToken, ClientCredentials, DeviceCode) {
         match grant_type {
             GrantType::AuthorizationCode => assert!(has_row(Credential::OneTimeCode)),

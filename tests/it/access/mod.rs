@@ -18,6 +18,7 @@ pub(crate) mod matrix;
 mod mfa_setup;
 mod model;
 mod password_api;
+mod password_grant;
 mod registration_domains;
 pub(crate) mod restricted_clients;
 mod sessions;

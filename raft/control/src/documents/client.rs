@@ -289,7 +289,7 @@ document! {
             /// Whether the client gets tokens, CORS headers and a logout in the form that Keycloak's libraries expect.
             /// Default: false.
             RecentLogin keycloak_profile / "keycloakProfile": bool = false, since CLAIMS_FORMAT;
-            /// Exceptions from the rules for redirect URIs and secrets. By default there are none.
+            /// Exceptions from the rules for redirect URIs, secrets and grants. By default there are none.
             RecentLogin exceptions: Option<ClientExceptions> = None, since CLAIMS_FORMAT;
         }
         stored_last {

@@ -1,7 +1,9 @@
 //! What a client may do against the advice of RFC 9700, so that an application can move here unchanged.
 
+use super::Client;
 use super::declare::object;
 use super::value::TextRule;
+use crate::format::CLAIMS_FORMAT;
 
 object! {
     /// Exceptions from the usual rules, for an application that has moved from another identity provider.
@@ -16,5 +18,15 @@ object! {
         /// Whether the client may have a secret that is short or can be guessed. Such a secret is stored under a slow
         /// hash, and wrong secrets are rate limited. Default: false.
         RecentLogin short_secret / "shortSecret": bool = false;
+        /// Whether the client may send a user's password to the token endpoint (RFC 6749 §4.3). Users who need MFA or
+        /// another step cannot log in this way. Turning it off ends the sessions that it started. Default: false.
+        RecentLogin password_grant / "passwordGrant": bool = false, since CLAIMS_FORMAT;
+    }
+}
+
+impl Client {
+    /// Whether the client has `exceptions.password_grant`.
+    pub fn allows_password_grant(&self) -> bool {
+        self.exceptions.as_ref().is_some_and(|exceptions| exceptions.password_grant)
     }
 }

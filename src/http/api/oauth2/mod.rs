@@ -30,12 +30,13 @@ use crate::{Auth, Credential, Plane, Surface, Verb};
 /// The routes.
 pub fn surface() -> Surface<AppState> {
     use Credential::{
-        AccessToken, ClientProof, DeviceCode, IdToken, OneTimeCode, RefreshToken, SessionCookie, SiteCookie,
+        AccessToken, ClientProof, DeviceCode, IdToken, OneTimeCode, Password, RefreshToken, SessionCookie,
+        SiteCookie,
     };
     use Verb::{Get, Post};
     let authorizes = Auth::public(&[SessionCookie, AccessToken], &[OneTimeCode]);
     let issues = Auth::public(
-        &[ClientProof, OneTimeCode, DeviceCode, RefreshToken],
+        &[ClientProof, OneTimeCode, DeviceCode, RefreshToken, Password],
         &[AccessToken, RefreshToken, IdToken],
     );
     let starts_device = Auth::public(&[ClientProof], &[DeviceCode]);

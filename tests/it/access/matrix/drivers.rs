@@ -37,6 +37,7 @@ const DRIVERS: &[(&str, &[Credential], RouteDriver)] = &[
     ("GET /v1/auth/social/{provider}/callback", &[ProviderResponse], Point(AccessPoint::BrowserLogin)),
     ("GET /v1/auth/social/{provider}/callback", &[SessionCookie], Point(AccessPoint::AccountPages)),
     ("POST /v1/auth/login", &[Password], Point(AccessPoint::TokenLogin)),
+    ("POST /oauth2/token", &[Password], Point(AccessPoint::TokenLogin)),
     ("POST /v1/auth/social/exchange", &[OneTimeCode], Point(AccessPoint::TokenLogin)),
     ("GET /oauth2/authorize", &[SessionCookie], Point(AccessPoint::Authorize)),
     ("POST /oauth2/authorize", &[SessionCookie], Point(AccessPoint::Authorize)),

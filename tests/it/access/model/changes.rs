@@ -3,7 +3,7 @@
 use hellojohn_domain::clock::Clock as _;
 use serde_json::{Value, json};
 
-use super::rights::{PROD, Rules, Switch, TEST};
+use super::rights::{PROD, REPORTS, Rules, Switch, TEST};
 use super::walk::{AGENT, Walk};
 use crate::access::ADA;
 use crate::access::company::CompanyProvider;
@@ -26,7 +26,13 @@ pub(super) enum Change {
 impl<'a> Walk<'a> {
     pub(super) async fn new(mailing: &'a Mailing, company: &'a CompanyProvider) -> Self {
         let world = &mailing.world;
-        let switches = [Switch::PrivilegedScopes, Switch::ProdApi, Switch::WriteScope, Switch::Staff];
+        let switches = [
+            Switch::PrivilegedScopes,
+            Switch::ProdApi,
+            Switch::WriteScope,
+            Switch::Staff,
+            Switch::GrantException,
+        ];
         let mut walk = Self {
             world,
             mailing,
@@ -45,6 +51,8 @@ impl<'a> Walk<'a> {
         world.set(json!({"groups": {"staff": {}}, "passkeys": {}, "logins": {"mailCode": true}})).await;
         let saml = json!({"entity_id": "wiki", "acs_urls": ["https://wiki.example/acs"]});
         world.put_client("acme", "wiki", json!({"saml": saml, "providers": ["password", "corp"]})).await;
+        let reports = json!({"access": {"allow": ["staff"]}, "providers": ["password", "corp"]});
+        world.put_client("acme", REPORTS, reports).await;
         Box::pin(walk.write_apis()).await;
         walk.robot_secret = world.secret("acme", "robot").await;
         world.make_user(ADA, true).await;
@@ -56,7 +64,12 @@ impl<'a> Walk<'a> {
     async fn write_client(&self, name: &str) {
         let mut client = match name {
             "web" => json!({"grant_types": ["authorization_code", "refresh_token", "device_code"],
-                "first_party": true, "ends_with_session": self.rules.has(Switch::EndsWithSession)}),
+                "first_party": true, "ends_with_session": self.rules.has(Switch::EndsWithSession),
+                "default_audiences": [REPORTS]}),
+            "script" => {
+                json!({"grant_types": ["refresh_token"], "password_api": false, "default_audiences": [REPORTS],
+                "exceptions": {"password_grant": self.rules.has(Switch::GrantException)}})
+            }
             "app" => json!({"proxy": {"origins": [SITE]}, "first_party": true}),
             "agent" => json!({"metadata_url": AGENT}),
             _ => json!({"client_type": "confidential", "grant_types": ["client_credentials"]}),
@@ -73,7 +86,7 @@ impl<'a> Walk<'a> {
 
     /// The clients come first, because an API cannot be deleted while one lists it.
     async fn write_apis(&self) {
-        for name in ["web", "app", "agent", "robot"] {
+        for name in ["web", "app", "agent", "script", "robot"] {
             Box::pin(self.write_client(name)).await;
         }
         let test = json!({"resource": TEST, "scopes": self.rules.scopes_of(TEST), "everybody": true});
@@ -115,6 +128,10 @@ impl<'a> Walk<'a> {
             }
             Switch::ProdApi | Switch::WriteScope => Box::pin(self.write_apis()).await,
             Switch::Staff => Box::pin(self.set_role("staff", is_on)).await,
+            Switch::GrantException => {
+                Box::pin(self.write_client("script")).await;
+                self.revoke(|held| !is_on && held.client == "script");
+            }
             Switch::SsoOnly => {
                 self.world.set(json!({"socialProviders": {"corp": {"ssoOnly": is_on}}})).await;
                 self.revoke(|held| is_on && held.user == ADA && held.terms.amr != "corp");

@@ -30,7 +30,9 @@ fn client_params(client: &'static str) -> Vec<(&'static str, &'static str)> {
     vec![("client_id", if client == "agent" { AGENT } else { client }), ("tenant_id", "acme")]
 }
 
-fn request_params(AuthRequest(client, scope, resources): AuthRequest) -> Vec<(&'static str, &'static str)> {
+pub(super) fn request_params(
+    AuthRequest(client, scope, resources): AuthRequest,
+) -> Vec<(&'static str, &'static str)> {
     let mut params = client_params(client);
     params.push(("scope", scope));
     params.extend(resources.iter().map(|url| ("resource", *url)));

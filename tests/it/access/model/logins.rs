@@ -2,9 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::rights::{Credential, Kind, Widening};
+use super::derivations::request_params;
+use super::rights::{AuthRequest, Credential, Kind, Widening};
 use super::walk::{SESSION_COOKIE, Walk};
 use crate::access::ADA;
+use crate::access::password_grant::password_grant;
 use crate::login::LOGIN;
 use crate::login::authenticator::SoftPasskey;
 use crate::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, sent, value, with};
@@ -19,6 +21,7 @@ pub(super) enum Login {
     SocialExchange,
     /// At this client, and perhaps for an API.
     PasswordApi(&'static str, Option<&'static str>),
+    PasswordGrant(AuthRequest),
     ClientCredentials(&'static [&'static str]),
 }
 
@@ -96,6 +99,12 @@ impl Walk<'_> {
                 }
                 let response = world.post("/v1/auth/login", &body).await.json();
                 let expected = self.rules.log_in(Kind::Refresh, (ADA, "pwd"), client, resource.as_slice());
+                Box::pin(self.keep_tokens(expected, &response, None, None)).await;
+            }
+            Login::PasswordGrant(request) => {
+                let params = with(&request_params(request), &[("password", password.as_str())]);
+                let response = Box::pin(password_grant(world, &params)).await.json();
+                let expected = self.rules.grant_for_password(request);
                 Box::pin(self.keep_tokens(expected, &response, None, None)).await;
             }
             Login::ClientCredentials(resources) => {

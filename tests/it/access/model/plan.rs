@@ -17,10 +17,11 @@ use super::derivations::Derivation::{
 };
 use super::logins::FirstLogin;
 use super::logins::Login::{
-    self, ClientCredentials, PasswordApi, PasswordPage, ProviderPage, SessionApi, SocialExchange,
+    self, ClientCredentials, PasswordApi, PasswordGrant, PasswordPage, ProviderPage, SessionApi,
+    SocialExchange,
 };
 use super::rights::Switch::{
-    EndsWithSession, PrivilegedScopes, ProdApi, ShortLifetime, SsoOnly, Staff, WriteScope,
+    EndsWithSession, GrantException, PrivilegedScopes, ProdApi, ShortLifetime, SsoOnly, Staff, WriteScope,
 };
 use super::rights::{AuthRequest, BROWSER_LIFE, PROD, STAY_LIFE, TEST};
 use super::seeded_runner;
@@ -43,6 +44,8 @@ const OFFLINE: AuthRequest = AuthRequest("web", "sys:admin offline_access", &[])
 const ONE_API: AuthRequest = AuthRequest("web", "read", &[PROD]);
 const TWO_APIS: AuthRequest = AuthRequest("web", "read write", &[PROD, TEST]);
 const OF_AGENT: AuthRequest = AuthRequest("agent", "openid read", &[TEST]);
+const OF_SCRIPT: AuthRequest = AuthRequest("script", "openid", &[]);
+const API_OF_SCRIPT: AuthRequest = AuthRequest("script", "read", &[PROD]);
 
 /// Situations that chance would rarely reach. Each scene starts without credentials, and restores the switches.
 const SCENES: &[&[Step]] = &[
@@ -106,6 +109,28 @@ const SCENES: &[&[Step]] = &[
         Derive(RefreshGrant),
         Admin(On(ProdApi)),
         Admin(On(Staff)),
+    ],
+    // The password grant gives no rights over the account, and its sessions end with its exception.
+    &[
+        LogIn(PasswordGrant(API_OF_SCRIPT)),
+        LogIn(PasswordGrant(OF_SCRIPT)),
+        Derive(NewPasswordApi),
+        Derive(CodeByBearer(PRIVILEGED)),
+        Derive(RefreshGrant),
+        Admin(Off(GrantException)),
+        LogIn(PasswordGrant(OF_SCRIPT)),
+        Admin(On(GrantException)),
+        Derive(RefreshApi),
+    ],
+    // A default audience refuses a user, and allows her again.
+    &[
+        LogIn(PasswordPage),
+        Derive(Code(PLAIN)),
+        Admin(Off(Staff)),
+        Derive(RefreshGrant),
+        LogIn(PasswordGrant(OF_SCRIPT)),
+        Admin(On(Staff)),
+        Derive(RefreshGrant),
     ],
     // A client loses its privileged scopes.
     &[

@@ -8,6 +8,8 @@ use crate::access::ADA;
 pub(super) const PROD: &str = "https://prod.example";
 /// An API for all users, with the scopes `read` and `write`.
 pub(super) const TEST: &str = "https://test.example";
+/// A client for the group `staff`. It is the default audience of `web` and `script`.
+pub(super) const REPORTS: &str = "reports";
 pub(super) const BROWSER_LIFE: i64 = 3600;
 pub(super) const STAY_LIFE: i64 = 86_400;
 const ACCESS_LIFE: i64 = 900;
@@ -55,6 +57,8 @@ pub(super) struct Credential {
     /// Whether it is limited to its scope.
     pub(super) is_delegated: bool,
     pub(super) is_revoked: bool,
+    /// Whether an access token was issued with [`REPORTS`] in `aud`. It is refused while that client refuses its user.
+    pub(super) names_reports: bool,
 }
 
 impl Credential {
@@ -114,9 +118,11 @@ pub(super) enum Switch {
     Staff,
     /// Ada's provider has `ssoOnly`.
     SsoOnly,
+    /// `script` has the password grant.
+    GrantException,
 }
 
-/// The configuration and the clock. The clients are `web`, the proxy `app`, `agent` and the service `robot`.
+/// The configuration and the clock. The clients are `web`, the proxy `app`, `agent`, `script` and the service `robot`.
 pub(super) struct Rules {
     pub(super) switches: BTreeSet<Switch>,
     pub(super) now: i64,
@@ -132,7 +138,7 @@ impl Rules {
         names(match owner {
             "web" if self.has(Switch::PrivilegedScopes) => "openid offline_access account sys:admin",
             "web" | "agent" => "openid offline_access",
-            "app" => "openid account",
+            "app" | "script" => "openid account",
             "robot" => "email",
             TEST if self.has(Switch::WriteScope) => "read write",
             TEST | PROD => "read",
@@ -168,15 +174,20 @@ impl Rules {
         scope
     }
 
+    fn is_staff(&self, held: &Credential) -> bool {
+        held.user == ADA && self.has(Switch::Staff)
+    }
+
     pub(super) fn is_active(&self, held: &Credential) -> bool {
         let left = self.audience_left(held);
         let has_audience = left == held.terms.audience || held.kind == Kind::Refresh && !left.is_empty();
-        let may_use_prod = held.kind == Kind::Service || held.user == ADA && self.has(Switch::Staff);
+        let may_use_prod = held.kind == Kind::Service || self.is_staff(held);
         let is_method_open = held.user != ADA || !self.has(Switch::SsoOnly) || held.terms.amr == "corp";
         !held.is_revoked
             && self.now < held.terms.expires_at
             && has_audience
             && is_method_open
+            && (held.kind != Kind::Access || !held.names_reports || self.is_staff(held))
             && (may_use_prod || !left.contains(PROD))
     }
 
@@ -222,7 +233,16 @@ impl Rules {
         let terms =
             Terms { amr: amr.to_owned(), auth_time: self.now, expires_at: session_end, scope, audience };
         let is_delegated = kind != Kind::Browser && (is_passed_on || !amr.starts_with("pwd"));
-        self.narrow(&Credential { kind, user, client, terms, session_end, is_delegated, is_revoked: false })
+        self.narrow(&Credential {
+            kind,
+            user,
+            client,
+            terms,
+            session_end,
+            is_delegated,
+            is_revoked: false,
+            names_reports: false,
+        })
     }
 
     /// The credential without the scopes that it has lost, unless it is refused.
@@ -238,6 +258,11 @@ impl Rules {
         token.terms.audience = target.map_or_else(|| self.audience_left(session), names);
         token.terms.scope = self.scope_left(&token);
         token.terms.expires_at = session.session_end.min(self.now + ACCESS_LIFE);
+        token.names_reports = matches!(token.client, "web" | "script")
+            && token.is_delegated
+            && token.terms.audience.is_empty()
+            && !token.terms.scope.iter().any(|name| is_privileged(name))
+            && self.is_staff(&token);
         token
     }
 
@@ -292,6 +317,13 @@ impl Rules {
         let mut child = self.widen(parent, Widening::ClientLifetime(request));
         (child.terms.scope, child.terms.audience) = (names(scope), names(&resources.join(" ")));
         self.if_active(Credential { kind: Kind::Refresh, client, is_delegated: true, ..child })
+    }
+
+    /// Ada's password gives what a code would give in a new browser session, but no privileged scope.
+    pub(super) fn grant_for_password(&self, request: AuthRequest) -> Option<Credential> {
+        let is_open = self.has(Switch::GrantException) && !request.1.split(' ').any(is_privileged);
+        let browser = self.log_in(Kind::Browser, (ADA, "pwd"), "", &[]).filter(|_| is_open)?;
+        self.authorize(&browser, request)
     }
 
     /// The session after Ada has changed her password, unless that is refused.

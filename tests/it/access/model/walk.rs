@@ -5,7 +5,7 @@ use std::time::Duration;
 use hellojohn_domain::clock::Clock as _;
 use serde_json::Value;
 
-use super::rights::{Credential, Kind, Names, Rules, Terms, names};
+use super::rights::{Credential, Kind, Names, REPORTS, Rules, Terms, names};
 use crate::access::ACME;
 use crate::access::company::CompanyProvider;
 use crate::access::forward_auth::ask_as_proxy;
@@ -152,6 +152,7 @@ impl<'a> Walk<'a> {
             scope: names(&claims.scope),
             audience: claims.aud.iter().filter(|name| **name != claims.client_id).cloned().collect(),
         };
+        let names_reports = of_access.audience.remove(REPORTS);
         let Some(sid) = &claims.sid else {
             self.compare_terms(&model, &of_access, None);
             Box::pin(self.keep(model, tokens.access)).await;
@@ -160,6 +161,9 @@ impl<'a> Walk<'a> {
         let of_session = Box::pin(self.read_session(sid, &tokens.refresh)).await;
         self.compare_terms(&model, &of_session, parent);
         let access = self.rules.access_token(&model, target);
+        if names_reports != access.names_reports {
+            self.report(&format!("issued for {:?}, expected {access:?}", claims.aud));
+        }
         of_access.auth_time = of_session.auth_time;
         self.compare_terms(&access, &of_access, Some(&model));
         Box::pin(self.keep(model, tokens.refresh)).await;
