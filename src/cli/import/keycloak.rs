@@ -62,7 +62,7 @@ pub struct ImportKeycloak {
     /// Go on signing with the realm's RS256 key
     #[arg(long)]
     keep_key: bool,
-    /// Keep wildcards in the paths of redirect URIs, applications' own schemes and short secrets, as exceptions
+    /// Keep wildcard paths, applications' own schemes, short secrets and the password grant, as exceptions
     #[arg(long)]
     compatible: bool,
     /// Fill the placeholders in the files from environment variables

@@ -8,6 +8,7 @@ use super::export::{
     compact, is_demanded, is_on, is_on_or_absent, label, list, positive, some_text, text, texts,
 };
 use super::flows::FlowDemands;
+use super::password_grant::needs_password_grant;
 use super::placeholders::is_real_secret;
 use super::{RealmConversion, check_client};
 
@@ -23,13 +24,8 @@ pub(super) const BUILT_IN_CLIENTS: [&str; 7] = [
 ];
 
 /// Switches of a client, as JSON pointers, each with its loss and the remedy.
-const LEFT_OUT: [(&str, &str, &str); 6] = [
+const LEFT_OUT: [(&str, &str, &str); 5] = [
     ("/implicitFlowEnabled", "Clients lose the implicit flow.", "Use the code flow."),
-    (
-        "/directAccessGrantsEnabled",
-        "Clients lose the password grant.",
-        "Use the code flow, or the password API at POST /v1/auth/login.",
-    ),
     (
         "/authorizationServicesEnabled",
         "Clients lose their authorization services.",
@@ -107,14 +103,17 @@ impl<'a> RealmConversion<'a> {
         let consent = if is_demanded(&client["consentRequired"]) { "require_consent" } else { "first_party" };
         document[consent] = json!(true);
         let mapped = self.convert_scopes(client, &mut document);
-        let mut grants = user_grants(client);
+        let has_password_grant = self.keeps_password_grant(id, client);
+        let mut grants = user_grants(client, has_password_grant);
         if self.convert_service_account(client, &mapped, &mut document) {
             grants.push("client_credentials");
         }
         document["grant_types"] = json!(grants);
         self.convert_lifetimes(id, client, &mut document);
         self.convert_signatures(id, attributes, &mut document);
-        if logs_users_in(client) {
+        if has_password_grant {
+            self.open_password_grant(id, client, &mut document);
+        } else if uses_browser(client) {
             self.convert_urls(id, client, &mut document);
             self.convert_login_rules(id, client, &mut document);
         } else {
@@ -134,7 +133,7 @@ impl<'a> RealmConversion<'a> {
             return;
         }
         if !is_public {
-            self.convert_secret(id, client, !grants.is_empty(), &mut document);
+            self.convert_secret(id, client, has_password_grant || !grants.is_empty(), &mut document);
         }
         self.add_client(id, document);
     }
@@ -336,8 +335,9 @@ pub(super) fn close_logins(document: &mut Value) {
     document["password_api"] = json!(false);
 }
 
-fn user_grants(client: &Value) -> Vec<&'static str> {
-    let refreshes = logs_users_in(client) && is_on_or_absent(&client["attributes"]["use.refresh.tokens"]);
+fn user_grants(client: &Value, has_password_grant: bool) -> Vec<&'static str> {
+    let refreshes = (has_password_grant || uses_browser(client))
+        && is_on_or_absent(&client["attributes"]["use.refresh.tokens"]);
     let grants = [
         has_code_flow(client).then_some("authorization_code"),
         has_device_grant(client).then_some("device_code"),
@@ -347,6 +347,10 @@ fn user_grants(client: &Value) -> Vec<&'static str> {
 }
 
 pub(super) fn logs_users_in(client: &Value) -> bool {
+    uses_browser(client) || needs_password_grant(client)
+}
+
+pub(super) fn uses_browser(client: &Value) -> bool {
     has_code_flow(client) || has_device_grant(client)
 }
 

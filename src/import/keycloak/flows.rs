@@ -7,13 +7,20 @@ use serde_json::Value;
 use super::export::{find, is_demanded, list, some_text, text};
 use super::roles::RealmRoles;
 
-const PASSWORD_STEPS: [&str; 2] = ["auth-username-password-form", "auth-password-form"];
-const SECOND_FACTORS: [&str; 4] =
-    ["auth-otp-form", "auth-conditional-otp-form", "webauthn-authenticator", "auth-recovery-authn-code-form"];
+const PASSWORD_STEPS: [&str; 3] =
+    ["auth-username-password-form", "auth-password-form", "direct-grant-validate-password"];
+const SECOND_FACTORS: [&str; 5] = [
+    "auth-otp-form",
+    "auth-conditional-otp-form",
+    "webauthn-authenticator",
+    "auth-recovery-authn-code-form",
+    "direct-grant-validate-otp",
+];
 /// Steps of the built-in flows that keep no user out.
-const OPEN_STEPS: [&str; 9] = [
+const OPEN_STEPS: [&str; 10] = [
     "auth-cookie",
     "auth-username-form",
+    "direct-grant-validate-username",
     "organization",
     "registration-user-creation",
     "registration-profile-action",
@@ -117,7 +124,7 @@ impl FlowDemands {
         }
     }
 
-    /// Whether a flow that creates users has no check that would be lost.
+    /// Whether the flow has no check that would be lost.
     pub(super) fn is_open(&self) -> bool {
         self.unknown_steps.is_empty() && !self.mfa_for_all && self.mfa_roles.is_empty()
     }

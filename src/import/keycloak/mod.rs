@@ -13,6 +13,7 @@ mod export;
 mod fields;
 mod flows;
 mod mappers;
+mod password_grant;
 mod placeholders;
 mod plain_passwords;
 mod providers;

@@ -87,6 +87,62 @@ fn wildcards_schemes_and_short_secrets_need_the_option() {
 }
 
 #[test]
+fn the_password_grant_is_kept_where_it_is_the_only_grant() {
+    let mut clients = [
+        json!({"clientId": "cli", "publicClient": true}),
+        json!({"clientId": "tool", "secret": "secret", "standardFlowEnabled": false,
+            "redirectUris": ["https://tool.example/*"], "attributes": {"use.refresh.tokens": "false"}}),
+        json!({"clientId": "job", "secret": SECRET, "serviceAccountsEnabled": true}),
+        json!({"clientId": "third", "publicClient": true, "consentRequired": true}),
+        app(json!({})),
+    ];
+    for client in &mut clients {
+        client["directAccessGrantsEnabled"] = json!(true);
+    }
+    let realm = json!({"clients": clients});
+    let strict = convert(realm.clone(), false);
+    let expected = json!({"/cli/exceptions": null, "/cli/grant_types": [], "/cli/providers": []});
+    assert_fields(&summary(&strict)["clients"], &expected);
+    assert_eq!(noted(&strict, "Pass --compatible to keep it,"), ["cli", "tool"]);
+
+    let compatible = convert(realm, true);
+    let expected = json!({
+        "/cli/exceptions": {"password_grant": true},
+        "/cli/grant_types": ["refresh_token"],
+        "/cli/providers": ["password"],
+        "/cli/password_api": false,
+        "/tool/exceptions": {"password_grant": true, "short_secret": true},
+        "/tool/client_type": "confidential",
+        "/tool/grant_types": [],
+        "/tool/redirect_uris": null,
+    });
+    assert_fields(&summary(&compatible)["clients"], &expected);
+    assert_eq!(noted(&compatible, "lose the password grant"), ["app", "job", "third"]);
+}
+
+#[test]
+fn a_password_grant_with_further_checks_stays_closed() {
+    let step = |name: &str| json!({"authenticator": name, "requirement": "REQUIRED"});
+    let otp = "direct-grant-validate-otp";
+    let if_enrolled = json!({"flowAlias": "otp", "requirement": "CONDITIONAL"});
+    for (last, is_kept) in
+        [(if_enrolled, true), (step(otp), false), (step("deny-access-authenticator"), false)]
+    {
+        let steps = [step("direct-grant-validate-username"), step("direct-grant-validate-password"), last];
+        let realm = json!({
+            "clients": [{"clientId": "cli", "publicClient": true, "directAccessGrantsEnabled": true}],
+            "authenticationFlows": [
+                {"alias": "direct grant", "authenticationExecutions": steps},
+                {"alias": "otp", "authenticationExecutions": [step("conditional-user-configured"), step(otp)]},
+            ],
+        });
+        let converted = convert(realm, true);
+        assert_eq!(converted.clients["cli"].contains_key("exceptions"), is_kept, "{steps:?}");
+        assert_eq!(noted(&converted, "their password grant has further checks").is_empty(), is_kept);
+    }
+}
+
+#[test]
 fn mappers_become_claims_and_audiences() {
     let audience = |name: &str| mapper("audience", json!({"included.custom.audience": name}));
     let fixed = |claim: &str, value: &str, kind: &str| {

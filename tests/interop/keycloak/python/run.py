@@ -36,6 +36,32 @@ def visit(browser: httpx.Client, url: str) -> dict[str, list[str]]:
     raise AssertionError(f"the login does not end: {url}")
 
 
+def assert_ended(keycloak: KeycloakOpenID, refresh_token: str) -> None:
+    try:
+        keycloak.refresh_token(refresh_token)
+    except KeycloakPostError as error:
+        assert error.response_code == 400, error
+    else:
+        raise AssertionError("the refresh token works after the logout")
+
+
+def use_password_grant() -> None:
+    keycloak = KeycloakOpenID(
+        server_url=os.environ["KEYCLOAK_URL"],
+        realm_name="shop",
+        client_id="script",
+        client_secret_key="Xw4nB8cR2tYk6Lm9Pq3Vd7Hs1Jf5Gz0E",
+    )
+    tokens = keycloak.token("ann", LOGIN["password"])
+    claims = keycloak.decode_token(tokens["access_token"])
+    assert claims["typ"] == "Bearer" and "editor" in claims["realm_access"]["roles"], claims
+    assert "id_token" in tokens, tokens.keys()
+
+    tokens = keycloak.refresh_token(tokens["refresh_token"])
+    keycloak.logout(tokens["refresh_token"])
+    assert_ended(keycloak, tokens["refresh_token"])
+
+
 def main() -> None:
     keycloak = KeycloakOpenID(
         server_url=os.environ["KEYCLOAK_URL"],
@@ -55,13 +81,10 @@ def main() -> None:
     load_pem_public_key(f"-----BEGIN PUBLIC KEY-----\n{keycloak.public_key()}\n-----END PUBLIC KEY-----".encode())
 
     keycloak.logout(tokens["refresh_token"])
-    try:
-        keycloak.refresh_token(tokens["refresh_token"])
-    except KeycloakPostError as error:
-        assert error.response_code == 400, error
-    else:
-        raise AssertionError("the refresh token works after the logout")
+    assert_ended(keycloak, tokens["refresh_token"])
     assert visit(browser, keycloak.auth_url(CALLBACK) + "&prompt=none").get("error") == ["login_required"]
+
+    use_password_grant()
     print("python-keycloak: done")
 
 

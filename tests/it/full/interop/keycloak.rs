@@ -24,7 +24,7 @@ async fn keycloaks_libraries_log_in_refresh_check_a_role_and_log_out() {
     std::fs::write(directory.path().join("realm.json"), REALM.replace("8765", &port)).unwrap();
     let mut import = Command::new(BINARY);
     import
-        .args(["import", "keycloak", "realm.json", "--keycloak-url", url.as_str()])
+        .args(["import", "keycloak", "realm.json", "--compatible", "--keycloak-url", url.as_str()])
         .env("HELLOJOHN_ADMIN_URL", &stage.front.url)
         .env("HELLOJOHN_BEARER", stage.cluster.mint_token())
         .current_dir(directory.path());
