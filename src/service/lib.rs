@@ -27,6 +27,7 @@ pub mod limits;
 pub mod login;
 mod login_target;
 mod long_work;
+mod mapped_attributes;
 pub mod new_accounts;
 pub mod oauth;
 pub mod own_account;

@@ -10,11 +10,13 @@ use regex::Regex;
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 /// Settings and routes of other programs, and a placeholder.
-const FOREIGN: [&str; 14] = [
+const FOREIGN: [&str; 16] = [
     "/oauth2/sign_out",
     "checkLoginIframe",
     "digestAlgorithm",
     "idpCert",
+    "jpegPhoto",
+    "localityName",
     "localStorage",
     "objectId",
     "signatureAlgorithm",

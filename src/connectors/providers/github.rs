@@ -3,7 +3,9 @@
 use hellojohn_crypto::secret::SecretString;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
 
+use super::mapped_claims::mapped_claims;
 use super::{
     KindDefaults, Parameters, Provider, ProviderAddress, ProviderClient, ProviderError, ProviderIdentity,
     ProviderRequest, ProviderResponse, ProviderResult,
@@ -13,6 +15,8 @@ const SITE: &str = "https://github.com";
 /// The largest page of addresses that GitHub gives, and how many of them are read.
 const PER_PAGE: usize = 100;
 const PAGES: usize = 5;
+/// The step that errors name.
+const USER_API: &str = "user API";
 
 pub(super) const DEFAULTS: KindDefaults =
     KindDefaults { name: "github", issuer: SITE, scopes: &["read:user", "user:email"] };
@@ -62,6 +66,10 @@ fn api(site: &str) -> String {
     }
 }
 
+fn unreadable() -> ProviderError {
+    ProviderError::invalid_answer(USER_API, "not what it answers")
+}
+
 impl ProviderClient {
     pub(super) async fn identify_github(
         &self,
@@ -77,7 +85,9 @@ impl ProviderClient {
         }
         let token = self.github_token(provider, response).await?;
         let api = api(site);
-        let account: GithubUser = self.ask(&format!("{api}/user"), &token).await?;
+        let profile: Map<String, Value> = self.ask(&format!("{api}/user"), &token).await?;
+        let attributes = mapped_claims(&provider.settings.attributes, &profile);
+        let account: GithubUser = serde_json::from_value(profile.into()).map_err(|_| unreadable())?;
         let address = self.github_address(provider, &api, &token).await?;
         Ok(ProviderIdentity {
             issuer: site.to_owned(),
@@ -86,6 +96,7 @@ impl ProviderClient {
             address,
             given_name: account.name,
             picture: account.avatar_url,
+            attributes,
             ..ProviderIdentity::default()
         })
     }
@@ -133,15 +144,13 @@ impl ProviderClient {
     }
 
     async fn ask<T: DeserializeOwned>(&self, url: &str, token: &SecretString) -> ProviderResult<T> {
-        const WHAT: &str = "user API";
-        let failed = |error| ProviderError::Call { what: WHAT, error };
+        let failed = |error| ProviderError::Call { what: USER_API, error };
         let call =
             self.outbound.get(url).map_err(failed)?.bearer(token).accept("application/vnd.github+json");
         let answer = call.send().await.map_err(failed)?;
         match answer.status {
-            200 => serde_json::from_slice(&answer.body)
-                .map_err(|_| ProviderError::invalid_answer(WHAT, "not what it answers")),
-            _ => Err(ProviderError::refused(WHAT, &answer)),
+            200 => serde_json::from_slice(&answer.body).map_err(|_| unreadable()),
+            _ => Err(ProviderError::refused(USER_API, &answer)),
         }
     }
 }

@@ -31,8 +31,8 @@ impl ProviderClient {
         provider: &Provider,
         response: &ProviderResponse<'_>,
     ) -> ProviderResult<ProviderIdentity> {
-        let claims = self.verified_claims(provider, response).await?;
-        let domain = claims.get("hd").and_then(Value::as_str).map(str::to_owned);
-        Ok(ProviderIdentity { domain, ..ProviderIdentity::of_claims(provider, &claims) })
+        let verified = self.verified_claims(provider, response).await?;
+        let domain = verified.claims.get("hd").and_then(Value::as_str).map(str::to_owned);
+        Ok(ProviderIdentity { domain, ..verified.identity(provider) })
     }
 }

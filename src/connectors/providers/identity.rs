@@ -5,6 +5,7 @@ use hellojohn_domain::role::Role;
 use hellojohn_domain::saml_subject::SamlSubject;
 use serde_json::{Map, Value};
 
+use super::mapped_claims::mapped_claims;
 use super::{Provider, lists};
 
 /// A user's account at a provider.
@@ -31,6 +32,8 @@ pub struct ProviderIdentity {
     pub auth_time: Option<Timestamp>,
     /// The roles that the user's groups give, if the provider tells groups.
     pub roles: Option<Vec<Role>>,
+    /// The values of the mapped attributes, under our names. `null` says that the provider has none.
+    pub attributes: Map<String, Value>,
     /// How a SAML provider names the login in a logout.
     pub saml_session: Option<SamlSubject>,
 }
@@ -102,6 +105,7 @@ impl ProviderIdentity {
             auth_time: claims.get("auth_time").and_then(seconds).map(Timestamp::from_secs),
             roles: groups_claim(provider)
                 .map(|name| Role::of_groups(&provider.settings.group_roles, &groups_in(claims.get(name)))),
+            attributes: mapped_claims(&provider.settings.attributes, claims),
             ..Self::default()
         }
     }

@@ -11,6 +11,7 @@ mod github;
 mod google;
 mod identity;
 mod issuer_documents;
+mod mapped_claims;
 mod oauth2;
 mod openid_connect;
 mod probe;

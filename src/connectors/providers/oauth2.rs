@@ -48,7 +48,7 @@ impl ProviderClient {
             return Err(ProviderError::invalid_answer("userinfo", why));
         }
         for (claim, other) in OTHER_NAMES {
-            if let Some(value) = profile.remove(other) {
+            if let Some(value) = profile.get(other).cloned() {
                 profile.entry(claim).or_insert(value);
             }
         }

@@ -9,6 +9,7 @@ use tokio::time::timeout;
 
 use super::identity::groups_claim;
 use super::issuer_documents::IssuerMetadata;
+use super::mapped_claims::mapped_claims;
 use super::token_request::SecretPlace;
 use super::{
     KindDefaults, Parameters, Provider, ProviderClient, ProviderError, ProviderIdentity, ProviderRequest,
@@ -22,6 +23,22 @@ pub(super) const DEFAULTS: KindDefaults = KindDefaults { name: "oidc", issuer: "
 const OPTIONAL: Duration = Duration::from_secs(3);
 
 type Claims = Map<String, Value>;
+
+/// The claims of the ID token and of userinfo.
+pub(super) struct VerifiedClaims {
+    pub(super) claims: Claims,
+    /// False if userinfo has failed, and the login goes on without it.
+    is_complete: bool,
+}
+
+impl VerifiedClaims {
+    pub(super) fn identity(&self, provider: &Provider) -> ProviderIdentity {
+        let mut identity = ProviderIdentity::of_claims(provider, &self.claims);
+        // An outage of userinfo must not remove the attributes that only it has.
+        identity.attributes.retain(|_, value| self.is_complete || !value.is_null());
+        identity
+    }
+}
 
 pub(super) fn parameters<'a>(metadata: &IssuerMetadata, request: &ProviderRequest<'a>) -> Parameters<'a> {
     // Many issuers refuse `select_account`. At all of them a new login lets users choose.
@@ -44,21 +61,21 @@ impl ProviderClient {
         provider: &Provider,
         response: &ProviderResponse<'_>,
     ) -> ProviderResult<ProviderIdentity> {
-        let claims = self.verified_claims(provider, response).await?;
-        if groups_claim(provider).is_some_and(|name| is_held_elsewhere(&claims, name)) {
+        let verified = self.verified_claims(provider, response).await?;
+        if groups_claim(provider).is_some_and(|name| is_held_elsewhere(&verified.claims, name)) {
             let why =
                 "the user has too many groups for it; let the provider send only those of this application";
             return Err(ProviderError::invalid_answer("ID token", why));
         }
-        Ok(ProviderIdentity::of_claims(provider, &claims))
+        Ok(verified.identity(provider))
     }
 
-    /// Redeems the code. Returns the claims of the ID token and of userinfo.
+    /// Redeems the code, and asks userinfo for what the ID token lacks.
     pub(super) async fn verified_claims(
         &self,
         provider: &Provider,
         response: &ProviderResponse<'_>,
-    ) -> ProviderResult<Claims> {
+    ) -> ProviderResult<VerifiedClaims> {
         let (settings, metadata) = (&provider.settings, self.metadata(provider).await?);
         let issuers = metadata.issuers(provider);
         let issuers: Vec<&str> = issuers.iter().map(String::as_str).collect();
@@ -88,10 +105,11 @@ impl ProviderClient {
         let mut claims =
             self.claims(provider, &metadata, &expect, &tokens.id_token.ok_or_else(no_id_token)?).await?;
         let userinfo = settings.userinfo_endpoint.as_ref().or(metadata.userinfo_endpoint.as_ref());
-        if let Some((endpoint, token)) = userinfo.zip(tokens.access_token.as_ref()) {
-            self.complete(provider, &mut claims, endpoint, token).await?;
-        }
-        Ok(claims)
+        let is_complete = match userinfo.zip(tokens.access_token.as_ref()) {
+            Some((endpoint, token)) => self.complete(provider, &mut claims, endpoint, token).await?,
+            None => true,
+        };
+        Ok(VerifiedClaims { claims, is_complete })
     }
 
     /// The claims of the ID token. If no known key fits, the keys are fetched again once: issuers also replace a key
@@ -115,30 +133,33 @@ impl ProviderClient {
     }
 
     /// Adds what the ID token lacks. In the code flow any of it may stand in userinfo alone (OpenID Connect Core §5.4).
+    /// False if the login goes on after a failure of userinfo.
     async fn complete(
         &self,
         provider: &Provider,
         claims: &mut Claims,
         endpoint: &str,
         token: &SecretString,
-    ) -> ProviderResult<()> {
+    ) -> ProviderResult<bool> {
+        let lacks_attribute =
+            mapped_claims(&provider.settings.attributes, claims).values().any(Value::is_null);
         let has = |name| claims.contains_key(name);
         // A login that went on without the groups would take the user's roles away.
         let is_needed =
             !has("email") || groups_claim(provider).is_some_and(|name| !claims.contains_key(name));
         let mut more = if is_needed {
             self.userinfo(endpoint, token).await?
-        } else if has("email_verified") && (has("name") || has("given_name")) {
-            return Ok(());
+        } else if has("email_verified") && (has("name") || has("given_name")) && !lacks_attribute {
+            return Ok(true);
         } else if let Ok(Ok(more)) = timeout(OPTIONAL, self.userinfo(endpoint, token)).await {
             more
         } else {
-            return Ok(());
+            return Ok(false);
         };
         // OpenID Connect Core §5.3.2: otherwise the claims may be another user's.
         if more.get("sub") != claims.get("sub") {
             let foreign = ProviderError::invalid_answer("userinfo", "the claims belong to another user");
-            return if is_needed { Err(foreign) } else { Ok(()) };
+            return if is_needed { Err(foreign) } else { Ok(false) };
         }
         // `email_verified` is about the address beside it.
         if has("email") && more.get("email") != claims.get("email") {
@@ -149,7 +170,7 @@ impl ProviderClient {
         for (name, value) in more {
             claims.entry(name).or_insert(value);
         }
-        Ok(())
+        Ok(true)
     }
 }
 

@@ -1,10 +1,13 @@
 //! What the assertion of a SAML provider says of a user.
 
+use std::collections::BTreeMap;
+
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::SamlProvider;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::saml_subject::SamlSubject;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use super::{KindDefaults, Provider, ProviderAddress, ProviderIdentity};
 use crate::saml::response::VerifiedAssertion;
@@ -42,13 +45,21 @@ pub struct SamlLogin {
     given_name: Option<String>,
     family_name: Option<String>,
     pub roles: Vec<Role>,
+    /// The values of the mapped attributes that the assertion has, under our names.
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    pub attributes: Map<String, Value>,
     auth_time: Option<Timestamp>,
     session: SamlSubject,
 }
 
 impl SamlLogin {
-    /// Reads the attributes that the settings name.
-    pub fn of(settings: &SamlProvider, entity_id: &str, assertion: VerifiedAssertion) -> SamlResult<Self> {
+    /// Reads the attributes that the settings and the provider's `mapping` name.
+    pub fn of(
+        settings: &SamlProvider,
+        mapping: &BTreeMap<String, String>,
+        entity_id: &str,
+        assertion: VerifiedAssertion,
+    ) -> SamlResult<Self> {
         let VerifiedAssertion { subject: session, auth_time, attributes } = assertion;
         let values = |named: &Option<String>, usual: &[&str]| {
             let ends_with = |usual: &&str| {
@@ -111,21 +122,36 @@ impl SamlLogin {
             given_name: first(&settings.given_name_attribute, &GIVEN_NAME),
             family_name: first(&settings.family_name_attribute, &FAMILY_NAME),
             roles: Role::of_groups(&settings.group_roles, &groups),
+            attributes: mapping
+                .iter()
+                .filter_map(|(ours, theirs)| {
+                    Some((ours.clone(), Value::from(attributes.get(theirs.trim())?.clone())))
+                })
+                .collect(),
             auth_time,
             session,
         })
     }
 
-    /// What a test login shows.
-    pub fn describe(self) -> String {
+    /// The values of all mapped attributes. Those that the assertion lacks are `null`.
+    pub fn mapped_values(&self, mapping: &BTreeMap<String, String>) -> Map<String, Value> {
+        mapping
+            .keys()
+            .map(|name| (name.clone(), self.attributes.get(name).cloned().unwrap_or_default()))
+            .collect()
+    }
+
+    /// What a test login shows. `attributes` describes the mapped attributes.
+    pub fn describe(self, attributes: Vec<String>) -> String {
         let may_pass_on = self.permanent_id.is_none() && self.subject.contains('@');
         let warning = "Warning: the next holder of this email address would get the account. Name a permanent id in subjectAttribute.";
         let facts =
             [self.subject].into_iter().chain(self.email).chain(self.roles.into_iter().map(String::from));
-        facts.chain(may_pass_on.then(|| warning.to_owned())).collect::<Vec<_>>().join(" · ")
+        facts.chain(attributes).chain(may_pass_on.then(|| warning.to_owned())).collect::<Vec<_>>().join(" · ")
     }
 
     pub fn into_identity(self, provider: &Provider) -> ProviderIdentity {
+        let attributes = self.mapped_values(&provider.settings.attributes);
         let address = ProviderAddress::judge(provider, self.email, None);
         ProviderIdentity {
             // Anybody can write any entity id into their metadata, also the issuer of another provider.
@@ -138,6 +164,7 @@ impl SamlLogin {
             family_name: self.family_name,
             auth_time: self.auth_time,
             roles: Some(self.roles),
+            attributes,
             saml_session: Some(self.session),
             ..ProviderIdentity::default()
         }
@@ -154,6 +181,7 @@ mod tests {
             sent.iter().map(|(name, value)| ((*name).to_owned(), vec![(*value).to_owned()])).collect();
         SamlLogin::of(
             settings,
+            &BTreeMap::new(),
             "idp",
             VerifiedAssertion { subject: SamlSubject::default(), auth_time: None, attributes },
         )
@@ -175,8 +203,8 @@ mod tests {
     fn a_test_login_warns_of_an_email_address_as_the_only_id() {
         let settings = SamlProvider { subject_attribute: Some("upn".to_owned()), ..SamlProvider::default() };
         let upn = ("upn", "ada@corp.example");
-        assert!(read(&settings, &[upn]).unwrap().describe().contains("Warning"));
-        assert_eq!(read(&settings, &[upn, ("objectidentifier", "1")]).unwrap().describe(), upn.1);
+        assert!(read(&settings, &[upn]).unwrap().describe(Vec::new()).contains("Warning"));
+        assert_eq!(read(&settings, &[upn, ("objectidentifier", "1")]).unwrap().describe(Vec::new()), upn.1);
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Resources of SCIM 2.0 as JSON (RFC 7643), and the filters and patches on them (RFC 7644), as Entra ID and Okta send them.
 
+pub mod mapping;
 mod members;
 pub mod patch;
 pub mod path;

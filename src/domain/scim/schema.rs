@@ -1,4 +1,5 @@
-//! The attributes of users and groups (RFC 7643 §4). What a client sends is cut to them, and all others are dropped.
+//! The attributes of users and groups (RFC 7643 §4). What a client sends is cut to them, and all others are dropped
+//! unless the source maps them (`mapping`).
 
 use serde_json::{Value, json};
 

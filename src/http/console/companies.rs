@@ -46,7 +46,7 @@ pub(super) async fn directory(visit: Visit) -> Shown {
     let exists = settings.directories.contains_key(&visit.id);
     let mut editor = Editor::new(&visit, &DIRECTORY)
         .section("providers_connection", &["server", "baseDn", "bindDn", "bindPassword", "ca", "enabled"])
-        .section("providers_users", &["domains", "bareNames", "linkByEmail", "groupRoles"])
+        .section("providers_users", &["domains", "bareNames", "linkByEmail", "groupRoles", "attributes"])
         .rest();
     // Otherwise this directory would receive the passwords of other companies' users.
     let is_one_of_many =
@@ -65,7 +65,7 @@ pub(super) async fn scim_source(visit: Visit) -> Shown {
     let settings = &entry.tenant.settings;
     let stored = settings.scim_sources.get(&visit.id);
     let editor = Editor::new(&visit, &SCIM_SOURCE)
-        .section("providers_users", &["domains", "linkByEmail", "groupRoles", "enabled"])
+        .section("providers_users", &["domains", "linkByEmail", "groupRoles", "attributes", "enabled"])
         .rest();
     let form = ConnectionForm {
         visit: &visit,

@@ -5,6 +5,7 @@
 
 mod access_cleanup;
 mod archive;
+mod attribute_mappings;
 mod audit_copy;
 mod changes;
 mod client_secrets;

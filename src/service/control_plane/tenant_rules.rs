@@ -14,6 +14,7 @@ use hellojohn_domain::first_factor::{FirstFactor, PASSWORD};
 use hellojohn_store::dsn::Dsn;
 use percent_encoding::percent_decode_str;
 
+use super::attribute_mappings::check_attribute_mappings;
 use super::login_settings::{changed, check_directories, check_group_roles, check_tokens};
 use super::webhook_settings::check_webhooks;
 use crate::pictures::picture_id;
@@ -47,6 +48,7 @@ impl TenantRules<'_> {
             check_mail_host(settings, current)?;
             check_providers(settings)?;
             check_group_roles(settings)?;
+            check_attribute_mappings(settings)?;
             check_tokens(settings)?;
             check_webhooks(settings, self.admin_tenants.contains(slug))?;
             check_directories(settings, current)?;

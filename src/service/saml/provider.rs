@@ -25,6 +25,7 @@ use hellojohn_store::pg::saml::NewSamlSession;
 
 use super::SamlService;
 use crate::long_work::parse_message;
+use crate::mapped_attributes::describe_attributes;
 use crate::{Code, Error, Result};
 
 /// What the id of a request begins with: a login's, and a test's.
@@ -32,6 +33,8 @@ const LOGIN: &str = "_";
 const TEST: &str = "test.";
 /// How long a test may take.
 const TEST_LIFE: Duration = Duration::from_secs(10 * 60);
+/// Most bytes of the mapped attributes of a login. They travel in a URL, which many proxies limit to 8 KiB.
+const MAX_ATTRIBUTES: usize = 2048;
 
 /// What follows the answer of a provider.
 #[derive(Debug)]
@@ -46,6 +49,33 @@ pub enum SamlReturn {
 
 fn party(name: &str) -> SamlParty {
     SamlParty { name: name.to_owned(), is_provider: true }
+}
+
+/// Leaves out the mapped attributes that have no room in the `code`.
+fn fit_into_url(tenant: &Tenant, source: &str, mut login: SamlLogin) -> SamlLogin {
+    let (tenant, mut room) = (tenant.slug.as_str(), MAX_ATTRIBUTES);
+    login.attributes.retain(|attribute, value| {
+        let Some(left) = room.checked_sub(attribute.len() + value.to_string().len()) else {
+            let reason = "the mapped attributes of a SAML login must have at most 2 KiB";
+            tracing::warn!(
+                tenant,
+                source,
+                attribute = attribute.as_str(),
+                reason,
+                "a mapped attribute was left out"
+            );
+            return false;
+        };
+        room = left;
+        true
+    });
+    login
+}
+
+fn describe_login(tenant: &Tenant, name: &str, login: SamlLogin) -> String {
+    let provider = tenant.settings.social_providers.get(name);
+    let values = provider.map(|provider| login.mapped_values(&provider.attributes)).unwrap_or_default();
+    login.describe(describe_attributes(&tenant.settings, &values))
 }
 
 impl SamlService<'_> {
@@ -125,7 +155,7 @@ impl SamlService<'_> {
             return Ok(SamlReturn::Tested(
                 self.verify(&entry, name, message, &request)
                     .await?
-                    .map(SamlLogin::describe)
+                    .map(|login| describe_login(&entry.tenant, name, login))
                     .map_err(|why| why.to_string()),
             ));
         }
@@ -163,7 +193,10 @@ impl SamlService<'_> {
             message.assertion(&expected).map(|assertion| (peer.entity_id.clone(), assertion))
         };
         let verified = self.verify_from(entry, &party(name), message.verification_size(), &read).await?;
-        Ok(verified.and_then(|(entity_id, assertion)| SamlLogin::of(settings, &entity_id, assertion)))
+        let login = verified.and_then(|(entity_id, assertion)| {
+            SamlLogin::of(settings, &provider.attributes, &entity_id, assertion)
+        });
+        Ok(login.map(|login| fit_into_url(tenant, name, login)))
     }
 
     /// The identity in a `code`, if it was sealed for this `state`.

@@ -2,6 +2,7 @@
 
 #![no_main]
 
+use hellojohn_domain::scim::mapping::{keep_custom_attributes, mapped_values};
 use hellojohn_domain::scim::patch::{patched, project};
 use hellojohn_domain::scim::path::{ScimPath, parse_filter};
 use hellojohn_domain::scim::schema::{ENTERPRISE, ScimKind};
@@ -14,6 +15,14 @@ fuzz_target!(|text: &str| {
     let value = serde_json::from_str(value).unwrap_or_else(|_| json!(value));
     let stored = json!({"userName": "ada", "displayName": "Ada", "name": {"givenName": "Ada"}, "members": [{"value": "1"}],
         "emails": [{"type": "w", "value": "a", "primary": true}], ENTERPRISE: {"manager": {"value": "1"}}});
+    let (mapping, before) =
+        ([("ours".to_owned(), path.to_owned())].into(), ScimKind::User.read(&stored).unwrap());
+    let (mut mapped, request) =
+        (before.clone(), json!({"Operations": [{"op": "add", "path": path, "value": value}]}));
+    keep_custom_attributes(&mapping, None, &value, &mut mapped);
+    keep_custom_attributes(&mapping, Some(&mapped.clone()), &request, &mut mapped);
+    assert_eq!(mapped_values(&mapping, &mapped).len(), 1);
+    assert_eq!(ScimKind::User.read(&Value::Object(mapped)), Ok(before));
     for kind in ScimKind::ALL {
         assert!(parse_filter(kind, path).ok().is_none_or(|comparisons| !comparisons.is_empty()));
         let stored = kind.read(&stored).unwrap();

@@ -14,6 +14,7 @@ mod groups;
 mod guards;
 mod links;
 pub(crate) mod lost_access;
+mod mapped_attributes;
 pub(crate) mod matrix;
 mod mfa_setup;
 mod model;

@@ -103,6 +103,7 @@ fn special(path: &str, is_client: bool, world: &World) -> Vec<(&'static str, Str
         "client_type" | "metadata_url" | "open_registration" => {
             pairs(&[("client_type", "public"), ("grant_types", "authorization_code")])
         }
+        "attributes" => pairs(&[("attributes.0.key", "department")]),
         "subjectMember" => pairs(&[("kind", "oauth2"), ("issuer", "")]),
         "settings.sms.kind" => pairs(&[("settings.sms.secret", "secret")]),
         "teamId" | "keyId" => {

@@ -35,7 +35,7 @@ impl PageBrowser<'_> {
 }
 
 impl VisitedPage {
-    pub(super) fn saml_response(&self) -> String {
+    pub(crate) fn saml_response(&self) -> String {
         String::from_utf8(BASE64.decode(self.after("name=\"SAMLResponse\" value=\"").as_bytes()).unwrap())
             .unwrap()
     }

@@ -46,7 +46,7 @@ fn is_map(path: &str) -> bool {
         "/groups",
         "/groupRoles",
         "/saml/keys",
-        "/saml/attributes",
+        "/attributes",
         "/acs_indexes",
         "/fixed_attributes",
         "/identities/tenants",

@@ -1,5 +1,6 @@
 //! One connection to a directory, and the searches and binds on it.
 
+use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -30,6 +31,8 @@ pub(super) const MAX_ENTRIES: usize = 10_000;
 pub(super) struct DirectoryConnection<'a> {
     ldap: Ldap,
     pub(super) access: &'a DirectoryAccess,
+    /// The mapped attributes that searches for users read.
+    pub(super) mapping: BTreeMap<String, String>,
 }
 
 /// Connects, binds, sets `is_bound`, and asks the question. The connection ends with this future.
@@ -50,7 +53,8 @@ where
         let (driver, ldap) =
             LdapConnAsync::with_settings(settings, "ldapi://relay").await.map_err(unreachable)?;
         let asked = async {
-            let mut connection = DirectoryConnection { ldap, access };
+            let mut connection =
+                DirectoryConnection { ldap, access, mapping: access.settings.attributes.clone() };
             connection.bind_for_searches().await?;
             is_bound.store(true, Ordering::Relaxed);
             question(connection).await
@@ -144,9 +148,13 @@ impl DirectoryConnection<'_> {
 
     async fn users(&mut self, filter: &str) -> DirectoryResult<Vec<DirectoryUser>> {
         let base = filter::base(&self.access.settings, self.access.settings.user_search_base.as_ref());
-        let entries = self.search(&base, filter, DirectoryUser::attributes()).await?;
-        let users: Option<_> =
-            entries.iter().filter(|entry| !entry.dn.is_empty()).map(DirectoryUser::of).collect();
+        let attributes = DirectoryUser::requested_attributes(&self.mapping);
+        let entries = self.search(&base, filter, attributes).await?;
+        let users: Option<_> = entries
+            .iter()
+            .filter(|entry| !entry.dn.is_empty())
+            .map(|entry| DirectoryUser::of(entry, &self.mapping))
+            .collect();
         users.ok_or_else(|| {
             DirectoryError::Unusable(
                 "bindDn may read none of objectGUID, entryUUID, nsUniqueId and ipaUniqueID".to_owned(),
@@ -158,7 +166,7 @@ impl DirectoryConnection<'_> {
         &mut self,
         base: &str,
         filter: &str,
-        attributes: Vec<&'static str>,
+        attributes: Vec<String>,
     ) -> DirectoryResult<Vec<SearchEntry>> {
         let failed = |error| failed("search", error);
         let adapters: Vec<Box<dyn Adapter<_, _>>> =

@@ -1,8 +1,11 @@
 //! What an entry of a directory says of a user.
 
+use std::collections::BTreeMap;
+
 use data_encoding::HEXLOWER;
 use hellojohn_control::Timestamp;
 use ldap3::SearchEntry;
+use serde_json::{Map, Value};
 use time::PlainDateTime;
 use time::macros::format_description;
 
@@ -49,6 +52,8 @@ pub struct DirectoryUser {
     pub family_name: Option<String>,
     /// The DNs and names of all groups, nested ones included. Read only if the directory maps any.
     pub groups: Vec<String>,
+    /// The values of the mapped attributes, under our names. Each is a list, which can be empty.
+    pub attributes: Map<String, Value>,
     /// When the account expires.
     pub expires_at: Option<Timestamp>,
     /// FreeIPA accepts binds after this time too.
@@ -62,12 +67,18 @@ pub struct DirectoryUser {
 
 impl DirectoryUser {
     /// What a search asks for.
-    pub(super) fn attributes() -> Vec<&'static str> {
-        [&IDS[..], DESCRIBING].concat()
+    pub(super) fn requested_attributes(mapping: &BTreeMap<String, String>) -> Vec<String> {
+        let mut names: Vec<String> = IDS.iter().chain(DESCRIBING).map(|name| (*name).to_owned()).collect();
+        for mapped in mapping.values().map(|name| name.trim()) {
+            if !names.iter().any(|name| name.eq_ignore_ascii_case(mapped)) {
+                names.push(mapped.to_owned());
+            }
+        }
+        names
     }
 
     /// `None` for an entry without an id.
-    pub(super) fn of(entry: &SearchEntry) -> Option<Self> {
+    pub(super) fn of(entry: &SearchEntry, mapping: &BTreeMap<String, String>) -> Option<Self> {
         let text = |name| first_text(entry, name);
         let id = |name| Some(format!("{name}:{}", HEXLOWER.encode(&first_bytes(entry, name)?)));
         let flags = text("userAccountControl").and_then(|flags| flags.parse::<u32>().ok());
@@ -80,6 +91,10 @@ impl DirectoryUser {
             given_name: text("givenName"),
             family_name: text("sn"),
             groups: Vec::new(),
+            attributes: mapping
+                .iter()
+                .map(|(ours, theirs)| (ours.clone(), sorted_texts(entry, theirs.trim())))
+                .collect(),
             primary_group: primary_group(entry),
             expires_at: account_expiry(entry),
             password_expires_at: kerberos_time(entry, "krbPasswordExpiration"),
@@ -147,6 +162,13 @@ fn primary_group(entry: &SearchEntry) -> Option<String> {
 fn texts<'a>(entry: &'a SearchEntry, name: &str) -> &'a [String] {
     let found = entry.attrs.iter().find(|(key, _)| key.eq_ignore_ascii_case(name));
     found.map(|(_, values)| values.as_slice()).unwrap_or_default()
+}
+
+/// The values of an attribute have no order, and another order must not count as a change.
+fn sorted_texts(entry: &SearchEntry, name: &str) -> Value {
+    let mut values = texts(entry, name).to_vec();
+    values.sort_unstable();
+    values.into()
 }
 
 pub(super) fn first_text(entry: &SearchEntry, name: &str) -> Option<String> {

@@ -87,7 +87,7 @@ impl DirectoryConnection<'_> {
             }
             _ => listing,
         };
-        self.search(base, &filter, vec!["cn"]).await
+        self.search(base, &filter, vec!["cn".to_owned()]).await
     }
 }
 

@@ -143,7 +143,7 @@ impl DirectoryClient {
         .await
     }
 
-    /// Those of these entries that are not disabled.
+    /// Those of these entries that are not disabled. `with_groups` also reads their mapped attributes.
     pub async fn look_up(
         &self,
         access: &DirectoryAccess,
@@ -152,6 +152,10 @@ impl DirectoryClient {
     ) -> DirectoryResult<Vec<DirectoryUser>> {
         let limit = if with_groups { GROUPS_LIMIT } else { BATCH_LIMIT };
         self.ask(access, limit, |mut connection| async move {
+            // An attribute that is too large for a reply must not hide that a user is disabled.
+            if !with_groups {
+                connection.mapping.clear();
+            }
             let mut users = connection.find_entries(entry_ids).await?;
             users.retain(|user| !user.is_disabled);
             for user in users.iter_mut().filter(|_| with_groups) {

@@ -3,7 +3,7 @@
 
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
-/// Most bytes of one message. An entry with the attributes that we ask for has less than 2 KiB.
+/// Most bytes of one message. Without mapped attributes, an entry has less than 2 KiB.
 const MAX_MESSAGE_BYTES: usize = 256 * 1024;
 /// Deepest nesting. A search result has six levels.
 const MAX_DEPTH: usize = 12;

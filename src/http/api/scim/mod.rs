@@ -10,7 +10,7 @@ use hellojohn_control::Slug;
 use hellojohn_domain::scim::member;
 use hellojohn_domain::scim::patch::project;
 use hellojohn_domain::scim::path::ScimPath;
-use hellojohn_domain::scim::schema::{ENTERPRISE, ScimKind};
+use hellojohn_domain::scim::schema::ScimKind;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::users::{ScimCaller, ScimChange, ScimResource, UserService};
 use hellojohn_service::{Code, Error, Payload, Result};
@@ -232,9 +232,9 @@ impl ScimRequest<'_> {
                 format!("{}/Users/{}", self.base, member["value"].as_str().unwrap_or_default()).into();
         }
         project(&mut attributes, wanted, excluded);
-        let extension = attributes.contains_key(ENTERPRISE).then(|| ENTERPRISE.to_owned());
+        let extensions: Vec<String> = attributes.keys().filter(|name| name.contains(':')).cloned().collect();
         let mut shown = Value::Object(attributes);
-        shown["schemas"] = [kind.schema()].into_iter().chain(extension).collect();
+        shown["schemas"] = [kind.schema()].into_iter().chain(extensions).collect();
         shown["id"] = json!(id);
         shown["meta"] = json!({"resourceType": kind.name(), "created": created_at, "lastModified": updated_at, "location": location});
         shown

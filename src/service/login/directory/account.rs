@@ -1,8 +1,8 @@
-//! Finds or creates the account of a directory's entry, and lets its names, address and roles follow the entry.
+//! Finds or creates the account of a directory's entry, and lets its names, address, attributes and roles follow the entry.
 
 use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryUser};
 use hellojohn_control::TenantEntry;
-use hellojohn_control::documents::SourceKind;
+use hellojohn_control::documents::{SourceKind, Tenant};
 use hellojohn_domain::audit::truncate_visible;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::personal_name::valid_name;
@@ -18,6 +18,7 @@ use crate::account_linker::EmailClaim;
 use crate::audit::AccountAction;
 use crate::login::{BUSY_RETRY, LoginService};
 use crate::login_target::LoginTarget;
+use crate::mapped_attributes::follow_attributes;
 use crate::new_accounts::{AccountOrigin, create_account};
 use crate::usernames::AddressSource;
 use crate::{Code, Error, Result};
@@ -100,7 +101,7 @@ impl LoginService {
                 (user.directory, user.login_name, user.password_hash) =
                     (Some(access.id.clone()), Some(name), None);
             }
-            self.follow_entry(&mut work, access, directory_user, &mut user).await?;
+            self.follow_entry(&mut work, &entry.tenant, access, directory_user, &mut user).await?;
             return Ok((work, user, action));
         }
         Err(Error::busy(BUSY_RETRY).context("the account keeps being changed"))
@@ -162,6 +163,7 @@ impl LoginService {
     pub(super) async fn follow_entry(
         &self,
         work: &mut UnitOfWork,
+        tenant: &Tenant,
         access: &DirectoryAccess,
         directory_user: &DirectoryUser,
         user: &mut User,
@@ -181,6 +183,7 @@ impl LoginService {
                 (user.email, user.email_verified) = (email, is_vouched);
             }
         }
+        follow_attributes(tenant, &access.name, &directory_user.attributes, user);
         // Email addresses that differ only in case are equal.
         if *user != before || user.email.as_str() != before.email.as_str() {
             user.updated_at = work.users().update(user, now).await?;

@@ -7,6 +7,8 @@ mod account;
 mod route;
 mod watch;
 
+use std::sync::Arc;
+
 use hellojohn_config::value::net::Network;
 use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryError, DirectoryVerdict};
 use hellojohn_control::Slug;
@@ -21,6 +23,7 @@ use super::{Credentials, LoginService, parse_password};
 use crate::audit::{AccountEvent, AuditedError, AuditedResult, Requester};
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login_target::LoginTarget;
+use crate::mapped_attributes::describe_attributes;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 
 impl LoginService {
@@ -115,8 +118,8 @@ impl LoginService {
         self.complete_login(work, login).await
     }
 
-    /// Tests the stored settings of a directory, also of one that is switched off. Tells the DN and the roles of the user
-    /// with this name. The inner error says what failed.
+    /// Tests the stored settings of a directory, also of one that is switched off. Tells the DN, the roles and the mapped
+    /// attributes of the user with this name. The inner error says what failed.
     ///
     /// # Errors
     /// `forbidden`, `tenant_not_found`, `provider_not_allowed`.
@@ -127,8 +130,8 @@ impl LoginService {
         name: Option<&str>,
     ) -> Result<std::result::Result<String, String>> {
         rights.check_task(AdminTask::Manage)?;
-        let access =
-            self.directory_access(&rights.tenant(&self.0.plane.view(), tenant)?.tenant, directory)?;
+        let tenant = Arc::clone(&rights.tenant(&self.0.plane.view(), tenant)?.tenant);
+        let access = self.directory_access(&tenant, directory)?;
         Ok(match (self.0.directories.probe(&access, name).await, name) {
             (Err(error), _) => Err(error.to_string()),
             (Ok(_), None) => Ok(access.settings.server),
@@ -139,6 +142,7 @@ impl LoginService {
                     .into_iter()
                     .chain(directory_user.emails)
                     .chain(roles.into_iter().map(String::from))
+                    .chain(describe_attributes(&tenant.settings, &directory_user.attributes))
                     .collect::<Vec<_>>()
                     .join(" · "))
             }

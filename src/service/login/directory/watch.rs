@@ -1,5 +1,5 @@
 //! Asks each directory about its users who are logged in here. It ends the sessions of those who are disabled or gone, and
-//! lets the roles of the others follow their groups. A directory that does not answer changes nothing.
+//! updates the roles and attributes of the others. A directory that does not answer changes nothing.
 
 use std::time::Duration;
 
@@ -103,7 +103,7 @@ impl LoginService {
             return Ok(());
         };
         let action = if let Some(directory_user) = directory_user {
-            if !self.follow_entry(&mut work, access, directory_user, &mut user).await? {
+            if !self.follow_entry(&mut work, tenant, access, directory_user, &mut user).await? {
                 return Ok(work.commit_without_waiting_for_disk().await?);
             }
             AdminAction::ChangeRoles

@@ -23,6 +23,7 @@ use crate::delivery::mail::Recipient;
 use crate::limits::LimitedAction;
 use crate::login::LoginService;
 use crate::login::register::is_in_registration_domains;
+use crate::mapped_attributes::follow_attributes;
 use crate::new_accounts::{AccountOrigin, create_account};
 use crate::{Code, Error, Result};
 
@@ -75,6 +76,19 @@ impl<'a> ProviderLogin<'a> {
         Ok(work.identities().link(&self.link(&profile_of(self.identity)), user, now).await?)
     }
 
+    /// Stores the mapped attributes in the locked account, if they have changed.
+    pub(super) async fn store_attributes(
+        &self,
+        work: &mut UnitOfWork,
+        user: &mut User,
+        now: Timestamp,
+    ) -> Result<()> {
+        if follow_attributes(&self.entry.tenant, &self.provider.name, &self.identity.attributes, user) {
+            user.updated_at = work.users().update(user, now).await?;
+        }
+        Ok(())
+    }
+
     /// Lets a link follow the subject, the permanent id and the provider of this login.
     async fn update_link(&self, work: &mut UnitOfWork, link: ProviderLink) -> Result<()> {
         let current = ProviderLink {
@@ -99,6 +113,7 @@ fn is_of_company(provider: &Provider) -> bool {
         || !settings.trusted_email_domains.is_empty()
         || !settings.organizations.is_empty()
         || !settings.group_roles.is_empty()
+        || !settings.attributes.is_empty()
 }
 
 /// The account, locked in its unit of work.

@@ -280,10 +280,11 @@ impl LoginService {
         case: &ReturnedLogin<'_>,
         arrival: &ProviderLogin<'_>,
     ) -> AuditedResult<SocialOutcome> {
-        let LinkedAccount { mut work, user, action, mail } = self.find_or_create_account(arrival).await?;
+        let LinkedAccount { mut work, mut user, action, mail } = self.find_or_create_account(arrival).await?;
         let (Provider { name, id, .. }, tenant) = (arrival.provider, &case.entry.tenant);
         // An application's login code is committed before its login is decided, and a link must not be.
         self.0.access.check_account_method(&mut work, tenant, &user, &case.first).await??;
+        arrival.store_attributes(&mut work, &mut user, self.0.clock.now()).await?;
         let roles = arrival.identity.roles.as_deref().unwrap_or_default();
         work.roles().map(user.id, &SourceKind::Provider.qualify(id), roles, self.0.clock.now()).await?;
         if let Some(subject) = &arrival.identity.saml_session {

@@ -26,7 +26,7 @@ impl LoginService {
             self.0.sessions.browser_user(sessions.of(&tenant.slug).ok_or(Code::InvalidLoginState)?).await?;
         login.filter(|login| login.user.id == id).ok_or(Code::InvalidLoginState)?;
         let mut work = self.0.stores.begin(tenant).await?;
-        let user = work.users().find_for_update(id).await?.ok_or(Code::InvalidLoginState)?;
+        let mut user = work.users().find_for_update(id).await?.ok_or(Code::InvalidLoginState)?;
         match find_provider_link(&mut work, identity).await? {
             Some(link) if link.user == id => return Ok(()),
             Some(_) => {
@@ -42,6 +42,8 @@ impl LoginService {
             Some(ended) => work.identities().allow_again(id, ended, now).await?,
             None => drop(arrival.add_link(&mut work, id, now).await?),
         }
+        // A value that the user has chosen must not pass for the provider's.
+        arrival.store_attributes(&mut work, &mut user, now).await?;
         let (to, provider) = (
             Recipient::of(Some(&user), &user.email, arrival.event.requester.language),
             self.0.social.label(arrival.entry, &arrival.provider.name),

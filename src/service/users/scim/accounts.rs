@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use hellojohn_control::documents::SourceKind;
 use hellojohn_domain::email::Email;
+use hellojohn_domain::scim::mapping::mapped_values;
 use hellojohn_domain::scim::schema::ScimKind;
 use hellojohn_domain::scim::{ScimFault, ScimObject};
 use hellojohn_domain::user::{User, UserId, UserStatus};
@@ -15,6 +16,7 @@ use super::profile::follow_profile;
 use super::{ScimCaller, ScimResource};
 use crate::account_linker::EmailClaim;
 use crate::audit::AdminAction;
+use crate::mapped_attributes::follow_attributes;
 use crate::new_accounts::{AccountOrigin, create_account};
 use crate::usernames::AddressSource;
 use crate::users::UserService;
@@ -43,6 +45,8 @@ impl UserService {
         let unchanged = user.clone();
         scim_user.id = user.id.0;
         follow_profile(&mut user, before, &scim_user.attributes);
+        let values = mapped_values(&caller.settings.attributes, &scim_user.attributes);
+        follow_attributes(&caller.entry.tenant, &caller.name, &values, &mut user);
         // Applications may compare email addresses exactly, so the spelling changes only when the source changes it.
         if let Some((address, before)) = address.as_ref().zip(before)
             && address.key() == user.email.key()

@@ -10,6 +10,7 @@ use hellojohn_control::documents::{ScimSource, SecretField, SourceKind};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::rng;
+use hellojohn_domain::scim::mapping::keep_custom_attributes;
 use hellojohn_domain::scim::patch::patched;
 use hellojohn_domain::scim::path::parse_filter;
 use hellojohn_domain::scim::schema::ScimKind;
@@ -60,6 +61,15 @@ impl From<ScimFault> for Error {
 impl ScimCaller {
     fn of(&self, kind: ScimKind) -> (&str, ScimKind) {
         (&self.id, kind)
+    }
+
+    /// Adds what the source maps of custom extensions to a user. `sent` is a PATCH of `patched`, or else the whole user.
+    fn keep_mapped(&self, patched: Option<&ScimObject>, sent: &Value, attributes: &mut ScimObject) {
+        let (tenant, source) = (self.entry.tenant.slug.as_str(), self.name.as_str());
+        for attribute in keep_custom_attributes(&self.settings.attributes, patched, sent, attributes) {
+            let reason = "it is too long, or contains the character NUL";
+            tracing::warn!(tenant, source, attribute, reason, "a mapped attribute was left out");
+        }
     }
 }
 
@@ -162,6 +172,7 @@ impl UserService {
         let (mut attributes, now) = (kind.read(sent)?, self.0.clock.now());
         if kind == ScimKind::User {
             accounts::keep_status(None, &mut attributes);
+            caller.keep_mapped(None, sent, &mut attributes);
         }
         let new =
             ScimResource { id: rng::uuid(self.0.rng.as_ref()), attributes, created_at: now, updated_at: now };
@@ -181,9 +192,17 @@ impl UserService {
         let before = find(&mut work, caller, kind, id, true).await?;
         let (ScimChange::Replace(sent) | ScimChange::Patch(sent)) = change;
         let members = before.attributes.get("members").and_then(Value::as_array).map_or(0, Vec::len);
-        let read = || match change {
-            ScimChange::Replace(_) => kind.read(sent),
-            ScimChange::Patch(_) => patched(kind, before.attributes.clone(), sent),
+        let read = || {
+            let (mut attributes, base) = match change {
+                ScimChange::Replace(_) => (kind.read(sent)?, None),
+                ScimChange::Patch(_) => {
+                    (patched(kind, before.attributes.clone(), sent)?, Some(&before.attributes))
+                }
+            };
+            if kind == ScimKind::User {
+                caller.keep_mapped(base, sent, &mut attributes);
+            }
+            Ok::<_, ScimFault>(attributes)
         };
         let mut attributes = parse_message(sent.to_string().len() + members * MEMBER_BYTES, read).await?;
         if let Err(suspended) = check_tenant(&caller.entry.tenant) {

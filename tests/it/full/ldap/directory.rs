@@ -321,3 +321,37 @@ async fn the_email_address_is_one_of_the_domains_and_follows_its_entry() {
     assert_eq!(world.userinfo_at_directory(ADA).await["email"], "king@corp.example");
     mailing.end().await;
 }
+
+#[tokio::test]
+async fn the_department_travels_from_openldap() {
+    let Some(ldap) = OpenLdap::start() else { return };
+    let mailing = with_directory(ldap.settings()).await;
+    let (world, mut browser) = (&mailing.world, mailing.world.visitor());
+    world.send_department_to_clients(&["password"]).await;
+    let mapping =
+        json!({"department": "DEPARTMENTNUMBER", "floor": "roomNumber", "teams": "ou", "surname": "SN"});
+    world.set_directory(json!({"attributes": mapping})).await;
+    let change =
+        |lines: &str| ldap.change(&format!("dn: uid=ada,dc=corp,dc=example\nchangetype: modify\n{lines}\n"));
+    change(
+        "add: departmentNumber\ndepartmentNumber: Sales\n-\nadd: roomNumber\nroomNumber: 3\n-\nadd: ou\nou: b\nou: a",
+    );
+    let done = browser.use_page(LOGIN, &[("email", "ada"), ("password", DIRECTORY_PASSWORD)]).await;
+    assert_eq!(done.answer.status, 303);
+    Box::pin(browser.assert_department("Sales")).await;
+    let stored = json!({"department": "Sales", "floor": 3, "teams": ["a", "b"], "surname": "Lee"});
+    assert_eq!(world.stored_attributes().await, stored);
+
+    change(
+        "replace: departmentNumber\ndepartmentNumber: Legal\n-\nreplace: roomNumber\nroomNumber: top\n-\ndelete: ou",
+    );
+    world.watch_directories().await;
+    assert_eq!(world.stored_attributes().await, json!({"department": "Legal", "surname": "Lee"}));
+
+    for name in ["*", "userPassword;binary"] {
+        let refused = world.try_set(json!({"directories": {"corp": {"attributes": {"all": name}}}})).await;
+        assert_eq!(refused.errors(), ["settings.directories.corp.attributes.all: invalid_name"]);
+    }
+    drop(browser);
+    mailing.end().await;
+}

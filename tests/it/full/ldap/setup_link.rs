@@ -72,6 +72,21 @@ async fn a_link_sets_up_tries_and_switches_on_its_own_parts_and_nothing_else() {
     assert_eq!(world.get("/t/acme/scim/v2/Users", token).await.status, 200);
     assert_eq!(world.get("/v1/admin/tenants/acme", TOKEN).await.status, 401);
 
+    // The company neither changes a mapping nor erases it, and its test shows the result.
+    world.wait_for_newest_format().await;
+    let mapped = json!({"attributes": {"surname": "sn"}});
+    let mapped_in_scim = json!({"attributes": {"surname": "name.familyName"}});
+    let sources = json!({"directories": {"corp-ldap": mapped}, "socialProviders": {"corp": mapped},
+        "scimSources": {"corp": mapped_in_scim}});
+    world.set(sources.clone()).await;
+    let own = [("metadata", metadata.as_str()), ("attributes", r#"{"surname": "title"}"#)];
+    for (part, name) in [("directories", "corp-ldap"), ("socialProviders", "corp"), ("scimSources", "corp")] {
+        world.set_up(part, "save", &[&typed[..], &own].concat()).await.shows(200, "Saved");
+        let stored = world.get("/v1/admin/tenants/acme", &world.root()).await.json();
+        assert_eq!(stored["settings"][part][name]["attributes"], sources[part][name]["attributes"]);
+    }
+    world.set_up("directories", "test", &[("person", "ada")]).await.shows(200, "surname: Lee");
+
     world.clock.advance(Duration::from_secs(7 * 24 * 60 * 60));
     open(&format!("/t/acme/setup?token={TOKEN}")).await.shows(400, "no longer works");
     mailing.end().await;
