@@ -41,6 +41,7 @@ pub mod sessions;
 pub mod social_logins;
 mod stats;
 pub mod tokens;
+mod used_uris;
 pub mod user_store;
 pub mod usernames;
 pub mod users;

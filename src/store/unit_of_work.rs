@@ -48,6 +48,7 @@ use super::pg::source_activity::SourceActivities;
 use super::pg::stats::StatsRows;
 use super::pg::totp::Totp;
 use super::pg::trusted_devices::TrustedDevices;
+use super::pg::used_uris::UsedUriRows;
 use super::pg::user_search::UserSearch;
 use super::pg::usernames::Usernames;
 use super::pg::users::Users;
@@ -124,6 +125,7 @@ repositories! {
     sessions: UserSessions,
     denied_jtis: DeniedJtis,
     client_revocations: ClientRevocations,
+    used_uris: UsedUriRows,
     live_logins: LiveLogins,
     totp: Totp,
     wrong_proofs: WrongProofs,

@@ -36,6 +36,7 @@ pub mod social;
 pub mod sources;
 pub mod stats;
 pub mod tenants;
+pub mod used_uris;
 pub mod users;
 pub mod webhooks;
 
@@ -68,6 +69,7 @@ const AREAS: &[&[&OperationSpec]] = &[
     sources::OPERATIONS,
     stats::OPERATIONS,
     tenants::OPERATIONS,
+    used_uris::OPERATIONS,
     users::OPERATIONS,
     webhooks::OPERATIONS,
 ];

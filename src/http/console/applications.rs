@@ -18,6 +18,7 @@ use super::Shown;
 use super::api::{ApiProblem, segment};
 use super::editor::Editor;
 use super::events::read_events;
+use super::exceptions::has_exceptions;
 use super::fields::CLIENT;
 use super::logins::method_choices;
 use super::visit::{Visit, VisitParts, go_to};
@@ -62,6 +63,7 @@ struct ApplicationSummary<'a> {
     allowed: Option<&'a [String]>,
     administers: bool,
     has_secret: bool,
+    has_exceptions: bool,
     old_secret_expires_at: Option<Timestamp>,
 }
 
@@ -83,6 +85,7 @@ impl<'a> ApplicationSummary<'a> {
             allowed: client.access.as_ref().map(|access| access.allow.as_slice()),
             administers: administers(client),
             has_secret: !client.secrets.is_empty() && client.workload.is_none(),
+            has_exceptions: has_exceptions(client),
             old_secret_expires_at: client.secrets.iter().find_map(|secret| secret.expires_at),
         }
     }
@@ -150,7 +153,11 @@ pub(super) async fn list(visit: Visit) -> Shown {
         let is_open = find_warnings(&tenant, Some(&shown)).contains(&ConfigWarning::OpenToStrangers);
         rows.push((ApplicationSummary::of(&visit, client), is_open));
     }
-    visit.show("applications", json!({"rows": rows, "page": {"next_cursor": page.next_cursor}, "q": q}))
+    let any_exceptions = entry.clients.values().any(|client| has_exceptions(client));
+    visit.show(
+        "applications",
+        json!({"rows": rows, "page": {"next_cursor": page.next_cursor}, "q": q, "any_exceptions": any_exceptions}),
+    )
 }
 
 pub(super) async fn edit(visit: Visit) -> Shown {

@@ -21,6 +21,7 @@ mod database_cards;
 mod domain;
 mod editor;
 mod events;
+mod exceptions;
 mod explain;
 mod field_defaults;
 mod field_view;
@@ -169,6 +170,8 @@ pub fn surface() -> Surface<ConsoleState> {
         .page(Get, "/tenants/{slug}/applications", Administrator, applications::list)
         .form("/tenants/{slug}/applications/{id}", ToEdit(applications::changes_access), applications::edit)
         .form("/tenants/{slug}/applications/{id}/access", EVERY_WRITE, client_access::edit)
+        .form("/tenants/{slug}/applications/{id}/exceptions", ToWrite(|_, _| true), exceptions::show)
+        .page(Get, "/tenants/{slug}/exceptions", Administrator, exceptions::list)
         .page(Get, "/tenants/{slug}/applications/{id}/setup", Administrator, instructions::show)
         .page(Get, "/tenants/{slug}/applications/{id}/activity", Administrator, applications::activity)
         .form("/tenants/{slug}/applications/{id}/try", ToOpen(VisitParts::is_post), trial::try_it)

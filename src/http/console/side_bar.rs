@@ -15,7 +15,7 @@ const SECTIONS: &[(&str, AdminTask, &[&str])] = &[
     ("users", AdminTask::FindUsers, &["/people", "/import", "/invite"]),
     ("groups", AdminTask::FindUsers, &["/groups"]),
     ("attributes", AdminTask::Read, &["/attributes"]),
-    ("applications", AdminTask::Read, &["/applications", "/connect"]),
+    ("applications", AdminTask::Read, &["/applications", "/connect", "/exceptions"]),
     ("apis", AdminTask::Read, &["/apis"]),
     ("logins", AdminTask::Read, &["/logins", "/providers"]),
     ("companies", AdminTask::Read, &["/companies", "/directories", "/scim", "/setup_links"]),

@@ -441,6 +441,9 @@ impl ControlPlaneService {
         let written = self.write(context, command).await.map_err(|e| self.refused(e))?;
         match (written.outcome, entry) {
             (Outcome::ClientDeleted { id }, Some(entry)) if !context.was_replayed() => {
+                if let Some(client) = entry.clients.get(client_id) {
+                    stores.forget_used_uris(&entry.tenant, client).await;
+                }
                 let cleanup =
                     wait_for_revocation(revoke_client_tokens(stores, &entry.tenant, id, self.plane.now()))
                         .await;

@@ -44,6 +44,7 @@ mod tenant_rules;
 mod tenants;
 mod token_revocation;
 mod webhook_settings;
+mod wildcards;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};

@@ -6,7 +6,7 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::client::DEVICE_GRANT;
-use hellojohn_control::documents::{Client, GrantType};
+use hellojohn_control::documents::{Client, GrantType, RedirectKind};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
@@ -70,7 +70,13 @@ impl OAuthService {
         if !client.grant_types.contains(&GrantType::AuthorizationCode) {
             return Err(may_not_use("authorization_code"));
         }
-        self.redeem_code(requester, tenant_client, params, TokenHash(token.hash()), redemption).await
+        let set =
+            self.redeem_code(requester, tenant_client, params, TokenHash(token.hash()), redemption).await?;
+        // Not at the authorization, which a stranger's link can start in a user's browser.
+        if let Some(uri) = params.get("redirect_uri").filter(|_| redemption == CodeRedemption::Real) {
+            self.0.stores.record_used_uri(&entry.tenant, client, RedirectKind::Login, uri).await;
+        }
+        Ok(set)
     }
 
     /// Issues the tokens for the authorization code or device code with this hash.

@@ -8,7 +8,7 @@
 //! ID tokens stand in addresses and logs, so it counts only until it expires, and ends only the session in its `sid`.
 
 use hellojohn_cluster::host_tenant;
-use hellojohn_control::documents::ResponseMode;
+use hellojohn_control::documents::{RedirectKind, ResponseMode};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_domain::browser_session::BrowserSession;
@@ -99,6 +99,12 @@ impl OAuthService {
                 (None, Some(hint)) => self.end_hinted_session(requester, &hint).await?,
                 (None, None) => false,
             };
+            if ended
+                && let Some(page) = &hosted
+                && let Some((client, uri)) = page.client().zip(params.get("post_logout_redirect_uri"))
+            {
+                self.0.stores.record_used_uri(page.document(), client, RedirectKind::Logout, uri).await;
+            }
             return Ok(LogoutOutcome { hosted, ask: None, locale: None, ended, back, lost, kept });
         }
         let logged_in = match left.iter().next() {

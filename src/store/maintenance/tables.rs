@@ -30,6 +30,7 @@ pub(super) const COPIED: &[&str] = &[
     "pictures",
     "picture_objects",
     "saml_metadata",
+    "used_uris",
     "tenant_stats",
     "audit_events",
     "events",

@@ -33,6 +33,9 @@ const KEEP_DEAD_MAILS: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 /// How long the user exists whom the console makes for "Try it".
 const KEEP_TEST_USERS: Duration = Duration::from_secs(24 * 60 * 60);
 
+/// How long a redirect URI is listed after its last use.
+const KEEP_USED_URIS: Duration = Duration::from_secs(90 * 24 * 60 * 60);
+
 /// For sealed successors, which must not stay long after their overlap.
 const OFTEN: Duration = Duration::from_secs(5);
 
@@ -87,7 +90,7 @@ macro_rules! delete {
 }
 
 /// All rows that expire.
-pub const SWEEPS: [Sweep; 25] = [
+pub const SWEEPS: [Sweep; 26] = [
     // Sealed successors of refresh tokens whose overlap has ended.
     sweep!("overlaps", CLEAR_OVERLAPS, Duration::ZERO, OFTEN, PORTION),
     sweep!("events", delete!("events", "tenant, seq"), Duration::ZERO),
@@ -124,6 +127,11 @@ pub const SWEEPS: [Sweep; 25] = [
     sweep!("webhook_messages", delete!("webhook_outbox", "tenant, webhook, seq"), Duration::ZERO),
     sweep!("pending_audit", delete!("pending_audit", "owner, webhook, position"), Duration::ZERO),
     sweep!("sms_counters", delete!("sms_counters", "tenant, counter"), Duration::ZERO),
+    sweep!(
+        "used_uris",
+        delete!("used_uris", "tenant, client_uuid, after_logout, uri, has_parameters", "last_used_at <= $1"),
+        KEEP_USED_URIS
+    ),
 ];
 
 // Accounts that their SCIM source has deleted, unless an administrator has enabled them since.

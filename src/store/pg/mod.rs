@@ -66,6 +66,7 @@ pub mod token_status;
 pub mod totp;
 pub mod trusted_devices;
 mod unproven;
+pub mod used_uris;
 pub mod user_admin;
 pub mod user_criteria;
 pub mod user_export;

@@ -77,6 +77,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
         "/attributes/{id}",
         "/applications/{id}",
         "/applications/{id}/access",
+        "/applications/{id}/exceptions",
         "/applications/{id}/try",
         "/connect/workload",
         "/connect/{id}",

@@ -10,7 +10,7 @@ use crate::openapi::requests::{RequestParameters, TENANT};
 use crate::world::{TestAnswer, World, text_of};
 
 /// Operations whose examples are refused, because they need something that no example can have.
-const REFUSED: [(&str, &str); 30] = [
+const REFUSED: [(&str, &str); 31] = [
     ("startSocialLogin", "provider_not_allowed"),
     ("finishSocialLogin", "invalid_login_state"),
     ("exchangeSocialLogin", "invalid_login_code"),
@@ -30,6 +30,7 @@ const REFUSED: [(&str, &str); 30] = [
     ("migrateUserStore", "tenant_db_missing"),
     ("moveTenant", "validation_failed"),
     ("restoreTenant", "validation_failed"),
+    ("adoptUsedUris", "validation_failed"),
     ("rotateTenantKeys", "issuer_mode_global"),
     ("importTenantKey", "validation_failed"),
     ("importGlobalKey", "validation_failed"),

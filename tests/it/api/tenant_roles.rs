@@ -34,6 +34,7 @@ const ALLOWED: &str = "
     A DELETE /v1/admin/tenants/{slug}/clients/{client_id}
     A POST /v1/admin/tenants/{slug}/clients/{client_id}/secret
     A POST /v1/admin/tenants/{slug}/clients/{client_id}/revoke
+    A POST /v1/admin/tenants/{slug}/clients/{client_id}/used-uris/adopt
     AR GET /v1/admin/tenants/{slug}/scopes
     A PUT /v1/admin/tenants/{slug}/scopes
     AR GET /v1/admin/tenants/{slug}/export

@@ -28,6 +28,9 @@ async fn fill_tenant(world: &World) {
     let client = json!({"client_type": "confidential", "redirect_uris": ["https://wiki.example/cb"],
         "scopes": ["openid", "email"], "access": {"allow": ["staff"]}, "claim_sources": {"email": {"teams": "roles"}}});
     world.put_client("acme", "wiki", client).await;
+    world
+        .put_client("acme", "wiki", json!({"exceptions": {"redirect_uris": ["https://wiki.example/*"]}}))
+        .await;
     let ann = world.session("acme", "ann@example.com").await.claims().sub;
     world.change_role(&world.root(), &ann, json!({"add": ["staff"]})).await;
     world.stored_passkey(&ann, "Phone").await;

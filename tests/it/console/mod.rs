@@ -11,6 +11,7 @@ mod controls;
 mod crawl;
 mod documents;
 mod domain;
+mod exceptions;
 mod forms;
 mod groups;
 mod import;

@@ -30,6 +30,7 @@ pub(crate) mod sign_on_races;
 mod spare_keys;
 mod token;
 mod unsupported;
+pub(crate) mod used_uris;
 mod userinfo;
 pub(crate) mod workload;
 

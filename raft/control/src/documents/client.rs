@@ -12,10 +12,11 @@ use super::saml::SamlApplication;
 use super::value::{TextRule, choices};
 use super::workloads::Workload;
 use super::{
-    Alg, ClaimSource, ClientAccess, ClientExceptions, ClientJwks, Patch, Scope, SecretHash, TenantRole,
+    Alg, ClaimSource, ClientAccess, ClientExceptions, ClientJwks, Patch, RedirectKind, Scope, SecretHash,
+    TenantRole,
 };
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT, OIDC_FORMAT};
-use crate::validate::{DocumentError, DocumentErrors, is_on_loopback_origin, matches_redirect_pattern};
+use crate::validate::{DocumentError, DocumentErrors, is_on_loopback_origin};
 use crate::{ClientId, ScopeName, Timestamp, limits, redirect_uri_matches};
 
 /// Whether a client can keep a secret (RFC 6749 §2.1).
@@ -322,23 +323,28 @@ impl Client {
     /// public client on a loopback address the port may differ (RFC 8252 §7.3).
     /// Each origin of [`Client::proxy`] adds its callback, and [`Client::exceptions`] can add more.
     pub fn allows_redirect_uri(&self, presented: &str) -> bool {
-        self.is_registered(&self.redirect_uris, presented)
-            // Local agents choose their own paths. MCP's SDK for Python puts a hash of the issuer there.
-            || self.open_registration && self.redirect_uris.iter().any(|uri| is_on_loopback_origin(uri, presented))
-            || self.proxy.as_ref().is_some_and(|proxy| proxy.is_callback(presented))
-            || self.exceptions.as_ref().is_some_and(|more| self.is_exception(&more.redirect_uris, presented))
+        self.is_listed(RedirectKind::Login, presented)
+            || self.is_below_wildcard(RedirectKind::Login, presented)
     }
 
     /// As [`Client::allows_redirect_uri`], for [`Client::post_logout_redirect_uris`].
     pub fn allows_post_logout_redirect_uri(&self, presented: &str) -> bool {
-        let more = self.exceptions.as_ref().map(|more| &more.post_logout_redirect_uris);
-        self.is_registered(&self.post_logout_redirect_uris, presented)
-            || more.is_some_and(|patterns| self.is_exception(patterns, presented))
+        self.is_listed(RedirectKind::Logout, presented)
+            || self.is_below_wildcard(RedirectKind::Logout, presented)
     }
 
-    fn is_exception(&self, patterns: &[String], presented: &str) -> bool {
-        let is_public = self.client_type == ClientType::Public;
-        patterns.iter().any(|pattern| matches_redirect_pattern(pattern, presented, is_public))
+    /// Whether the URI is allowed without a wildcard.
+    pub(super) fn is_listed(&self, kind: RedirectKind, presented: &str) -> bool {
+        let is_registered = match kind {
+            RedirectKind::Login => {
+                self.is_registered(&self.redirect_uris, presented)
+                    // Local agents choose their own paths. MCP's SDK for Python puts a hash of the issuer there.
+                    || self.open_registration && self.redirect_uris.iter().any(|uri| is_on_loopback_origin(uri, presented))
+                    || self.proxy.as_ref().is_some_and(|proxy| proxy.is_callback(presented))
+            }
+            RedirectKind::Logout => self.is_registered(&self.post_logout_redirect_uris, presented),
+        };
+        is_registered || self.exact_exceptions(kind).any(|uri| uri == presented)
     }
 
     fn is_registered(&self, uris: &[String], presented: &str) -> bool {

@@ -32,6 +32,7 @@ pub mod tenant;
 mod tenant_role;
 mod value;
 mod webhooks;
+mod wildcards;
 mod workloads;
 
 pub use apis::{TenantApi, TenantApiPatch, is_same_resource};
@@ -74,4 +75,5 @@ pub use tenant::{SecretField, Tenant, TenantPatch, TenantStatus};
 pub use tenant_role::TenantRole;
 pub use value::{MemberValue, ShowMembers, ShownObject, TextRule};
 pub use webhooks::{Webhook, WebhookKind};
+pub use wildcards::{RedirectKind, WildcardUse};
 pub use workloads::{Workload, WorkloadIssuer, WorkloadIssuerPatch, WorkloadPatch};

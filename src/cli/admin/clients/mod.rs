@@ -4,6 +4,7 @@ mod application;
 mod members;
 mod proxy_preset;
 mod saml_preset;
+mod used_uris;
 
 use std::path::PathBuf;
 
@@ -24,6 +25,7 @@ use serde_json::{Map, Value, json};
 
 use self::application::{ClientPreset, fetch_metadata};
 use self::members::ClientMembers;
+use self::used_uris::AdoptUrisArgs;
 use super::{document_table, report_removal, report_warnings, scopes};
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;
@@ -65,6 +67,17 @@ pub enum ClientsCommand {
     #[command(after_long_help = "Examples:
   hellojohn admin clients rotate-secret --tenant acme backend --overlap-seconds 3600")]
     RotateSecret(RotateSecret),
+    /// List the redirect URIs that a client used through a wildcard
+    #[command(after_long_help = "Examples:
+  hellojohn admin clients used-uris --tenant acme shop")]
+    UsedUris(ClientArgs),
+    /// Replace a client's wildcards with the redirect URIs in use
+    ///
+    /// The command adds all URIs that used-uris lists, or only those that you name. It removes all wildcards.
+    #[command(after_long_help = "Examples:
+  hellojohn admin clients adopt-uris --tenant acme shop
+  hellojohn admin clients adopt-uris --tenant acme shop --redirect-uri https://shop.example.com/cb")]
+    AdoptUris(AdoptUrisArgs),
 }
 
 #[derive(Debug, Args)]
@@ -166,6 +179,8 @@ impl ClientsCommand {
                 let call = RotateClientSecret::call(&client.tenant, &client.client_id).optional_body(&body);
                 show(&api.send(call).await?, context)?;
             }
+            ClientsCommand::UsedUris(client) => Box::pin(used_uris::list(client, context)).await?,
+            ClientsCommand::AdoptUris(adopt) => Box::pin(adopt.run(context)).await?,
         }
         Ok(ExitKind::Ok)
     }

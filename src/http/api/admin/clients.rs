@@ -2,6 +2,7 @@
 
 use std::ops::Bound;
 
+use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
@@ -10,6 +11,7 @@ use hellojohn_api::operations::clients::{
     RevokeClientTokens, RotateClientSecret, ShownClient,
 };
 use hellojohn_api::operations::tenants::MAX_SEARCH;
+use hellojohn_api::operations::used_uris::{AdoptUsedUris, ChosenUris, ListUsedUris, UsedUris};
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_service::audit::Administrator;
@@ -32,6 +34,8 @@ pub(super) fn surface() -> Surface<AppState> {
         .serve(DeleteClient, delete)
         .serve(RevokeClientTokens, revoke)
         .serve(RotateClientSecret, rotate_secret)
+        .serve(ListUsedUris, used_uris)
+        .serve(AdoptUsedUris, adopt_used_uris)
 }
 
 /// The parameter `q` in lower case.
@@ -143,6 +147,27 @@ async fn rotate_secret(
             .rotate_client_secret(&context, &slug, &client_id, overlap_seconds, client_secret)
             .await?,
     ))
+}
+
+async fn used_uris(
+    State(control_plane): State<ControlPlaneService>,
+    State(stores): State<UserStores>,
+    Caller(caller): Caller,
+    Segment(slug): Segment<Slug>,
+    Segment(client_id): Segment<ClientId>,
+) -> ApiResult<Json<UsedUris>> {
+    Ok(Json(control_plane.used_uris(&caller.rights, &slug, &client_id, &stores).await?))
+}
+
+async fn adopt_used_uris(
+    State(control_plane): State<ControlPlaneService>,
+    State(stores): State<UserStores>,
+    Segment(slug): Segment<Slug>,
+    Segment(client_id): Segment<ClientId>,
+    Extracted(context): Extracted<WriteContext>,
+    OptionalJsonBody(chosen): OptionalJsonBody<ChosenUris>,
+) -> ApiResult<AdminAnswer<ShownClient>> {
+    Ok(shown(Box::pin(control_plane.adopt_used_uris(&context, &slug, &client_id, chosen, &stores)).await?))
 }
 
 fn shown(put: StoredClient) -> AdminAnswer<ShownClient> {
