@@ -14,6 +14,7 @@ pub(crate) mod https_only;
 pub mod middleware;
 pub(crate) mod older_routes;
 pub mod read_view;
+pub(crate) mod realm_path;
 pub(crate) mod realm_urls;
 pub(crate) mod redirect;
 pub(crate) mod relative_address;

@@ -22,7 +22,7 @@ pub(crate) use parameters::parse_query;
 pub(crate) use refresh_logout::try_refresh_logout;
 pub(crate) use token::{error_of_client, tenant_hint};
 
-use crate::server::realm_urls::{COOKIE_CHECK_ROUTE, REALM_ROUTE, REDIRECT_ROUTE};
+use crate::server::realm_path::{COOKIE_CHECK_ROUTE, REALM_ROUTE, REDIRECT_ROUTE};
 use crate::server::router::tenant_paths;
 use crate::server::state::AppState;
 use crate::{Auth, Credential, Plane, Surface, Verb};
