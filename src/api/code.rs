@@ -206,6 +206,9 @@ codes! {
     /// The login is too old for this request, or the account already has a second factor. The detail says what to
     /// send.
     ReauthenticationRequired = "reauthentication_required", 3064, 403, 400 "invalid_grant", "The identity must be proven again";
+    /// All factors were right, but the user must choose a new password. Send it with `password_token` to
+    /// `POST /v1/auth/new-password`.
+    PasswordChangeRequired = "password_change_required", 3065, 403, 400 "invalid_grant", "A new password must be chosen";
     /// A login at an identity provider took too long, has finished, or began in another browser.
     InvalidLoginState = "invalid_login_state", 3071, 400, 400 "invalid_grant", "This login was begun elsewhere or too long ago, or is finished";
     /// The code of a device, or of a login at an identity provider, is unknown, expired, used, or belongs to another application.

@@ -3,10 +3,12 @@
 use std::borrow::Cow;
 
 use hellojohn_control::named_schema;
+use hellojohn_crypto::secret::SecretString;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 use crate::Code;
+use crate::schema::expose_option;
 
 /// Problem details (RFC 9457).
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -41,6 +43,10 @@ pub struct Problem {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(url)]
     pub leader_url: Option<String>,
+    /// The token for `POST /v1/auth/new-password`, with `password_change_required`. Valid for five minutes.
+    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "expose_option")]
+    #[schemars(with = "Option<String>")]
+    pub password_token: Option<SecretString>,
 }
 
 named_schema!(Code, "ProblemCode", {

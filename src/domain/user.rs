@@ -116,6 +116,8 @@ pub struct User {
     pub login_name: Option<String>,
     /// Absent for an account that never had a password, such as one that a provider login created.
     pub password_hash: Option<PasswordHash>,
+    /// Whether a login with the password must replace it first.
+    pub must_change_password: bool,
     /// OpenID Connect Core §5.1.
     pub given_name: Option<String>,
     /// OpenID Connect Core §5.1.
@@ -156,6 +158,7 @@ impl User {
             directory: None,
             login_name: None,
             password_hash,
+            must_change_password: false,
             given_name: None,
             family_name: None,
             picture: None,

@@ -8,6 +8,7 @@ use std::fmt;
 use std::time::Duration;
 
 use hellojohn_api::json::JsonError;
+use hellojohn_crypto::opaque_token::OpaqueToken;
 
 use super::{Code, FieldError};
 
@@ -41,6 +42,8 @@ pub enum Payload {
     NoCredentials,
     /// The account is locked until its password is changed at its directory.
     PasswordExpired,
+    /// The token of a login that waits for a new password.
+    PasswordToken(OpaqueToken),
     /// The scope that is missing.
     RequiredScope(String),
 }
@@ -166,6 +169,12 @@ impl Error {
     pub fn password_expired() -> Self {
         Self::with(Code::AccountLocked, Payload::PasswordExpired)
             .detail("the password must be changed at the directory first")
+    }
+
+    /// 403: the login with this token waits for a new password.
+    pub fn password_change_required(token: OpaqueToken) -> Self {
+        Self::with(Code::PasswordChangeRequired, Payload::PasswordToken(token))
+            .detail("an administrator has demanded a new password; choose one at the login page, or with /v1/auth/new-password")
     }
 
     /// 503: a database does not answer; `context` says which and why, for the log.

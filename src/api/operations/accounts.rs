@@ -13,11 +13,12 @@ use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::mail::{ACCEPTED, AcceptedBody};
-use super::mfa::{MaybeRecoveryCodeSchema, MaybeTotpCodeSchema, MfaRequiredBody};
+use super::mfa::{MaybeRecoveryCodeSchema, MaybeTotpCodeSchema, MfaRequiredBody, SessionResponse};
 use super::users::CustomSchema;
 use crate::Auth;
 use crate::Credential::{
     AccessToken, ClientProof, IdToken, MfaToken, Password, RefreshCookie, RefreshToken, SecondFactor,
+    SessionCookie,
 };
 use crate::operation::operations;
 use crate::request::{OptionalJson, RequiredJson};
@@ -74,7 +75,27 @@ operations! {
             UnauthorizedClient, ConsentRequired, TenantNotFound, ClientNotFound, TenantSuspended, ClientDisabled,
             ProviderNotAllowed, InvalidCredentials, AccountDisabled, AccountLocked, EmailUnverified, InvalidMfaCode,
             ProviderFailed, EmailTaken, UnmetAuthenticationRequirements, AccessDenied, CsrfRefused, InvalidClient,
-            InvalidTarget, UpgradePending, TenantDbMissing, TenantDbError,
+            InvalidTarget, UpgradePending, PasswordChangeRequired, TenantDbMissing, TenantDbError,
+        ],
+    }
+
+    /// Finish a login with a new password
+    ///
+    /// A login is answered with 403 `password_change_required` if an administrator has demanded a new password. That
+    /// answer comes after the second factor, and has the `password_token`. The new password must follow the password
+    /// policy and differ from the old one (`unchanged`). A refused password leaves the token valid. All other sessions
+    /// end. A login that started at `/v1/session/login` ends with a cookie and without tokens; the rules for origin and
+    /// content type of that operation apply.
+    SetDemandedPassword() = Post "/v1/auth/new-password" {
+        tag: "accounts", plane: User,
+        guard: Auth::public(&[MfaToken], &[SessionCookie, AccessToken, RefreshToken, RefreshCookie, IdToken]),
+        request: RequiredJson<DemandedPasswordBody>,
+        response: SessionResponse,
+        statuses: [200: body("Tokens, or the cookie of a browser session.")],
+        codes: [
+            AccessDenied, ConsentRequired, InvalidMfaToken, CsrfRefused, AccountDisabled, AccountLocked, EmailUnverified,
+            TenantSuspended, ClientDisabled, ProviderNotAllowed, UnmetAuthenticationRequirements, TenantDbMissing,
+            TenantDbError,
         ],
     }
 
@@ -180,6 +201,17 @@ pub struct LoginBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("example" = "https://api.example.com"))]
     pub resource: Option<String>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "DemandedPassword")]
+pub struct DemandedPasswordBody {
+    /// Opaque.
+    #[schemars(with = "String", extend("example" = "hjm_acme.AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"))]
+    pub password_token: SecretString,
+    #[schemars(with = "PasswordSchema")]
+    pub new_password: SecretString,
 }
 
 fn expose_totp_code<S: Serializer>(code: &Option<TotpCode>, serializer: S) -> Result<S::Ok, S::Error> {

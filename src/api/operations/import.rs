@@ -93,6 +93,8 @@ pub struct ImportedUserSchema {
     pub email_verified: bool,
     /// A hash of bcrypt, scrypt, PBKDF2, Argon2, Spring, Django, Werkzeug, ASP.NET Identity, WordPress or LDAP.
     pub password_hash: String,
+    /// `true`: the first login must replace the password. It has no effect without `password_hash`.
+    pub must_change_password: bool,
     #[schemars(length(max = 200))]
     pub given_name: Option<String>,
     #[schemars(length(max = 200))]
@@ -175,6 +177,9 @@ pub struct ExportedUser {
     pub email: Option<String>,
     pub email_verified: bool,
     pub must_confirm_email: bool,
+    // Left out if false, so that version 0.2 can import the line.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub must_change_password: bool,
     pub self_registered: bool,
     pub username: String,
     pub given_name: Option<String>,

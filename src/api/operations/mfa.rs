@@ -68,7 +68,7 @@ operations! {
         tag: "mfa", plane: User,
         guard: Auth::public(
             &[MfaToken, SecondFactor, MailedToken],
-            &[SessionCookie, SecondFactor, AccessToken, RefreshToken, RefreshCookie, IdToken],
+            &[SessionCookie, SecondFactor, MfaToken, AccessToken, RefreshToken, RefreshCookie, IdToken],
         ),
         request: RequiredJson<ChallengeBody>,
         response: SessionResponse,
@@ -76,7 +76,7 @@ operations! {
         codes: [
             AccessDenied, ConsentRequired, InvalidMfaToken, InvalidMfaCode, CsrfRefused, AccountDisabled, AccountLocked,
             EmailUnverified, TenantSuspended, ClientDisabled, ProviderNotAllowed, UnmetAuthenticationRequirements,
-            TenantDbMissing, TenantDbError,
+            PasswordChangeRequired, TenantDbMissing, TenantDbError,
         ],
     }
 

@@ -1,6 +1,7 @@
 //! `hellojohn users …`: the commands about users.
 
 mod access;
+mod demand_password;
 mod devices;
 mod import;
 mod invite;
@@ -11,6 +12,7 @@ pub mod sender;
 
 use access::CheckUserAccess;
 use clap::Subcommand;
+use demand_password::DemandPasswordArgs;
 use devices::DeviceArgs;
 pub use import::Import;
 use invite::InviteUserArgs;
@@ -36,6 +38,7 @@ pub enum UsersCommand {
   hellojohn users passkeys --tenant acme ann@example.com")]
     Passkeys(DeviceArgs),
     ResetMfa(ResetMfa),
+    DemandPassword(DemandPasswordArgs),
 }
 
 impl UsersCommand {
@@ -47,6 +50,7 @@ impl UsersCommand {
                 UsersCommand::Sessions(args) => args.run_sessions(context).await,
                 UsersCommand::Passkeys(args) => args.run_passkeys(context).await,
                 UsersCommand::ResetMfa(reset) => reset.run(context).await,
+                UsersCommand::DemandPassword(demand) => demand.run(context).await,
             }
         })
     }

@@ -39,6 +39,8 @@ stable_names! {
         EditProfile = "user.edit",
         /// Somebody changed their password.
         ChangePassword = "user.password_change",
+        /// All factors were verified, and the login waits for a new password.
+        NewPasswordRequired = "user.password_required",
         /// Somebody deleted their account.
         DeleteAccount = "user.delete",
         /// The first factor was verified, and the login waits for the second.
@@ -99,6 +101,10 @@ stable_names! {
         EnableUser = "user.enable",
         /// An account was unlocked.
         UnlockUser = "user.unlock",
+        /// A new password was demanded at the user's next login.
+        DemandPassword = "user.password_demand",
+        /// That demand was withdrawn.
+        WithdrawPasswordDemand = "user.password_demand_withdraw",
         /// The link of an account to a provider, directory or SCIM source was removed.
         RemoveLink = "user.link_remove",
         /// Every session of an account was ended.

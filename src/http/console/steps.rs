@@ -12,10 +12,10 @@ use hellojohn_api::operations::groups::DeleteGroup;
 use hellojohn_api::operations::keys::{RotateGlobalKeys, RotateTenantKeys};
 use hellojohn_api::operations::tenants::{DeleteTenant, PutTenant};
 use hellojohn_api::operations::users::{
-    DeleteUser, DisableUser, EnableUser, EndUserSession, EndUserSessions, GetUser, InviteUser,
-    RemoveUserLink, RemoveUserPasskey, ResetUserMfa, UnlockUser,
+    DeleteUser, DisableUser, EditUser, EnableUser, EndUserSession, EndUserSessions, GetUser, InviteUser,
+    RemoveUserLink, RemoveUserPasskey, ResetUserMfa, UnlockUser, UserPatch,
 };
-use hellojohn_control::documents::{FieldPath, Tenant};
+use hellojohn_control::documents::{FieldPath, Patch, Tenant};
 use hellojohn_control::field;
 use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use serde_json::{Value, json};
@@ -77,10 +77,12 @@ const fn destructive(
     ConsoleStep { name, subject, call, then, is_destructive: true }
 }
 
-static STEPS: [ConsoleStep; 26] = [
+static STEPS: [ConsoleStep; 28] = [
     harmless("unlock", |at| UnlockUser::call(at.of).tenant(at.slug).untyped),
     harmless("enable", |at| EnableUser::call(at.of).tenant(at.slug).untyped),
     harmless("invite", |at| InviteUser::call(at.of).tenant(at.slug).untyped),
+    harmless("demand_password", |at| demand_password(at, true)),
+    harmless("keep_password", |at| demand_password(at, false)),
     destructive("end_sessions", User, USER_PAGE, |at| EndUserSessions::call(at.of).tenant(at.slug).untyped),
     destructive("end_session", User, USER_PAGE, |at| {
         EndUserSession::call(at.of, at.link).tenant(at.slug).untyped
@@ -131,6 +133,11 @@ static STEPS: [ConsoleStep; 26] = [
     // The file has the sealed keys of every tenant.
     destructive("save_snapshot", Whole, CLUSTER, |_| DownloadSnapshot::call().untyped),
 ];
+
+fn demand_password(at: &StepTarget<'_>, is_demanded: bool) -> UntypedCall {
+    let patch = UserPatch { must_change_password: Patch::Set(is_demanded), ..UserPatch::default() };
+    EditUser::call(at.of).tenant(at.slug).body(&patch).untyped
+}
 
 fn remove_entry(at: &StepTarget<'_>, entry: &FieldPath) -> UntypedCall {
     PutTenant::call(at.slug).patch(entry.patch(Value::Null)).untyped

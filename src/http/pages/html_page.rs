@@ -70,6 +70,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "mfa.html",
     "no_password.html",
     "passkey_form.html",
+    "password.html",
     "password_field.html",
     "proof.html",
     "provider_mark.html",
@@ -280,6 +281,7 @@ fn wait_of(error: &Error) -> Option<Duration> {
         | Payload::Leader(_)
         | Payload::NoCredentials
         | Payload::PasswordExpired
+        | Payload::PasswordToken(_)
         | Payload::RequiredScope(_) => None,
     }
 }

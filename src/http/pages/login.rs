@@ -3,12 +3,13 @@
 use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::Response;
+use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LoginOutcome, LoginService, MfaRequired};
+use hellojohn_service::login::{LoginOutcome, LoginService};
 use hellojohn_service::oauth::Params;
 use hellojohn_service::sessions::{NewBrowserSession, NewSession};
-use hellojohn_service::{Code, Error, Result};
+use hellojohn_service::{Code, Error, Payload, Result};
 use hellojohn_texts::text;
 use minijinja::{Value, context};
 
@@ -83,6 +84,9 @@ fn refuse_password(
     params: &Params,
     error: Error,
 ) -> Result<Response> {
+    if let Payload::PasswordToken(token) = error.payload() {
+        return go_to_step(form_page, "password", token);
+    }
     let (wrong, told) =
         (matches!(error.code(), Code::InvalidCredentials | Code::InvalidParameter), form_error(&error));
     form_page.show_error("login", values(login_service, form_page, params.get("email"), wrong), error, told)
@@ -211,13 +215,14 @@ pub(super) fn continue_login(form_page: &FormPage, reached: LoginOutcome) -> Res
         LoginOutcome::Session(NewSession::Tokens(_)) => {
             Err(Error::internal("a page has started a session of tokens"))
         }
-        LoginOutcome::MfaRequired(half) => go_to_second_factor(form_page, &half),
+        LoginOutcome::MfaRequired(half) => go_to_step(form_page, "mfa", &half.token),
     }
 }
 
-fn go_to_second_factor(form_page: &FormPage, first: &MfaRequired) -> Result<Response> {
-    let mut response = redirect(&form_page.request.link_to("mfa"))?;
-    response.headers_mut().append(header::SET_COOKIE, pending_login_cookie::add(form_page, &first.token)?);
+/// Sends the browser to the page that continues the pending login with this token.
+pub(super) fn go_to_step(form_page: &FormPage, page: &str, token: &OpaqueToken) -> Result<Response> {
+    let mut response = redirect(&form_page.request.link_to(page))?;
+    response.headers_mut().append(header::SET_COOKIE, pending_login_cookie::add(form_page, token)?);
     Ok(response)
 }
 

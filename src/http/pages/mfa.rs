@@ -10,7 +10,7 @@ use hellojohn_service::login::{CompletedLogin, LoginService, PendingLoginAnswer}
 use hellojohn_service::oauth::Params;
 use hellojohn_service::second_factors::{OfferedFactors, SecondFactorProof};
 use hellojohn_service::sessions::{BrowserUser, NewSession};
-use hellojohn_service::{Code, Error, Result};
+use hellojohn_service::{Code, Error, Payload, Result};
 use hellojohn_texts::{duration, text};
 use minijinja::{Value, context};
 
@@ -71,6 +71,9 @@ pub(super) async fn submit(
             no_pending_login(&login_service, &form_page).await
         }
         Err(error) => {
+            if let Payload::PasswordToken(token) = error.payload() {
+                return Ok(login::go_to_step(&form_page, "password", token)?);
+            }
             let told = match error.code() {
                 Code::InvalidMfaCode if params.get("passkey").is_some() => {
                     Some((StatusCode::UNAUTHORIZED, "passkey_failed"))

@@ -27,6 +27,7 @@ mod mailed_link;
 mod mfa;
 mod page_request;
 mod page_route;
+mod password;
 mod password_rules;
 mod pending_login_cookie;
 mod register;
@@ -62,13 +63,14 @@ use crate::server::state::AppState;
 use crate::{Auth, Credential, Plane, Surface, Verb};
 
 /// First path segments of the pages, at the root and below `/t/{slug}`.
-const AREAS: [&str; 13] = [
+const AREAS: [&str; 14] = [
     "login",
     "code",
     "saml",
     "setup",
     "register",
     "mfa",
+    "password",
     "consent",
     "device",
     "account",
@@ -103,7 +105,9 @@ pub fn surface() -> Surface<AppState> {
     let logs_in_by_mail = Auth::public(&[MailedToken, SecondFactor], &[SessionCookie, MfaToken]);
     let registers = Auth::public(&[Password], &[SessionCookie]);
     let shows_login = Auth::public(&[MfaToken, SessionCookie], &[]);
-    let finishes_login = Auth::public(&[MfaToken, SecondFactor, MailedToken], &[SessionCookie, SecondFactor]);
+    let finishes_login =
+        Auth::public(&[MfaToken, SecondFactor, MailedToken], &[SessionCookie, SecondFactor, MfaToken]);
+    let sets_password = [Auth::public(&[MfaToken], &[]), Auth::public(&[MfaToken], &[SessionCookie])];
     let authorizes = Auth::public(&[SessionCookie], &[OneTimeCode]);
     let logs_out = Auth::public(&[SessionCookie, IdToken], &[]);
     let logs_out_by_form = Auth::public(&[SessionCookie, IdToken, ClientProof, RefreshToken], &[]);
@@ -121,6 +125,7 @@ pub fn surface() -> Surface<AppState> {
         )
         .form_page(tenant_paths!("/register"), [Auth::ANONYMOUS, registers], register::show, register::submit)
         .form_page(tenant_paths!("/mfa"), [shows_login, finishes_login], mfa::show, mfa::submit)
+        .form_page(tenant_paths!("/password"), sets_password, password::show, password::submit)
         .public(Get, tenant_paths!("/consent"), authorizes, PageHandler::plain(consent::show))
         // A second answer gets a code of its own, because a code that comes twice revokes its tokens.
         .public(Post, tenant_paths!("/consent"), authorizes, PageHandler::plain(consent::submit))

@@ -280,7 +280,7 @@ impl PageRequest {
             ("login_hint", self.login_hint.as_deref()),
             ("ui_locales", self.ui_locales.as_deref()),
             ("acr_values", self.two_factors.then_some(LOA_TWO)),
-            ("stay", (self.stays && matches!(page, "mfa" | "code")).then_some("1")),
+            ("stay", (self.stays && matches!(page, "mfa" | "code" | "password")).then_some("1")),
             ("return_to", return_to.map(ReturnTo::as_str)),
         ];
         for (name, value) in kept.into_iter().filter_map(|(name, value)| Some((name, value?))) {

@@ -1,5 +1,5 @@
-//! The cookie for logins that wait for their second factor. It holds one for each tenant, so that parallel logins
-//! do not interfere.
+//! The cookie for logins that wait for their second factor or for a new password. It holds one for each tenant, so that
+//! parallel logins do not interfere.
 
 use std::time::Duration;
 

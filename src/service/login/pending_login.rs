@@ -1,4 +1,4 @@
-//! Logins that wait: for the second factor, or for the application that redeems a login code.
+//! Logins that wait: for the second factor, for a new password, or for the application that redeems a login code.
 //!
 //! Finishing one repeats all checks of the first step. Meanwhile the account can have been disabled, locked or given another
 //! password, the client disabled, or the tenant suspended.
@@ -69,17 +69,29 @@ impl LoginService {
     /// Stores a login that waits for its second factor. Does not reset the counter of failed logins; only a complete login does.
     pub(super) async fn store_pending_login(
         &self,
-        mut work: UnitOfWork,
+        work: UnitOfWork,
         login: &VerifiedLogin<'_>,
         methods: Vec<&'static str>,
         events: &[AccountEvent<'_>],
     ) -> Result<MfaRequired> {
+        Ok(MfaRequired { token: self.commit_pending_login(work, login, None, events).await?, methods })
+    }
+
+    /// Stores a login with [`PendingLogin::second_amr`], and returns its token.
+    pub(super) async fn commit_pending_login(
+        &self,
+        mut work: UnitOfWork,
+        login: &VerifiedLogin<'_>,
+        second_amr: Option<Vec<String>>,
+        events: &[AccountEvent<'_>],
+    ) -> Result<OpaqueToken> {
         let VerifiedLogin { target, user, first, .. } = login;
         let token =
             OpaqueToken::generate_of(TokenKind::Mfa, self.0.rng.as_ref(), &target.entry().tenant.slug);
         let login = PendingLogin {
             user_id: user.id,
             first: FirstFactor::clone(first),
+            second_amr,
             // The session's `auth_time` will be that of the second step.
             auth_time: None,
             bound_to: None,
@@ -89,7 +101,7 @@ impl LoginService {
         };
         work.mfa_tokens().insert(&TokenHash(token.hash()), &login).await?;
         self.0.stores.commit_with_audit(work, events).await?;
-        Ok(MfaRequired { token, methods })
+        Ok(token)
     }
 
     /// Finishes a pending login, with tokens or a browser session.

@@ -1,9 +1,9 @@
-//! The sequence of every login: first factor, account state, second factor, session.
+//! The sequence of every login: first factor, account state, second factor, a demanded new password, session.
 //!
 //! The ways to log in differ in the first factor, and each is a module: `password`, `passkey`, `mail_code`, `directory`,
 //! `federation`, `reset_password` and `register`. Each verifies its factor, locks the account, and calls
 //! [`LoginService::complete_login`]. If the second factor is missing, the login is stored as a pending login, and
-//! `pending_login` calls the same function when the second factor arrives.
+//! `pending_login` calls the same function when the second factor arrives. `demanded_password` does so with the new password.
 
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::opaque_token::OpaqueToken;
@@ -17,7 +17,6 @@ use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
-use crate::Code;
 use crate::access::{AccessPoint, AccessRefusal, AccountFacts, AllowedGrant, FactSource};
 use crate::audit::{AccountAction, AccountEvent, AuditedError, AuditedResult};
 use crate::events::report_login;
@@ -25,6 +24,7 @@ use crate::login::pending_login::MfaRequired;
 use crate::login_target::LoginTarget;
 use crate::second_factors::{SecondFactorProof, VerifiedFactor, trusted_device};
 use crate::sessions::NewSession;
+use crate::{Code, Error};
 
 /// The result of a login whose first factor was right.
 #[derive(Debug)]
@@ -67,6 +67,8 @@ pub(super) enum SecondFactorInput<'a> {
         /// The token of the device, if it is to be trusted from now on.
         trust: Option<&'a OpaqueToken>,
     },
+    /// Before the login got its new password. `None` only for an account without a second factor.
+    Earlier(Option<VerifiedFactor>),
 }
 
 impl LoginService {
@@ -116,6 +118,8 @@ impl LoginService {
     }
 
     /// Checks account state and second factor, then starts the session or stores a pending login. Commits `work`.
+    ///
+    /// A login that must replace its password ends with `password_change_required`, which has the token for that step.
     pub(super) async fn complete_login(
         &self,
         mut work: UnitOfWork,
@@ -155,7 +159,13 @@ impl LoginService {
         if target.is_password_grant() && (account.awaits_mailed_code || !methods.is_empty()) {
             return Err(Code::MfaRequired.into());
         }
+        let needs_new_password = user.must_change_password && *first == FirstFactor::Password;
+        if needs_new_password && target.is_password_grant() {
+            let detail = "the user must first choose a new password on the login page";
+            return Err(Error::new(Code::PasswordChangeRequired).detail(detail).into());
+        }
         let verified_factor = match second {
+            SecondFactorInput::Earlier(factor) => factor,
             SecondFactorInput::SameRequest { .. } if account.awaits_mailed_code => {
                 return Ok(Box::pin(self.ask_for_mailed_code(work, &login)).await?);
             }
@@ -164,7 +174,9 @@ impl LoginService {
                 return Err(AuditedError::new(Code::InvalidMfaToken, "factor_gone"));
             }
             SecondFactorInput::SameRequest { proof: None, device } => {
-                let trusted = trusted_device::find(&mut account, device.filter(|_| !is_demanded)).await?;
+                // As on the account pages, a trusted device is not enough to change the password.
+                let device = device.filter(|_| !is_demanded && !needs_new_password);
+                let trusted = trusted_device::find(&mut account, device).await?;
                 if trusted.is_none() {
                     let events: Vec<_> =
                         preceding.into_iter().chain([event_of(AccountAction::MfaRequired)]).collect();
@@ -186,12 +198,6 @@ impl LoginService {
                 }
             },
         };
-
-        // Session.
-        let now = self.0.clock.now();
-        work.users().record_login_of_locked(user, first, now)?;
-        work.sources().note_login(tenant, user.id, first, now).await?;
-        let device = self.remember_device(&mut work, tenant, user, event.requester, now).await?;
         let by_code =
             verified_factor.is_some_and(|factor| factor.action == Some(AccountAction::UseRecoveryCode));
         let told_of_code = by_code
@@ -204,6 +210,20 @@ impl LoginService {
                     Some(event.requester),
                 )
                 .await?;
+
+        // New password.
+        if needs_new_password {
+            let token = Box::pin(self.ask_for_new_password(work, &login, verified_factor)).await?;
+            self.wake_mail_delivery(tenant, told_of_code);
+            let error = Error::password_change_required(token);
+            return Err(AuditedError::after_audit(error, Code::PasswordChangeRequired.as_str()));
+        }
+
+        // Session.
+        let now = self.0.clock.now();
+        work.users().record_login_of_locked(user, first, now)?;
+        work.sources().note_login(tenant, user.id, first, now).await?;
+        let device = self.remember_device(&mut work, tenant, user, event.requester, now).await?;
         let grant = self.grant_of(&login, verified_factor, &facts, now).await?;
         let used_factor = matches!(first, FirstFactor::Passkey)
             || verified_factor.is_some_and(|factor| {
@@ -217,7 +237,7 @@ impl LoginService {
         }
         let factor_event = verified_factor.and_then(|verified_factor| verified_factor.action).map(event_of);
         let events: Vec<_> = match second {
-            SecondFactorInput::SameRequest { .. } => {
+            SecondFactorInput::SameRequest { .. } | SecondFactorInput::Earlier(_) => {
                 preceding.into_iter().chain([event]).chain(factor_event).collect()
             }
             SecondFactorInput::Pending { token, trust, .. } => {

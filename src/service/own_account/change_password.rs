@@ -5,7 +5,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::refresh_token::{Authentication, FamilyGrant, RevocationReason};
+use hellojohn_domain::refresh_token::{Authentication, FamilyGrant};
 use hellojohn_domain::user::{PasswordHash, User};
 use hellojohn_store::UnitOfWork;
 
@@ -13,21 +13,17 @@ use super::OwnAccountService;
 use crate::access::{
     AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening, check_password_api,
 };
-use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedResult, Requester};
 use crate::authenticator::{TokenUser, token_user_of};
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login::{hash_pool_error, parse_password};
+use crate::login::{LoginService, parse_password};
 use crate::login_target::{LoginTarget, RequestedTokens};
 use crate::second_factors::both_factors::ShownBothFactors;
 use crate::second_factors::{SecondFactorProof, events_with_factor};
 use crate::sessions::start::NewTokenFamily;
-use crate::sessions::{BrowserUser, NewBrowserSession, NewSession, drop_pending_logins_and_trust};
+use crate::sessions::{BrowserUser, NewBrowserSession, NewSession};
 use crate::tokens::TokenSet;
 use crate::{Code, Error, Principal, Result, client_ip};
-
-/// The request field with the new password.
-const NEW: &str = "new_password";
 
 /// Who changes the password, and in which session.
 struct PasswordOwner<'a> {
@@ -131,18 +127,9 @@ impl OwnAccountService {
         let (current, new) = (parse_password(&change.current)?, parse_password(&change.new)?);
         let same = current.expose() == new.expose();
         let user = self.0.login.confirm_password(event, tenant, token_user.user, current).await?;
-        let policy =
-            password_policy_of(&self.0.settings.password_policy, tenant.settings.password_policy.as_ref());
-        let mut findings = FieldErrors::default();
-        if same {
-            findings.unchanged_password(NEW);
-        }
-        findings.new_password(NEW, &new, user.email.as_str(), tenant, &policy, &self.0.settings);
-        findings.into_result()?;
-        let hash =
-            self.0.hashes.hash(tenant.slug.as_str(), new).await.map_err(|error| hash_pool_error(&error))?;
+        let hash = self.0.login.hash_new_password(tenant, &user, new, same).await?;
         let proof = change.proof.as_ref();
-        let kept = Box::pin(self.store_changed_password(event, owner, &user, proof, PasswordHash::new(hash)));
+        let kept = Box::pin(self.store_changed_password(event, owner, &user, proof, hash));
         match proof {
             Some(_) => {
                 let account = LimitedAccount::User(&token_user.tenant, token_user.user);
@@ -203,16 +190,10 @@ impl OwnAccountService {
         let ShownBothFactors { mut work, authentication: was, used } = shown;
         let (grant, kind) = self.grant_after_change(&mut work, owner, &user, was).await?;
         let (now, old) = (self.0.clock.now(), user.password_hash.as_ref());
-        work.mail_tokens().drop_all_of_user(user.id).await?;
-        let kept = work.users().record_login(user.id, old, &FirstFactor::Password, now).await?
-            && work.users().replace_password_hash(user.id, old, &new).await?;
-        if !kept {
+        if !work.users().record_login(user.id, old, &FirstFactor::Password, now).await? {
             return Err(Error::internal("an account changed while it was locked").into());
         }
-        user.password_hash = Some(new);
-        let reason = RevocationReason::PasswordChanged;
-        work.refresh_tokens().revoke_all_of_user(user.id, now, reason).await?;
-        drop_pending_logins_and_trust(&mut work, user.id).await?;
+        LoginService::store_new_password(&mut work, &mut user, new, now).await?;
         let started = match goal {
             LoginTarget::Browser(_) => {
                 self.0.sessions.start_session(&mut work, goal, &user, event.requester, grant, now).await?

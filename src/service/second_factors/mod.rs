@@ -175,6 +175,12 @@ macro_rules! kinds {
             }
         }
 
+        /// The factor with these names in `amr`, which an earlier step of the login has verified and audited.
+        pub(crate) fn earlier_factor(names: &[String]) -> Option<VerifiedFactor> {
+            let amr = [$(<$kind>::AMR),+].into_iter().find(|amr| amr.iter().copied().eq(names.iter().map(String::as_str)))?;
+            Some(VerifiedFactor { amr, action: None })
+        }
+
         /// Removes all second factors of an account. Its row must be locked.
         pub(crate) async fn remove_second_factors(work: &mut UnitOfWork, user: UserId) -> Result<()> {
             $(<$kind>::remove(work, user).await?;)+

@@ -2,6 +2,7 @@
 
 use hellojohn_api::operations::users::NewUser;
 use hellojohn_control::documents::Tenant;
+use hellojohn_control::format::CLAIMS_FORMAT;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::user::{PasswordHash, User, UserId, UserStatus};
@@ -17,14 +18,14 @@ use crate::declared_attributes::check_new_attributes;
 use crate::login::{hash_pool_error, parse_password};
 use crate::new_accounts::{AccountOrigin, create_account};
 use crate::usernames::{USERNAME_TAKEN, reserve_preferred_username};
-use crate::{Error, Result};
+use crate::{Code, Error, Result};
 
 impl UserService {
     /// Creates an account.
     ///
     /// # Errors
     /// `tenant_not_found`; `invalid_parameter` for a password over 1,024 bytes; `validation_failed` with all errors; `email_taken`;
-    /// `busy`; `storage_unavailable`.
+    /// `upgrade_pending`; `busy`; `storage_unavailable`.
     pub async fn create_user(&self, by: &Administrator, input: &NewUser) -> Result<User> {
         let event = AdminEvent::of_tenant(by, AdminAction::CreateUser, &input.tenant_id);
         self.0.stores.audit_refusal(&event, self.try_create_user(&event, input).await).await
@@ -46,7 +47,11 @@ impl UserService {
         let password_hash =
             self.check_and_hash_password(&entry.tenant, input.password.as_ref(), address, findings).await?;
         let email = email.ok_or_else(|| Error::internal("an invalid address was accepted"))?;
+        if input.must_change_password {
+            self.check_password_demand(password_hash.is_some())?;
+        }
         let mut user = User {
+            must_change_password: input.must_change_password,
             email_verified: input.email_verified && input.email.is_some(),
             given_name,
             family_name,
@@ -71,6 +76,21 @@ impl UserService {
         let id = user.id.to_string();
         self.0.stores.commit_with_audit(work, &[event.to(&id)]).await?;
         Ok(user)
+    }
+
+    /// Whether an administrator can demand a new password of this user.
+    pub(super) fn check_password_demand(&self, has_password: bool) -> Result<()> {
+        if !has_password {
+            let message = "needs a local password, and the user has none; send a temporary one as password, or invite \
+                the user. A directory or an identity provider has its own rules for passwords";
+            return Err(Error::invalid_field("must_change_password", "no_password", message));
+        }
+        // An older node would accept the old password.
+        if self.0.plane.view().format() < CLAIMS_FORMAT {
+            let detail = "older nodes ignore must_change_password; set it when the upgrade is complete";
+            return Err(Error::new(Code::UpgradePending).detail(detail));
+        }
+        Ok(())
     }
 
     /// Checks and hashes a password that an administrator chose. Returns all collected errors before it hashes anything.

@@ -35,7 +35,7 @@ impl UserService {
     ///
     /// # Errors
     /// `tenant_not_found`, `user_not_found`; `validation_failed` with all errors; `invalid_parameter` for a password over 1,024
-    /// bytes; `email_taken`; `busy`; `storage_unavailable`.
+    /// bytes; `email_taken`; `upgrade_pending`; `busy`; `storage_unavailable`.
     pub async fn edit_user(
         &self,
         by: &Administrator,
@@ -93,7 +93,20 @@ impl UserService {
             })
             .await?;
         let mut user = user.ok_or(Code::UserNotFound)?;
-        lock_user(&mut work, event.by, id).await?;
+        let locked = lock_user(&mut work, event.by, id).await?;
+        let mut events = vec![*event];
+        user.must_change_password = locked.must_change_password;
+        patch.must_change_password.apply_or_default(&mut user.must_change_password);
+        if user.must_change_password != locked.must_change_password {
+            let action = if user.must_change_password {
+                self.check_password_demand(hash.is_some() || locked.password_hash.is_some())?;
+                AdminAction::DemandPassword
+            } else {
+                AdminAction::WithdrawPasswordDemand
+            };
+            work.users().set_must_change_password(id, user.must_change_password).await?;
+            events.push(AdminEvent { action, ..*event });
+        }
         // Two users who have shared a name since version 0.1 can still be edited.
         if user.preferred_username() != present.preferred_username() {
             reserve_preferred_username(&mut work, &user).await?;
@@ -106,7 +119,7 @@ impl UserService {
             work.users().end_doubt_of_owner(id).await?;
         }
         let Some(hash) = hash else {
-            self.0.stores.commit_with_audit(work, &[*event]).await?;
+            self.0.stores.commit_with_audit(work, &events).await?;
             return Ok(user);
         };
         let now = self.0.clock.now();
@@ -125,7 +138,7 @@ impl UserService {
             .login
             .queue_change_notice(&mut work, &entry.tenant, &user, MailKind::PasswordChanged, None)
             .await?;
-        self.0.stores.commit_with_audit(work, &[*event]).await?;
+        self.0.stores.commit_with_audit(work, &events).await?;
         self.0.login.wake_mail_delivery(&entry.tenant, told);
         Ok(user)
     }

@@ -60,6 +60,7 @@ fn export_user(
         email: (!user.email.is_placeholder()).then(|| user.email.as_str().to_owned()),
         email_verified: user.email_verified,
         must_confirm_email: user.is_registration_unconfirmed(),
+        must_change_password: user.must_change_password,
         self_registered,
         // Without one, an import would give the plain name to a stranger who has only registered.
         username: user.username.unwrap_or_else(|| UsernameStem::of(&user.email).with_id(user.id)),

@@ -237,6 +237,8 @@ impl UserService {
         let mut user = User {
             email_verified: line.email_verified && line.email.is_some(),
             must_confirm_email: line.access.must_confirm_email,
+            // A user without a password chooses one anyway.
+            must_change_password: line.access.must_change_password && hash.is_some(),
             given_name,
             family_name,
             picture,

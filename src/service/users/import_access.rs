@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use hellojohn_api::operations::import::ImportedLink;
 use hellojohn_control::documents::Tenant;
-use hellojohn_control::format::ACCESS_FORMAT;
+use hellojohn_control::format::{ACCESS_FORMAT, CLAIMS_FORMAT};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::totp::TotpSecret;
 use hellojohn_domain::mfa::FactorId;
@@ -33,6 +33,8 @@ pub struct ImportedAccess {
     pub skip_default_groups: bool,
     /// Whether the user's registration waits for the confirmation of the email address.
     pub must_confirm_email: bool,
+    /// Whether the first login must replace the imported password.
+    pub must_change_password: bool,
     /// Whether a stranger may have made the account, so that the import is no evidence of its owner.
     pub self_registered: bool,
     /// In Base32.
@@ -52,6 +54,7 @@ impl ImportedAccess {
             groups,
             skip_default_groups,
             must_confirm_email,
+            must_change_password,
             self_registered,
             totp_secret,
             links,
@@ -68,6 +71,7 @@ impl ImportedAccess {
             secret
         ]);
         let all = if links.is_empty() { all } else { json!([all, links]) };
+        let all = if *must_change_password { json!([all, "must_change_password"]) } else { all };
         Sha256::digest(all.to_string()).into()
     }
 }
@@ -105,6 +109,9 @@ impl UserService {
         let is_upgrading = self.0.plane.view().format() < ACCESS_FORMAT;
         if access.must_confirm_email && is_upgrading {
             findings.add("must_confirm_email", "upgrade_pending", UPGRADE_PENDING.to_owned());
+        }
+        if access.must_change_password && self.0.plane.view().format() < CLAIMS_FORMAT {
+            findings.add("must_change_password", "upgrade_pending", UPGRADE_PENDING.to_owned());
         }
         match access.totp_secret.as_ref().map(TotpSecret::from_base32) {
             // No other route lets a tenant's administrator know a user's second factor.

@@ -26,7 +26,7 @@ const LINK: &str = "WITH linked AS ( \
         INSERT INTO directory_entries (tenant, directory, entry_id, user_id) VALUES ($1, $2, $3, $4) \
         ON CONFLICT (tenant, directory, entry_id) DO UPDATE SET user_id = directory_entries.user_id RETURNING user_id) \
     UPDATE users SET directory = $2, login_name = $5, password_hash = NULL, failed_logins = 0, locked_until = NULL, \
-     owner_is_known = true \
+     owner_is_known = true, must_change_password = false \
     WHERE tenant = $1 AND id = $4 AND id IN (SELECT user_id FROM linked)";
 
 const UNLINK: &str = "WITH unlinked AS (DELETE FROM directory_entries WHERE tenant = $1 AND user_id = $2) \

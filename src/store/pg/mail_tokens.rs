@@ -125,7 +125,7 @@ const FIND_RESET: &str = "SELECT u.id, u.email, u.locale, t.client_id, t.shown_r
 const RESET: &str = "WITH used AS ( \
         DELETE FROM mail_tokens WHERE tenant = $1 AND token_hash = $2 AND purpose = 'reset' AND expires_at > $3 \
         RETURNING user_id, email_key) \
-    UPDATE users u SET password_hash = $4, \
+    UPDATE users u SET password_hash = $4, must_change_password = false, \
         email_verified = u.email_verified OR u.email_key NOT LIKE '%.no-address.invalid', \
         failed_logins = 0, locked_until = NULL, password_reset_at = $3, \
         updated_at = GREATEST($3, u.updated_at + interval '1 millisecond') \

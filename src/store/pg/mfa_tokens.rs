@@ -1,4 +1,4 @@
-//! Logins that still need a second factor, found by the hash of their token.
+//! Logins that still need a second factor or a new password, found by the hash of their token.
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::browser_session::ClientRef;
@@ -25,15 +25,15 @@ const INSERT: &str = "WITH over AS ( \
             SELECT token_hash FROM mfa_tokens WHERE tenant = $1 AND user_id = $3 \
             ORDER BY expires_at DESC, token_hash OFFSET $8)) \
     INSERT INTO mfa_tokens (tenant, token_hash, user_id, client_uuid, client_id, password, \
-        expires_at, browser, return_to, long_return_to, provider, bound_to, auth_time, amr, resource) \
+        expires_at, browser, return_to, long_return_to, provider, bound_to, auth_time, amr, resource, second_amr) \
     VALUES ($1, $2, $3, $4, $5, $6, $7, $9, CASE WHEN octet_length($10::text) <= 4096 THEN $10 END, \
-        CASE WHEN octet_length($10) > 4096 THEN $10 END, $11, $12, $13, $14, $15)";
+        CASE WHEN octet_length($10) > 4096 THEN $10 END, $11, $12, $13, $14, $15, $16)";
 
 /// Most unfinished logins of an account.
 const MAX_HALVES: i64 = 10;
 
 const FIND: &str = "SELECT user_id, client_uuid, client_id, password, expires_at, browser, return_to, provider, \
-    long_return_to, bound_to, auth_time, amr, resource FROM mfa_tokens \
+    long_return_to, bound_to, auth_time, amr, resource, second_amr FROM mfa_tokens \
     WHERE tenant = $1 AND token_hash = $2 AND expires_at > $3 AND wrong_codes < $4";
 
 const ALL: &str = "SELECT * FROM mfa_tokens WHERE tenant = $1";
@@ -70,6 +70,7 @@ impl DomainRow for PendingLogin {
         Ok(Self {
             user_id: UserId(row.try_get("user_id")?),
             first,
+            second_amr: row.try_get("second_amr")?,
             auth_time: optional_moment(row, "auth_time")?,
             bound_to: bound_to.map(|_| hash(row, "bound_to")).transpose()?,
             target,
@@ -105,7 +106,8 @@ impl MfaTokens<'_> {
             .bind(login.bound_to.as_ref().map(<[u8; 32]>::as_slice))
             .bind(login.auth_time.map(to_db))
             .bind(login.first.amr(&[]))
-            .bind(resource);
+            .bind(resource)
+            .bind(login.second_amr.as_deref());
         call.run(query.execute(connection)).await?;
         Ok(())
     }

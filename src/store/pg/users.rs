@@ -34,7 +34,8 @@ pub struct FailedLogins {
 macro_rules! user_columns {
     () => {
         "id, email, username, password_hash, given_name, family_name, picture, locale, custom, status, email_verified, sys_admin, \
-         failed_logins, locked_until, created_at, updated_at, last_login_at, directory, login_name, must_confirm_email"
+         failed_logins, locked_until, created_at, updated_at, last_login_at, directory, login_name, must_confirm_email, \
+         must_change_password"
     };
 }
 pub(super) use user_columns;
@@ -78,9 +79,9 @@ macro_rules! insert {
         concat!(
             "INSERT INTO users (tenant, id, email, email_key, password_hash, given_name, family_name, picture, ",
             "locale, custom, status, email_verified, failed_logins, locked_until, created_at, updated_at, ",
-            "last_login_at, sys_admin, given_key, family_key, must_confirm_email) ",
+            "last_login_at, sys_admin, given_key, family_key, must_confirm_email, must_change_password) ",
 "VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, ",
-            "$12, $13, $14, $15, $16, $17, $18, $19, $20, $21)",
+            "$12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22)",
             $conflict
         )
     };
@@ -118,8 +119,11 @@ const SUCCEED_ELSEWHERE: &str = "UPDATE users SET last_login_at = $4 \
 const DELETE: &str = "DELETE FROM users WHERE tenant = $1 AND id = $2 AND status = 'active' \
     AND password_hash IS NOT DISTINCT FROM $3 AND (locked_until IS NULL OR locked_until <= $4)";
 
-const DROP_PASSWORD: &str = "UPDATE users SET password_hash = NULL, failed_logins = 0, locked_until = NULL \
-    WHERE tenant = $1 AND id = $2";
+const DROP_PASSWORD: &str = "UPDATE users SET password_hash = NULL, failed_logins = 0, locked_until = NULL, \
+    must_change_password = false WHERE tenant = $1 AND id = $2";
+
+const SET_MUST_CHANGE_PASSWORD: &str =
+    "UPDATE users SET must_change_password = $3 WHERE tenant = $1 AND id = $2";
 
 const REPLACE_PASSWORD_HASH: &str = "UPDATE users SET password_hash = $4 \
     WHERE tenant = $1 AND id = $2 AND password_hash IS NOT DISTINCT FROM $3";
@@ -230,7 +234,8 @@ impl Users<'_> {
             .bind(user.sys_admin)
             .bind(user.given_name.as_deref().map(name_key))
             .bind(user.family_name.as_deref().map(name_key))
-            .bind(user.must_confirm_email);
+            .bind(user.must_confirm_email)
+            .bind(user.must_change_password);
         Ok(call.run(query.execute(connection)).await?.rows_affected() == 1)
     }
 
@@ -345,6 +350,14 @@ impl Users<'_> {
             .bind(expected.map(PasswordHash::as_str))
             .bind(new.as_str());
         Ok(call.run(query.execute(connection)).await?.rows_affected() == 1)
+    }
+
+    /// Demands a new password at the next login, or ends that demand.
+    pub async fn set_must_change_password(&mut self, id: UserId, must: bool) -> Result<(), StoreError> {
+        let (connection, tenant, call) = self.0.call("users.set_must_change_password")?;
+        let query = sqlx::query(SET_MUST_CHANGE_PASSWORD).bind(tenant.as_str()).bind(id.0).bind(must);
+        call.run(query.execute(connection)).await?;
+        Ok(())
     }
 
     /// Removes the password, and the lock after failed guesses.

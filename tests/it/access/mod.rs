@@ -7,6 +7,7 @@ mod apis;
 mod budgets;
 mod company;
 mod confirmed_elsewhere;
+mod demanded_password;
 mod factors;
 mod forward_auth;
 mod grants;

@@ -134,6 +134,9 @@ async fn the_password_grant_refuses_a_further_step_and_starts_none() {
         assert_needs("a second factor or a mailed code").await;
         world.set(json!({"logins": {rule: false}})).await;
     }
+    world.sql("UPDATE users SET must_change_password = true").await;
+    assert_needs("choose a new password").await;
+    world.sql("UPDATE users SET must_change_password = false").await;
     world.enrol_totp(&world.login("acme", ADA).await.access).await;
     assert_needs("a second factor or a mailed code").await;
     mailing.end().await;

@@ -87,3 +87,21 @@ async fn history_audit_and_changes_speak_in_sentences() {
     );
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_demanded_password_is_shown_and_withdrawn() {
+    let world = World::with_console().await;
+    let made = world.register("acme", "ann@example.com").await.json();
+    let id = made["user"]["id"].as_str().unwrap();
+    let (mut browser, _) = world.in_console("local", ROOT).await;
+    let mut page = browser.visit(&format!("/tenants/acme/people/{id}")).await;
+    for (step, shown) in
+        [("demand_password", "Must be changed at the next login"), ("keep_password", "Demand a new password")]
+    {
+        let path = format!("/tenants/acme/do/{step}?of={id}");
+        page.says(200, &path);
+        page = browser.fill_in(&path, &[]).await;
+        page.says(200, shown);
+    }
+    world.end().await;
+}

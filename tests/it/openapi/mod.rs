@@ -12,12 +12,13 @@ mod served;
 mod structure;
 
 /// Pages for people, at the root and below a tenant.
-const PAGES: [&str; 12] = [
+const PAGES: [&str; 13] = [
     "docs",
     "login",
     "code",
     "register",
     "mfa",
+    "password",
     "consent",
     "device",
     "account",

@@ -36,6 +36,9 @@ pub struct UserBody {
     pub custom: Map<String, Value>,
     pub status: UserStatus,
     pub has_password: bool,
+    /// Whether the next login with the password must replace it.
+    #[serde(default)]
+    pub must_change_password: bool,
     /// Whether the account has the rights of an administrator. Read-only.
     pub sys_admin: bool,
     /// Number of failed logins in a row.
@@ -102,6 +105,9 @@ pub struct NewUser {
     #[serde(default, skip_serializing_if = "Option::is_none", serialize_with = "expose_option")]
     #[schemars(with = "Option<PasswordSchema>")]
     pub password: Option<SecretString>,
+    /// `true`: `password` is temporary, and the first login must replace it. Default `false`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub must_change_password: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 200), extend("example" = "Ann"))]
     pub given_name: Option<String>,
@@ -130,6 +136,7 @@ impl NewUser {
             username: None,
             email_verified: false,
             password: None,
+            must_change_password: false,
             given_name: None,
             family_name: None,
             picture: None,
@@ -151,6 +158,9 @@ pub struct UserPatch {
     #[serde(skip_serializing_if = "Patch::is_keep", serialize_with = "expose_patch")]
     #[schemars(with = "PasswordSchema")]
     pub password: Patch<SecretString>,
+    /// `true`: the next login with the password must replace it. The user needs a local password. Sessions continue.
+    #[serde(skip_serializing_if = "Patch::is_keep")]
+    pub must_change_password: Patch<bool>,
     #[serde(skip_serializing_if = "Patch::is_keep")]
     #[schemars(length(max = 200), extend("example" = "Ann"))]
     pub given_name: Patch<String>,

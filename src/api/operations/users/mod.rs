@@ -52,7 +52,7 @@ operations! {
         example: r#"{"tenant_id": "acme", "email": "bob@example.com", "email_verified": true, "custom": {"team": "blue"}}"#,
         response: UserAnswer,
         statuses: [201: USER],
-        codes: [TenantNotFound, EmailTaken, TenantDbMissing, TenantDbError],
+        codes: [TenantNotFound, EmailTaken, UpgradePending, TenantDbMissing, TenantDbError],
     }
 
     /// Get an account
@@ -75,7 +75,7 @@ operations! {
         example: r#"{"family_name": "Lee", "custom": {"team": null}}"#,
         response: UserAnswer,
         statuses: [200: USER],
-        codes: [TenantNotFound, UserNotFound, EmailTaken, TenantDbMissing, TenantDbError],
+        codes: [TenantNotFound, UserNotFound, EmailTaken, UpgradePending, TenantDbMissing, TenantDbError],
     }
 
     /// Delete an account and all its data

@@ -51,6 +51,7 @@ pub(super) fn read(line: Value) -> SubmittedLine {
             groups: members.roles("groups"),
             skip_default_groups: members.flag("skip_default_groups", "skipDefaultGroups"),
             must_confirm_email: members.flag("must_confirm_email", "mustConfirmEmail"),
+            must_change_password: members.flag("must_change_password", "mustChangePassword"),
             self_registered: members.flag("self_registered", "selfRegistered"),
             totp_secret: members.text("totp_secret", "totpSecret").map(SecretString::from),
             links: members

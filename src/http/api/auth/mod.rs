@@ -6,6 +6,7 @@ mod login;
 mod logout;
 mod logout_all;
 mod mailed_links;
+mod new_password;
 mod refresh;
 mod refresh_cookie;
 mod register;
@@ -13,7 +14,9 @@ mod response;
 
 use axum::Json;
 use axum::http::StatusCode;
-use hellojohn_api::operations::accounts::{Login, Logout, LogoutAll, RefreshTokens, Register};
+use hellojohn_api::operations::accounts::{
+    Login, Logout, LogoutAll, RefreshTokens, Register, SetDemandedPassword,
+};
 use hellojohn_api::operations::mail::{
     AcceptedBody, RequestEmailVerification, RequestPasswordReset, ResetPassword, VerifyEmail,
 };
@@ -27,6 +30,7 @@ pub fn surface() -> Surface<AppState> {
     Surface::new()
         .serve(Register, register::register)
         .serve(Login, login::login)
+        .serve(SetDemandedPassword, new_password::set)
         .serve(RefreshTokens, refresh::refresh)
         .serve(Logout, logout::logout)
         .serve(LogoutAll, logout_all::logout_all)

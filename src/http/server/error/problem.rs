@@ -25,11 +25,13 @@ pub(crate) fn problem_of(error: &Error, status: u16, request_id: &str, leader_ur
         current_revision: None,
         leader: None,
         leader_url: leader_url.map(str::to_owned),
+        password_token: None,
     };
     match error.payload() {
         Payload::Fields(fields) => problem.errors.clone_from(fields),
         Payload::CurrentRevision(current) => problem.current_revision = *current,
         Payload::Leader(name) => problem.leader = Some(name.clone()),
+        Payload::PasswordToken(token) => problem.password_token = Some(token.secret().clone()),
         Payload::None
         | Payload::RetryAfter(_)
         | Payload::RateLimited(_)

@@ -166,6 +166,7 @@ fn write(response: &mut Response, error: &Error, asker: &Asker, edge: &Edge) {
         | Payload::CurrentRevision(_)
         | Payload::NoCredentials
         | Payload::PasswordExpired
+        | Payload::PasswordToken(_)
         | Payload::RequiredScope(_) => {}
     }
     if asker.ends_connection {

@@ -58,6 +58,7 @@ impl LoginService {
         let login = PendingLogin {
             user_id: user.id,
             first: first.clone(),
+            second_amr: None,
             auth_time: since,
             bound_to: Some(bound_to),
             target: PendingTarget::Tokens(client_ref(client), None),

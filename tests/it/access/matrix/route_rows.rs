@@ -54,6 +54,8 @@ pub(super) enum RouteRow {
     SessionApi,
     MfaApi,
     MfaPage,
+    DemandedPasswordApi,
+    DemandedPasswordPage,
     ResetApi,
     ResetPage,
     RegisterApi,
@@ -68,6 +70,8 @@ impl RouteRow {
             Self::BearerSession | Self::Consent => AccessPoint::Authorize,
             Self::RefreshByBody | Self::RefreshByCookie => AccessPoint::Refresh,
             Self::PasswordPage => AccessPoint::AccountPages,
+            Self::DemandedPasswordApi => AccessPoint::TokenLogin,
+            Self::DemandedPasswordPage => AccessPoint::BrowserLogin,
             Self::MfaApi | Self::ResetApi | Self::RegisterApi => AccessPoint::TokenLogin,
             Self::SessionApi | Self::MfaPage | Self::ResetPage | Self::RegisterPage => {
                 AccessPoint::BrowserLogin
@@ -277,6 +281,18 @@ impl<'a> ServedWorld<'a> {
                     prepare_form(browser, page, &[("code", code.as_str())]).await
                 }
                 .boxed_local()
+            }
+            RouteRow::DemandedPasswordApi => {
+                world.demand_password(email).await;
+                let body = json!({"password_token": world.password_token(email).await, "new_password": NEW_PASSWORD});
+                prepare_call(world, json_request("/v1/auth/new-password", None, &body))
+            }
+            RouteRow::DemandedPasswordPage => {
+                world.demand_password(email).await;
+                let login = browser.open("/login?tenant_id=acme&client_id=web").await;
+                let pending = browser.submit_login(&login, email).await;
+                let page = browser.follow(&pending).await;
+                prepare_form(browser, page, &[("new_password", NEW_PASSWORD)])
             }
             RouteRow::ResetApi => {
                 let token = self.reset_token(email).await;

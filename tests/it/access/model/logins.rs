@@ -33,6 +33,8 @@ pub(super) enum FirstLogin {
     Reset,
     TotpApi,
     TotpPage,
+    DemandedPasswordApi,
+    DemandedPasswordPage,
     MailCode,
     Passkey,
     MfaSetup,
@@ -152,6 +154,18 @@ impl Walk<'_> {
         Box::pin(self.keep_browser(expected, browser.jar.remove(SESSION_COOKIE), None)).await;
     }
 
+    async fn replace_password_after_totp(&mut self, user: &'static str) {
+        let (world, mut browser) = (self.world, self.blank.clone());
+        let code = Box::pin(self.enrol(user)).await;
+        world.demand_password(user).await;
+        let mut sent = browser.use_page(LOGIN, &[("email", user), ("password", PASSWORD)]).await;
+        for field in [("code", code.as_str()), ("new_password", "quartz lantern meadow")] {
+            let page = browser.follow(&sent).await;
+            sent = browser.submit(&page, &[field]).await;
+        }
+        self.keep_browser_login((user, "pwd otp mfa"), &browser).await;
+    }
+
     pub(super) async fn log_in_first(&mut self, login: FirstLogin) {
         let (world, mailing, mut browser) = (self.world, self.mailing, self.blank.clone());
         let user: &'static str = format!("{login:?}@example.com").to_lowercase().leak();
@@ -185,6 +199,14 @@ impl Walk<'_> {
                 browser.submit(&page, &[("code", code.as_str())]).await;
                 self.keep_browser_login((user, "pwd otp mfa"), &browser).await;
             }
+            FirstLogin::DemandedPasswordApi => {
+                world.make_user(user, true).await;
+                world.demand_password(user).await;
+                let token = world.password_token(user).await;
+                let response = world.set_new_password(&token, "quartz lantern meadow").await.json();
+                self.keep_web_login((user, "pwd"), &response).await;
+            }
+            FirstLogin::DemandedPasswordPage => Box::pin(self.replace_password_after_totp(user)).await,
             FirstLogin::MailCode => {
                 world.make_user(user, true).await;
                 let fields = [("email", user), ("do", "mail_code")];

@@ -55,6 +55,8 @@ const SCENES: &[&[Step]] = &[
         First(FirstLogin::Reset),
         First(FirstLogin::TotpApi),
         First(FirstLogin::TotpPage),
+        First(FirstLogin::DemandedPasswordApi),
+        First(FirstLogin::DemandedPasswordPage),
         First(FirstLogin::MailCode),
         First(FirstLogin::Passkey),
         Derive(Code(PRIVILEGED)),

@@ -176,6 +176,16 @@ async fn administer(world: &World, admin: &str) {
     }
 }
 
+/// Every action with a demanded password.
+async fn demand_a_password(world: &World, admin: &str) {
+    world.wait_for_newest_format().await;
+    world.register("acme", "gil@example.com").await;
+    let path = format!("/v1/admin/users/{}?tenant_id=acme", world.id_of("gil@example.com").await);
+    world.ask("PATCH", &path, admin, json!({"must_change_password": true})).await;
+    world.try_login("acme", "gil@example.com", PASSWORD).await;
+    world.ask("PATCH", &path, admin, json!({"must_change_password": false})).await;
+}
+
 /// Every action with consents and codes.
 async fn let_in(world: &World) {
     world.furnish_apps("acme").await;
@@ -206,6 +216,7 @@ async fn every_action_is_a_line_and_a_row_that_says_the_same() {
     mailing.use_other_ways().await;
     world.use_webhooks(&admin).await;
     administer(world, &admin).await;
+    demand_a_password(world, &admin).await;
     world.use_console_link().await;
     drop(guard);
 

@@ -66,6 +66,7 @@ fn user_body(user: User) -> UserBody {
         custom: user.custom,
         status: user.status,
         has_password: user.password_hash.is_some(),
+        must_change_password: user.must_change_password,
         sys_admin: user.sys_admin,
         failed_logins: user.failed_logins,
         locked_until: user.locked_until,
