@@ -336,11 +336,14 @@ fn plain_and_older_credentials_come_along() {
     assert!(!first.to_string().contains("alice"));
     let hasher = Hasher::new(HashParams::new(64, 1, 1).unwrap(), &OsRng).unwrap();
     let typed = Password::parse(&SecretString::from("alice")).unwrap();
-    assert!(hasher.verify(&typed, first[0]["password_hash"].as_str()).unwrap().ok);
+    for line in [0, 3] {
+        assert!(hasher.verify(&typed, first[line]["password_hash"].as_str()).unwrap().ok);
+    }
     let expected = json!({
         "/2/password_hash": "$pbkdf2-sha256$i=9$MDEyMzQ1Njc4OWFiY2RlZg$MDEyMzQ1Njc4OWFiY2RlZg",
         "/2/totp_secret": "GEZDGNBVGY3TQOJQ",
-        "/3/password_hash": null,
+        "/0/must_change_password": null,
+        "/3/must_change_password": true,
         "/4/password_hash": null,
         "/5/password_hash": null,
     });

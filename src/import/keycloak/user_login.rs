@@ -16,8 +16,6 @@ pub(crate) enum KeycloakPassword {
     Hash(String),
     /// A realm file that was written by hand has the password itself.
     Plain(SecretString),
-    /// It only allowed the user to choose another one.
-    Temporary,
     /// A mask, a placeholder, or a hash that is neither PBKDF2 nor Argon2.
     Unreadable,
 }
@@ -25,6 +23,8 @@ pub(crate) enum KeycloakPassword {
 /// Take it apart without `..`, so that no command overlooks a new field.
 pub(crate) struct KeycloakLogin {
     pub(crate) password: KeycloakPassword,
+    /// Whether the password only allowed the user to choose another one.
+    pub(crate) must_change_password: bool,
     /// The secret of the first authenticator in Base32, if its codes equal ours.
     pub(crate) totp_secret: Option<String>,
     /// Whether the user has second factors, and none comes along.
@@ -45,9 +45,10 @@ impl KeycloakLogin {
             find(credentials, "type", "otp").or(find(credentials, "type", "totp")).and_then(base32);
         let factors = list(credentials).filter(|one| !FIRST_FACTORS.contains(&text(&one["type"]))).count();
         let loses_mfa = totp_secret.is_none() && (factors > 0 || is_demanded(totp));
-        let password = find(credentials, "type", "password").map_or(KeycloakPassword::Missing, read_password);
+        let password = find(credentials, "type", "password");
         let mut login = Self {
-            password,
+            password: password.map_or(KeycloakPassword::Missing, read_password),
+            must_change_password: password.is_some_and(|password| is_demanded(&password["temporary"])),
             totp_secret,
             loses_mfa,
             has_more_credentials: factors > 1 || find(credentials, "type", "webauthn-passwordless").is_some(),
@@ -60,7 +61,7 @@ impl KeycloakLogin {
             match action {
                 "VERIFY_EMAIL" => login.must_confirm_email = true,
                 "CONFIGURE_TOTP" | "webauthn-register" => login.must_set_up_mfa = true,
-                "UPDATE_PASSWORD" => login.password = KeycloakPassword::Temporary,
+                "UPDATE_PASSWORD" => login.must_change_password = true,
                 "UPDATE_PROFILE" | "VERIFY_PROFILE" | "update_user_locale" => {
                     login.must_update_profile = true;
                 }
@@ -72,9 +73,6 @@ impl KeycloakLogin {
 }
 
 fn read_password(credential: &Value) -> KeycloakPassword {
-    if is_demanded(&credential["temporary"]) {
-        return KeycloakPassword::Temporary;
-    }
     match some_text(&credential["value"]) {
         Some(plain) if is_real_secret(plain) => KeycloakPassword::Plain(SecretString::from(plain)),
         Some(_) => KeycloakPassword::Unreadable,

@@ -130,7 +130,6 @@ impl RealmConversion<'_> {
     }
 
     fn convert_password(&mut self, user: &mut RealmUser<'_>, password: KeycloakPassword) {
-        const REMEDY: &str = "These users reset their password.";
         match password {
             KeycloakPassword::Missing => {}
             KeycloakPassword::Hash(hash) if check_stored(&hash).is_ok() => {
@@ -143,10 +142,9 @@ impl RealmConversion<'_> {
                 self.note(
                     user.name,
                     "Passwords are left out, because they are masks, placeholders, or hashes other than PBKDF2 and Argon2.",
-                    REMEDY,
+                    "These users reset their password.",
                 );
             }
-            KeycloakPassword::Temporary => self.note(user.name, "Temporary passwords are left out.", REMEDY),
         }
     }
 
@@ -154,6 +152,7 @@ impl RealmConversion<'_> {
         let exported = user.exported;
         let KeycloakLogin {
             password,
+            must_change_password,
             totp_secret,
             loses_mfa,
             has_more_credentials,
@@ -163,6 +162,15 @@ impl RealmConversion<'_> {
             unknown_actions,
         } = KeycloakLogin::read(&exported["credentials"], &exported["requiredActions"], &exported["totp"]);
         self.convert_password(user, password);
+        if must_change_password && some_text(&exported["federationLink"]).is_some() {
+            self.note(
+                user.name,
+                "Users of a directory are not asked for a new password.",
+                "Demand it at the directory.",
+            );
+        } else if must_change_password {
+            user.line["must_change_password"] = json!(true);
+        }
         if loses_mfa || must_set_up_mfa {
             user.groups.insert(MFA_ROLE.to_owned());
         }

@@ -13,7 +13,7 @@ use super::cells::{Cells, is_blank, simplified};
 use super::{closed, keycloak};
 
 /// Our members, each with the names that it has elsewhere: in lower case, letters and digits only, the best first.
-const MEMBERS: [(&str, &[&str]); 18] = [
+const MEMBERS: [(&str, &[&str]); 19] = [
     ("email", &["email", "useremail", "emailaddress", "primaryemail", "mail"]),
     ("id", &["sub", "id", "localid", "userid"]),
     ("username", &["preferredusername", "username", "userlogin", "cognitousername", "samaccountname"]),
@@ -21,6 +21,7 @@ const MEMBERS: [(&str, &[&str]); 18] = [
     ("groups", &["groups"]),
     ("skip_default_groups", &["skipdefaultgroups"]),
     ("must_confirm_email", &["mustconfirmemail"]),
+    ("must_change_password", &["mustchangepassword"]),
     ("self_registered", &["selfregistered"]),
     ("totp_secret", &["totpsecret", "otpsecret"]),
     ("email_verified", &["emailverified", "emailconfirmed"]),
@@ -297,7 +298,10 @@ mod tests {
             account(&[], with_action("UPDATE_PROFILE")),
             json!({"email": "ann@example.com", "password_hash": hash})
         );
-        assert_eq!(account(&[], with_action("UPDATE_PASSWORD")), json!({"email": "ann@example.com"}));
+        assert_eq!(
+            account(&[], with_action("UPDATE_PASSWORD")),
+            json!({"email": "ann@example.com", "password_hash": hash, "must_change_password": true})
+        );
         assert_eq!(account(&[], with_action("VERIFY_EMAIL"))["must_confirm_email"], json!(true));
         assert_eq!(account(&[], with_action("TERMS_AND_CONDITIONS"))["status"], "disabled");
         for user in [

@@ -57,6 +57,7 @@ pub(super) fn convert_login(
         ["credentials", "requiredactions", "totp"].map(|name| cells.take(&[name]).unwrap_or_default());
     let KeycloakLogin {
         password,
+        must_change_password,
         totp_secret,
         loses_mfa,
         has_more_credentials,
@@ -78,8 +79,10 @@ pub(super) fn convert_login(
             KeycloakPassword::Missing => {}
             KeycloakPassword::Hash(hash) => {
                 account.insert("password_hash".to_owned(), Value::String(hash));
+                if must_change_password && !is_left_out("must_change_password") {
+                    account.insert("must_change_password".to_owned(), Value::Bool(true));
+                }
             }
-            KeycloakPassword::Temporary => losses.push("temporary passwords".to_owned()),
             KeycloakPassword::Plain(_) => return Err(problem("password_hash", "invalid_hash", PLAIN)),
             KeycloakPassword::Unreadable => return Err(problem("password_hash", "invalid_hash", UNREADABLE)),
         }
