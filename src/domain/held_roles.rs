@@ -49,7 +49,7 @@ pub fn service_roles<'a>(tenant: &'a Tenant, client: &'a Client) -> BTreeSet<&'a
     tenant.with_included_roles(names.filter(|name| Role::parse(name).is_ok_and(|role| !role.is_system())))
 }
 
-/// The role and all groups that include it. Empty for a deleted group.
+/// The role and all groups that include it, with their former names. Empty for a deleted group.
 pub fn roles_that_give<'a>(tenant: &'a Tenant, role: &'a str) -> Vec<&'a str> {
     let mut included_by: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (name, group) in &tenant.settings.groups {
@@ -57,13 +57,14 @@ pub fn roles_that_give<'a>(tenant: &'a Tenant, role: &'a str) -> Vec<&'a str> {
             included_by.entry(included.as_str()).or_default().push(name.as_str());
         }
     }
-    let (mut found, mut open) = (BTreeSet::new(), vec![role]);
+    let (mut found, mut open) = (BTreeSet::<&str>::new(), vec![tenant.present_name(role)]);
     while let Some(name) = open.pop() {
         if !tenant.deleted_groups.contains(name) && found.insert(name) {
             open.extend(included_by.remove(name).unwrap_or_default());
         }
     }
-    Vec::from_iter(found)
+    let former = tenant.renamed_groups.iter().filter(|(_, renamed)| found.contains(renamed.to.as_str()));
+    former.map(|(name, _)| name.as_str()).chain(found.iter().copied()).collect()
 }
 
 /// Those of a session's roles that the client receives.

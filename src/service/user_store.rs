@@ -116,6 +116,7 @@ impl UserStores {
     pub async fn begin(&self, tenant: &Tenant) -> Result<UnitOfWork> {
         let mut work =
             self.checked_database(tenant).await?.begin_in(&tenant.slug, &self.generation(tenant)).await?;
+        work.roles().follow_renames(tenant)?;
         if tenant.settings.has_events() {
             Box::pin(work.switch_events_on(correlation::current().as_deref())).await?;
         }
@@ -125,7 +126,10 @@ impl UserStores {
     /// As [`Self::begin`], for reading only. There is no transaction and nothing to commit; each statement sees what
     /// was committed when it begins.
     pub async fn read(&self, tenant: &Tenant) -> Result<UnitOfWork> {
-        Ok(self.checked_database(tenant).await?.read_in(&tenant.slug, &self.generation(tenant)).await?)
+        let mut work =
+            self.checked_database(tenant).await?.read_in(&tenant.slug, &self.generation(tenant)).await?;
+        work.roles().follow_renames(tenant)?;
+        Ok(work)
     }
 
     /// The status of an access token of the tenant.

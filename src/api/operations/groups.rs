@@ -65,6 +65,20 @@ operations! {
         codes: [TenantNotFound, GroupNotFound, ValidationFailed, PreconditionFailed, UpgradePending],
     }
 
+    /// Rename a group
+    ///
+    /// The group keeps its members and permissions. Every reference in the tenant, its clients and its scopes follows. The
+    /// name of another group, or of a role in use, is refused (`name_taken`).
+    RenameGroup(slug: SLUG, name: NAME) = Post "/v1/admin/tenants/{slug}/groups/{name}/rename" {
+        tag: "rbac", plane: Control, guard: Auth::MANAGE,
+        parameters: [IF_MATCH, IDEMPOTENCY_KEY],
+        request: RequiredJson<GroupRename>,
+        example: r#"{"name": "accounting"}"#,
+        response: NamedGroup,
+        statuses: [200: body("The group with its new name.").headers(&[ETAG, APPLIED_INDEX, REPLAYED])],
+        codes: [TenantNotFound, GroupNotFound, PreconditionFailed, LimitReached, UpgradePending, TenantDbMissing, TenantDbError],
+    }
+
     /// List the direct members of a group
     ListGroupMembers(slug: SLUG, name: NAME) = Get "/v1/admin/tenants/{slug}/groups/{name}/members" {
         tag: "rbac", plane: User, guard: Auth::FIND_USERS,
@@ -121,6 +135,13 @@ impl JsonSchema for GroupPatchSchema {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         with_document_fields(json_schema!({"type": "object"}), Group::describe, generator)
     }
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct GroupRename {
+    /// The new name.
+    pub name: Role,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]

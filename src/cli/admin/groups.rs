@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use hellojohn_api::operations::groups::{
-    ChangeGroupMembers, DeleteGroup, GetGroup, GroupMember, GroupMemberChange, ListGroupMembers, ListGroups,
-    NamedGroup, PutGroup,
+    ChangeGroupMembers, DeleteGroup, GetGroup, GroupMember, GroupMemberChange, GroupRename, ListGroupMembers,
+    ListGroups, NamedGroup, PutGroup, RenameGroup,
 };
 use hellojohn_api::operations::tenants::GetTenant;
 use hellojohn_client::ApiAnswer;
@@ -40,6 +40,12 @@ pub enum GroupsCommand {
   hellojohn admin groups put --tenant acme engineering --role viewer --role editor
   hellojohn admin groups put --tenant acme staff --description 'All employees' --default true")]
     Put(PutGroupArgs),
+    /// Rename a group
+    ///
+    /// The group keeps its members and permissions. Clients, other groups and all other references follow.
+    #[command(after_long_help = "Examples:
+  hellojohn admin groups rename --tenant acme engineering developers")]
+    Rename(RenameGroupArgs),
     /// Delete a group
     ///
     /// You cannot delete a group that a client allows or that another group includes.
@@ -102,6 +108,15 @@ pub struct PutGroupArgs {
 }
 
 #[derive(Debug, Args)]
+pub struct RenameGroupArgs {
+    #[command(flatten)]
+    group: GroupArgs,
+    /// New name of the group
+    #[arg(value_name = "NEW_NAME", value_parser = parse_group_name, help_heading = None::<&str>)]
+    new_name: Role,
+}
+
+#[derive(Debug, Args)]
 pub struct GroupMemberArgs {
     #[command(flatten)]
     group: GroupArgs,
@@ -131,6 +146,12 @@ impl GroupsCommand {
                     let tenant = api.send(GetTenant::call(tenant).linearizable()).await?;
                     report_warnings(&tenant.json, None, context);
                 }
+            }
+            Self::Rename(RenameGroupArgs { group, new_name }) => {
+                let call = RenameGroup::call(&group.tenant, &group.name)
+                    .body(&GroupRename { name: new_name.clone() });
+                let answer = group.connection.authorised(context).await?.send(call).await?;
+                show(&answer, context)?;
             }
             Self::Delete(GroupArgs { name, tenant, connection }) => {
                 let answer =

@@ -1,7 +1,7 @@
 //! Plans as text.
 
 use hellojohn_control::audit::{ChangedMember, DocumentFate};
-use hellojohn_domain::tenant_files::TenantPlan;
+use hellojohn_domain::tenant_files::{RemovedGroup, TenantPlan};
 use serde_json::Value;
 
 use crate::terminal::printable;
@@ -22,6 +22,7 @@ pub(super) fn plan_text(plans: &[TenantPlan], verb: &str) -> String {
                 lines.push(format!("    {}: {}", field.path.join("."), difference(field, change.fate)));
             }
         }
+        lines.extend(plan.removed_groups.iter().map(|group| format!("! {slug}: {}", removal(group))));
         lines.extend(
             plan.kept.iter().map(|name| format!("? {slug}: {name} is in no file; --prune deletes it")),
         );
@@ -31,6 +32,17 @@ pub(super) fn plan_text(plans: &[TenantPlan], verb: &str) -> String {
         count => format!("Tenants {verb}: {count} of {}.", plans.len()),
     });
     lines.iter().map(|line| printable(line) + "\n").collect()
+}
+
+fn removal(RemovedGroup { name, members, added_group }: &RemovedGroup) -> String {
+    let loss = match members {
+        Some(1) => "1 member".to_owned(),
+        Some(count) => format!("{count} members"),
+        None => "its members".to_owned(),
+    };
+    let hint = added_group.as_ref().filter(|_| *members != Some(0));
+    let hint = hint.map(|new| format!("; to rename it instead, give {new} \"renamedFrom: {name}\""));
+    format!("deleting the group {name} drops {loss}{}", hint.unwrap_or_default())
 }
 
 fn difference(field: &ChangedMember, fate: DocumentFate) -> String {

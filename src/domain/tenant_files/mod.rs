@@ -65,8 +65,20 @@ pub struct TenantPlan {
     pub changes: Vec<PlannedChange>,
     /// What only `prune` deletes.
     pub kept: Vec<String>,
+    /// The groups that are deleted with their memberships.
+    #[serde(default)]
+    pub removed_groups: Vec<RemovedGroup>,
     /// A plan with a problem cannot be applied.
     pub problems: Vec<DocumentProblem>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RemovedGroup {
+    pub name: String,
+    /// The number of direct members. Unknown without the user database.
+    pub members: Option<i64>,
+    /// The group that the files add, if they add exactly one. It may be meant as the new name.
+    pub added_group: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

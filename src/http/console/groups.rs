@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use hellojohn_api::PageOf;
 use hellojohn_api::operations::groups::{
-    ChangeGroupMembers, GetGroup, GroupMember, GroupMemberChange, ListGroupMembers, PutGroup,
+    ChangeGroupMembers, GetGroup, GroupMember, GroupMemberChange, GroupRename, ListGroupMembers, PutGroup,
+    RenameGroup,
 };
 use hellojohn_api::operations::rbac::{CountedRole, ListRoles, RoleListQuery};
 use hellojohn_api::operations::tenants::GetTenant;
@@ -42,6 +43,7 @@ struct GroupView<'a> {
     form: FormView,
     page: PageOf<GroupMember>,
     emails: &'a str,
+    new_name: &'a str,
     clients: Vec<(&'a str, &'a str)>,
 }
 
@@ -87,10 +89,16 @@ pub(super) async fn list(visit: Visit) -> Shown {
 pub(super) async fn edit(visit: Visit) -> Shown {
     let editor = Editor::new(&visit, &GROUP)
         .at(&field!(Tenant.settings.groups[&visit.id]).dotted())
+        .without(&["renamedFrom"])
         .section("", &["description", "roles", "default"])
         .rest();
     let (below, mut problem) = (group_path(&visit.id), None);
-    if visit.is_post() {
+    if visit.is_post() && is_rename(&visit) {
+        match rename(&visit).await {
+            Ok(path) => return go_to(&visit.tenant_page(&format!("{path}?done=saved"))),
+            Err(refusal) => problem = Some(refusal),
+        }
+    } else if visit.is_post() {
         let changed = match (visit.value("emails"), visit.value("remove")) {
             ("", "") => editor.save(PutGroup::call(&visit.slug, &visit.id).patch(editor.patch())).await,
             ("", user) => remove_member(&visit, user).await,
@@ -113,9 +121,21 @@ pub(super) async fn edit(visit: Visit) -> Shown {
         form,
         page,
         emails: visit.value("emails"),
+        new_name: visit.value("new_name"),
         clients: if may_read { clients_that_allow(&entry, &visit.id) } else { Vec::new() },
     };
     visit.show_again("group", values, problem.as_ref())
+}
+
+fn is_rename(visit: &VisitParts) -> bool {
+    !visit.value("new_name").is_empty()
+}
+
+/// Returns the new path of the group's page.
+async fn rename(visit: &Visit) -> Result<String, ApiProblem> {
+    let body = GroupRename { name: visit.parse_field("new_name", &json!(visit.value("new_name")))? };
+    visit.send(RenameGroup::call(&visit.slug, &visit.id).body(&body)).await?;
+    Ok(group_path(body.name.as_str()))
 }
 
 pub(super) async fn change_members(
@@ -189,7 +209,7 @@ fn clients_that_allow<'a>(entry: &'a TenantEntry, group: &str) -> Vec<(&'a str, 
         .collect()
 }
 
-/// Whether a field of the patch needs a recent login.
-pub(super) fn changes_access(_: &VisitParts, patch: &Value) -> bool {
-    Group::patch_class(patch).needs_recent_login()
+/// Whether the write needs a recent login.
+pub(super) fn changes_access(visit: &VisitParts, patch: &Value) -> bool {
+    is_rename(visit) || Group::patch_class(patch).needs_recent_login()
 }

@@ -1,11 +1,14 @@
 //! Removes the members of deleted groups, which writes their events. The request that deletes a group tries this first, but
 //! its caller can hang up, and it waits only a few seconds.
+//!
+//! Also moves the members of renamed groups. That waits a minute, because a node that knows only the former name would refuse them.
 
 use std::sync::Arc;
 
 use hellojohn_control::documents::Tenant;
 
 use super::ControlPlaneService;
+use super::groups::clear_some;
 use super::token_revocation::CATCH_UP;
 use crate::Result;
 use crate::database_visits::run_on_each;
@@ -13,7 +16,7 @@ use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;
 
 impl ControlPlaneService {
-    /// Empties the deleted groups of the tenants that have changed. Does nothing on a follower.
+    /// Empties the deleted and the former names of groups in the tenants that have changed. Does nothing on a follower.
     ///
     /// # Errors
     /// The first error, after every tenant was tried. The next run repeats that tenant.
@@ -24,10 +27,18 @@ impl ControlPlaneService {
         run_on_each(self.tenants_with_group_deletions(stores), |tenant| async move {
             let deleted: Vec<String> = tenant.deleted_groups.iter().cloned().collect();
             let left = stores.read(&tenant).await?.roles().with_holders(&deleted).await?;
+            let mut is_done = true;
             for name in left {
-                self.empty_while_deleted(stores, &tenant, &name).await?;
+                if tenant.renamed_groups.get(&name).is_some_and(|renamed| renamed.is_recent(self.plane.now()))
+                {
+                    is_done = false;
+                } else {
+                    self.empty_while_deleted(stores, &tenant, &name).await?;
+                }
             }
-            lock(&self.groups_emptied_at).insert(tenant.slug.clone(), tenant.revision);
+            if is_done {
+                lock(&self.groups_emptied_at).insert(tenant.slug.clone(), tenant.revision);
+            }
             Ok(())
         })
         .await
@@ -50,10 +61,13 @@ impl ControlPlaneService {
         let mut has_more = true;
         while has_more {
             let mut work = stores.begin(tenant).await?;
-            has_more = work.roles().erase_some(name).await?;
+            has_more = clear_some(&mut work, tenant, name).await?;
             // Checked after the rows were found, because they may belong to a new or restored group of this name.
             self.linearize(CATCH_UP).await?;
-            if !self.tenant(&tenant.slug)?.tenant.deleted_groups.contains(name) {
+            let newest = Arc::clone(&self.tenant(&tenant.slug)?.tenant);
+            if !newest.deleted_groups.contains(name)
+                || newest.renamed_groups.get(name) != tenant.renamed_groups.get(name)
+            {
                 return Ok(());
             }
             stores.commit(work).await?;

@@ -1,4 +1,4 @@
-//! Create, change and delete groups. They are part of their tenant's document, and share its revision.
+//! Create, change, rename and delete groups. They are part of their tenant's document, and share its revision.
 
 use std::sync::Arc;
 
@@ -6,9 +6,10 @@ use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{ClientPatch, GroupPatch, Patch, SettingsPatch, Tenant, TenantApiPatch};
 use hellojohn_domain::role::Role;
+use hellojohn_store::UnitOfWork;
 
-use super::ControlPlaneService;
 use super::login_settings::changed;
+use super::{CHECKED_ATTEMPTS, ControlPlaneService};
 use crate::user_store::UserStores;
 use crate::{Code, Error, Payload, Result, WriteCondition, WriteContext};
 
@@ -44,7 +45,42 @@ impl ControlPlaneService {
         Ok((tenant, is_new, index))
     }
 
-    /// Empties the deleted groups whose names a patch takes again, so that the new groups inherit no member.
+    /// Renames a group. Returns the tenant and the log index.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `group_not_found`, `validation_failed` for a name in use, and those of [`Self::put_tenant`].
+    pub async fn rename_group(
+        &self,
+        context: &WriteContext,
+        slug: &Slug,
+        [old, new]: [&Role; 2],
+        stores: &UserStores,
+    ) -> Result<(Arc<Tenant>, u64)> {
+        for _ in 0..CHECKED_ATTEMPTS {
+            let tenant = Arc::clone(&context.principal.rights.tenant(&self.plane.view(), slug)?.tenant);
+            if !self.was_done(context) {
+                // In these cases `renamedFrom` can be accepted without a rename.
+                if !tenant.settings.groups.contains_key(old.as_str()) {
+                    return Err(Code::GroupNotFound.into());
+                }
+                if tenant.settings.groups.contains_key(new.as_str()) {
+                    let why = format!("the group {new} exists; choose another name");
+                    return Err(Error::invalid_field("name", "name_taken", why));
+                }
+            }
+            let patch = GroupPatch { renamed_from: Patch::Set(old.to_string()), ..GroupPatch::default() };
+            let checked = context.for_checked_document(Some(tenant.revision));
+            match Box::pin(self.write_group(&checked, slug, new, Patch::Set(patch), stores)).await {
+                Ok((tenant, _, index)) => return Ok((tenant, index)),
+                Err(error) if error.code() == Code::PreconditionFailed && context.is_unconditional() => {}
+                Err(error) => return Err(with_field_of_rename(error)),
+            }
+        }
+        Err(Error::busy(self.defaults.retry_after))
+    }
+
+    /// Empties the deleted groups whose names a patch takes again, so that the new groups inherit no member. Refuses to rename
+    /// a group to a role that is in use.
     pub(super) async fn prepare_new_groups(
         &self,
         slug: &Slug,
@@ -52,12 +88,14 @@ impl ControlPlaneService {
         stores: &UserStores,
     ) -> Result<()> {
         let (Ok(entry), Some(settings)) = (self.tenant(slug), input.settings.as_set()) else { return Ok(()) };
-        let names: Vec<_> = changed(&settings.groups)
-            .map(|(name, _)| name)
-            .filter(|name| entry.tenant.deleted_groups.contains(*name))
-            .collect();
-        for name in names {
-            empty_group(stores, &entry.tenant, name).await?;
+        let (tenant, groups) = (&*entry.tenant, Vec::from_iter(changed(&settings.groups)));
+        for (name, group) in groups {
+            let is_renamed = group.renamed_from.as_set().is_some_and(|old| tenant.is_rename(old, name));
+            if tenant.deleted_groups.contains(name) {
+                empty_group(stores, tenant, name).await?;
+            } else if is_renamed && !tenant.settings.groups.contains_key(name) {
+                check_role_is_unused(stores, tenant, name).await?;
+            }
         }
         Ok(())
     }
@@ -88,10 +126,36 @@ fn with_fields_of_group(error: Error, name: &Role) -> Error {
     Error::invalid(errors)
 }
 
+/// The new name is the only field that the caller has sent.
+fn with_field_of_rename(error: Error) -> Error {
+    let Payload::Fields(mut errors) = error.payload().clone() else { return error };
+    for error in &mut errors {
+        error.field = "name".into();
+    }
+    Error::invalid(errors)
+}
+
+/// Its holders would become members, and the members would get its permissions.
+async fn check_role_is_unused(stores: &UserStores, tenant: &Tenant, name: &str) -> Result<()> {
+    if stores.has_no_database(tenant) {
+        return Ok(());
+    }
+    let mut work = stores.read(tenant).await?;
+    let has_holders = !work.roles().with_holders(&[name.to_owned()]).await?.is_empty();
+    if has_holders || !work.roles().permissions_of(&[name], 1).await?.is_empty() {
+        let why = format!("the role {name} has holders or permissions; remove them, or choose another name");
+        return Err(Error::invalid_field(format!("settings.groups.{name}.renamedFrom"), "name_taken", why));
+    }
+    Ok(())
+}
+
 /// After the write that has turned `before` into `after`. A job removes the members that a failure leaves.
 pub(super) async fn empty_deleted_groups(stores: &UserStores, before: &Tenant, after: &Tenant) -> Result<()> {
-    for name in after.deleted_groups.difference(&before.deleted_groups) {
-        empty_group(stores, after, name).await?;
+    let is_gone = |tenant: &Tenant, name: &str| tenant.deleted_groups.contains(tenant.present_name(name));
+    for name in &after.deleted_groups {
+        if is_gone(after, name) && !is_gone(before, name) {
+            empty_group(stores, after, name).await?;
+        }
     }
     Ok(())
 }
@@ -100,10 +164,18 @@ async fn empty_group(stores: &UserStores, tenant: &Tenant, name: &str) -> Result
     let mut has_more = !stores.has_no_database(tenant);
     while has_more {
         let mut work = stores.begin(tenant).await?;
-        has_more = work.roles().erase_some(name).await?;
+        has_more = clear_some(&mut work, tenant, name).await?;
         stores.commit(work).await?;
     }
     Ok(())
+}
+
+/// Moves some rows of a renamed group, or erases some of a deleted one. False if the name had no holder left.
+pub(super) async fn clear_some(work: &mut UnitOfWork, tenant: &Tenant, name: &str) -> Result<bool> {
+    Ok(match tenant.renamed_groups.get(name) {
+        Some(renamed) => Box::pin(work.roles().move_some(name, &renamed.to)).await?,
+        None => work.roles().erase_some(name).await?,
+    })
 }
 
 /// Gives the names in the groups of a patch the form that stored roles have.
@@ -121,6 +193,9 @@ pub(super) fn clean_groups(input: &mut TenantInput) -> Result<()> {
             for (index, role) in roles.iter_mut().enumerate() {
                 is_reserved |= clean_name(role, &format!("{field}.roles[{index}]"))?.is_system();
             }
+        }
+        if let Patch::Set(GroupPatch { renamed_from: Patch::Set(old), .. }) = &mut group {
+            clean_name(old, &format!("{field}.renamedFrom"))?;
         }
         if matches!(name.as_str(), "." | "..") {
             return Err(Error::invalid_field(

@@ -84,7 +84,7 @@ impl ControlPlaneService {
         let context = &context.for_checked_document(Some(revision));
         match document {
             RevertedDocument::Tenant => {
-                let patch = read(with_former(json!({}), members))?;
+                let patch = read(without_renames(with_former(json!({}), members), members)?)?;
                 self.check_former_tenant(context, change, &entry.tenant, &patch, stores).await?;
                 Ok(self.put_tenant(context, slug, patch, stores).await?.2)
             }
@@ -181,6 +181,21 @@ fn with_former(mut object: Value, members: &[ChangedMember]) -> Value {
         }
     }
     object
+}
+
+/// Refuses the revert of a group's rename, which would delete the group with its members. A deleted group comes back without its
+/// `renamedFrom`, because another group may have that name by now.
+fn without_renames(mut patch: Value, members: &[ChangedMember]) -> Result<Value> {
+    let Some(Value::Object(groups)) = patch.pointer_mut("/settings/groups") else { return Ok(patch) };
+    let mut former_names = members.iter().filter_map(|member| member.after["renamedFrom"].as_str());
+    if let Some(old) = former_names.find(|old| groups.contains_key(*old)) {
+        let detail = format!("this change has renamed the group {old}; rename it back instead");
+        return Err(Error::new(Code::NoRevert).detail(detail));
+    }
+    for group in groups.values_mut().filter_map(Value::as_object_mut) {
+        group.retain(|field, value| field != "renamedFrom" || value.is_null());
+    }
+    Ok(patch)
 }
 
 /// The scopes of a scope catalogue in which `null` stands for what is not there.

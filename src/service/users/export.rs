@@ -53,7 +53,7 @@ fn export_user(
     UserWithRoles { user, roles, .. }: UserWithRoles,
     self_registered: bool,
 ) -> ExportedUser {
-    let present = roles.into_iter().filter(|role| !tenant.deleted_groups.contains(role.as_str()));
+    let present = tenant.present_names(&roles).into_iter();
     let (groups, roles) = present.partition(|role| tenant.settings.groups.contains_key(role.as_str()));
     ExportedUser {
         id: user.id.to_string(),

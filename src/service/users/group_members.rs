@@ -34,10 +34,16 @@ impl UserService {
         let declared = Vec::from_iter(tenant.with_included_roles(groups.keys().map(String::as_str)));
         let deleted: Vec<_> = tenant.deleted_groups.iter().map(String::as_str).collect();
         let mut work = self.0.stores.read(tenant).await?;
-        let counts = work
+        let mut counts = work
             .roles()
             .count_holders([&declared, &deleted], after.map_or("", Role::as_str), limit, count_up_to)
             .await?;
+        for (name, holders) in &mut counts {
+            if tenant.renamed_groups.values().any(|renamed| renamed.to == *name) {
+                *holders =
+                    work.roles().count_members(name).await?.min(count_up_to.map_or(i64::MAX, i64::from));
+            }
+        }
         Ok(counts
             .into_iter()
             .map(|(name, holders)| CountedRole { is_group: groups.contains_key(&name), name, holders })

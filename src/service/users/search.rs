@@ -59,8 +59,8 @@ impl UserService {
         let entry = self.entry(by, tenant)?;
         let rows = self.0.stores.read(&entry.tenant).await?.user_search().summarize(ids).await?;
         let mut summaries = BTreeMap::new();
-        for UserSummaryRow { id, mut roles, sources, mfa, invited } in rows {
-            roles.retain(|role| !entry.tenant.deleted_groups.contains(role));
+        for UserSummaryRow { id, roles, sources, mfa, invited } in rows {
+            let roles = entry.tenant.present_names(&roles);
             let sources = sources.iter().map(|source| source_name(source).to_owned()).collect();
             summaries.insert(UserId(id), UserSummary { roles, sources, mfa, invited });
         }

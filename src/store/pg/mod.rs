@@ -46,6 +46,7 @@ mod quorum_sign;
 pub mod recovery_codes;
 pub mod refresh_rotation;
 pub mod refresh_tokens;
+mod renamed_roles;
 pub mod replication;
 pub mod role_holders;
 pub mod roles;

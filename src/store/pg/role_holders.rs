@@ -50,7 +50,8 @@ const GRANT: &str = "INSERT INTO user_roles (tenant, user_id, role, granted_at) 
 
 const WITH_HOLDERS: &str = "SELECT name FROM unnest($2::text[]) AS name \
     CROSS JOIN LATERAL (SELECT 1 FROM user_roles WHERE tenant = $1 AND role = name LIMIT 1) AS held";
-const LOCK_SOME: &str = "SELECT id FROM users WHERE tenant = $1 \
+const COUNT: &str = "SELECT count(DISTINCT user_id) FROM user_roles WHERE tenant = $1 AND role = ANY($2)";
+pub(super) const LOCK_SOME: &str = "SELECT id FROM users WHERE tenant = $1 \
     AND id = ANY(ARRAY(SELECT user_id FROM user_roles WHERE tenant = $1 AND role = $2 LIMIT 1000)) ORDER BY id FOR NO KEY UPDATE";
 const ERASE: &str = "WITH unmapped AS (DELETE FROM mapped_roles WHERE tenant = $1 AND role = $2 AND user_id = ANY($3)), \
     disallowed AS (DELETE FROM role_permissions WHERE tenant = $1 AND role = $2) \
@@ -64,8 +65,23 @@ impl Roles<'_> {
         after: Option<UserId>,
         limit: usize,
     ) -> Result<Vec<RoleHolder>, StoreError> {
-        let (after, limit) = (after.map_or(Uuid::nil(), |id| id.0), i64::try_from(limit).unwrap_or(i64::MAX));
-        statement!(self.0, "roles.page_of_holders", query_as(PAGE), [role, after, limit], fetch_all)
+        let (after, most) = (after.map_or(Uuid::nil(), |id| id.0), i64::try_from(limit).unwrap_or(i64::MAX));
+        let mut holders = Vec::new();
+        for name in self.stored_names(&[role])? {
+            let page: Vec<RoleHolder> =
+                statement!(self.0, "roles.page_of_holders", query_as(PAGE), [name, after, most], fetch_all)?;
+            holders.extend(page);
+        }
+        holders.sort_by_key(|holder| holder.user.id.0);
+        holders.dedup_by_key(|holder| holder.user.id.0);
+        holders.truncate(limit);
+        Ok(holders)
+    }
+
+    /// The number of a group's direct members, also those under a former name.
+    pub async fn count_members(&mut self, group: &str) -> Result<i64, StoreError> {
+        let names = self.stored_names(&[group])?;
+        statement!(self.0, "roles.count_members", query_scalar(COUNT), [names], fetch_one)
     }
 
     /// The next roles with their number of holders: those that are `declared` or have a holder or a permission, unless `deleted`.

@@ -29,6 +29,8 @@ pub(crate) struct RoleNotes {
     pub(crate) of_locked_user: Option<(UserId, HeldRoles)>,
     /// The users who have lost a role.
     pub(crate) losers: Vec<Uuid>,
+    /// The present name of each renamed group, by its former name.
+    pub(crate) renames: BTreeMap<String, String>,
 }
 
 // Changes lock the account or role first, because limits are counted under the lock. An account has a row to lock. A
@@ -37,7 +39,7 @@ const LOCK_USER: &str = "SELECT 1 FROM users WHERE tenant = $1 AND id = $2 FOR N
 const LOCK_ROLE: &str =
     "SELECT 1 FROM pg_advisory_xact_lock(hashtextextended('role:' || $1 || ':' || $2, 0))";
 
-const OF_USER: &str =
+pub(super) const OF_USER: &str =
     "SELECT role FROM user_roles WHERE tenant = $1 AND user_id = $2 ORDER BY role COLLATE \"C\"";
 const GRANT: &str = "INSERT INTO user_roles (tenant, user_id, role, granted_at) \
     SELECT $1, $2, role, $4 FROM unnest($3::text[]) AS role ON CONFLICT DO NOTHING";
@@ -46,7 +48,6 @@ const WITHDRAW: &str = "WITH unmapped AS ( \
      DELETE FROM mapped_roles WHERE tenant = $1 AND user_id = $2 AND (role = ANY($3) OR role = ANY($4))) \
      DELETE FROM user_roles WHERE tenant = $1 AND user_id = $2 AND role = ANY($3)";
 
-const OF_ROLE: &str = "SELECT permission FROM role_permissions WHERE tenant = $1 AND role = $2 ORDER BY permission COLLATE \"C\"";
 const OF_TENANT: &str = "SELECT role, permission FROM role_permissions WHERE tenant = $1";
 const ALLOW: &str = "INSERT INTO role_permissions (tenant, role, permission, granted_at) \
     SELECT $1, $2, permission, $4 FROM unnest($3::text[]) AS permission ON CONFLICT DO NOTHING";
@@ -84,6 +85,7 @@ impl Roles<'_> {
         roles: &[Role],
         now: Timestamp,
     ) -> Result<bool, StoreError> {
+        Box::pin(self.move_roles_of(user)).await?;
         let names: Vec<&str> = roles.iter().map(Role::as_str).collect();
         let (has_lost, has_gained): (bool, bool) = statement!(
             self.0,
@@ -112,8 +114,10 @@ impl Roles<'_> {
         let (connection, tenant, call) = self.0.call(NAME)?;
         let query = sqlx::query_scalar(OF_USER).bind(tenant.as_str()).bind(user.0);
         let rows: Vec<String> = call.run(query.fetch_all(connection)).await?;
-        rows.iter()
-            .map(|row| Role::parse(row).map_err(|why| StoreError::internal(NAME, why.to_string())))
+        let names = rows.iter().map(|row| self.present_name(row)).collect::<Result<BTreeSet<_>, _>>()?;
+        names
+            .iter()
+            .map(|name| Role::parse(name).map_err(|why| StoreError::internal(NAME, why.to_string())))
             .collect()
     }
 
@@ -135,6 +139,7 @@ impl Roles<'_> {
         limit: usize,
     ) -> Result<Vec<Permission>, StoreError> {
         const NAME: &str = "roles.permissions_of_session";
+        let roles = self.stored_names(roles)?;
         let (connection, tenant, call) = self.0.call(NAME)?;
         let query = sqlx::query_scalar(OF_ROLES)
             .bind(tenant.as_str())
@@ -160,10 +165,12 @@ impl Roles<'_> {
         if call.run(query.fetch_optional(connection)).await?.is_none() {
             return Ok(None);
         }
+        Box::pin(self.move_roles_of(user)).await?;
+        let removed =
+            remove.iter().map(|role| self.present_name(role.as_str())).collect::<Result<Vec<_>, _>>()?;
         let names = |roles: &[Role]| roles.iter().map(|role| role.as_str().to_owned()).collect::<Vec<_>>();
         let (connection, tenant, call) = self.0.call("roles.withdraw")?;
-        let query =
-            sqlx::query(WITHDRAW).bind(tenant.as_str()).bind(user.0).bind(names(remove)).bind(names(add));
+        let query = sqlx::query(WITHDRAW).bind(tenant.as_str()).bind(user.0).bind(removed).bind(names(add));
         call.run(query.execute(connection)).await?;
         let (connection, tenant, call) = self.0.call("roles.grant")?;
         let query = sqlx::query(GRANT).bind(tenant.as_str()).bind(user.0).bind(names(add)).bind(to_db(now));
@@ -175,8 +182,9 @@ impl Roles<'_> {
     /// The permissions of a role, by name.
     pub async fn of_role(&mut self, role: &Role) -> Result<Vec<Permission>, StoreError> {
         const NAME: &str = "roles.of_role";
+        let names = self.stored_names(&[role.as_str()])?;
         let (connection, tenant, call) = self.0.call(NAME)?;
-        let query = sqlx::query_scalar(OF_ROLE).bind(tenant.as_str()).bind(role.as_str());
+        let query = sqlx::query_scalar(OF_ROLES).bind(tenant.as_str()).bind(names).bind(i64::MAX);
         let rows: Vec<String> = call.run(query.fetch_all(connection)).await?;
         rows.iter()
             .map(|row| Permission::parse(row).map_err(|why| StoreError::internal(NAME, why.to_string())))
@@ -189,6 +197,7 @@ impl Roles<'_> {
             statement!(self.0, "roles.all_permissions", sqlx::query_as(OF_TENANT), [], fetch_all)?;
         let mut roles = RolePermissions::new();
         for (role, permission) in rows {
+            let role = self.present_name(&role)?;
             let (Ok(role), Ok(permission)) = (Role::parse(&role), Permission::parse(&permission)) else {
                 return Err(StoreError::internal(
                     "roles.all_permissions",
@@ -210,17 +219,23 @@ impl Roles<'_> {
     ) -> Result<Vec<Permission>, StoreError> {
         // Permissions of a role depend on no account.
         self.0.lock_generation().await?;
+        let name = self.present_name(role.as_str())?;
         let (connection, tenant, call) = self.0.call("roles.lock_role")?;
-        let query = sqlx::query(LOCK_ROLE).bind(tenant.as_str()).bind(role.as_str());
+        let query = sqlx::query(LOCK_ROLE).bind(tenant.as_str()).bind(name.as_str());
         call.run(query.execute(connection)).await?;
+        for old in self.stored_names(&[name.as_str()])? {
+            if old != name {
+                Box::pin(self.move_permissions(&old, &name)).await?;
+            }
+        }
         let names =
             |list: &[Permission]| list.iter().map(|name| name.as_str().to_owned()).collect::<Vec<_>>();
         let (connection, tenant, call) = self.0.call("roles.disallow")?;
-        let query = sqlx::query(DISALLOW).bind(tenant.as_str()).bind(role.as_str()).bind(names(remove));
+        let query = sqlx::query(DISALLOW).bind(tenant.as_str()).bind(name.as_str()).bind(names(remove));
         call.run(query.execute(connection)).await?;
         let (connection, tenant, call) = self.0.call("roles.allow")?;
         let query =
-            sqlx::query(ALLOW).bind(tenant.as_str()).bind(role.as_str()).bind(names(add)).bind(to_db(now));
+            sqlx::query(ALLOW).bind(tenant.as_str()).bind(name.as_str()).bind(names(add)).bind(to_db(now));
         call.run(query.execute(connection)).await?;
         self.of_role(role).await
     }

@@ -10,7 +10,7 @@ use crate::login::ANN;
 use crate::world::mailing::Mailing;
 use crate::world::{Choice, PASSWORD, TestAnswer, TokenPair, World, call, send, slug};
 
-async fn on_group(world: &World, method: &str, path: &str, body: Value) -> TestAnswer {
+pub(super) async fn on_group(world: &World, method: &str, path: &str, body: Value) -> TestAnswer {
     world.wait_for_newest_format().await;
     world.ask(method, &format!("{ACME}/groups/{path}"), &world.root(), body).await
 }
@@ -46,13 +46,13 @@ pub(super) async fn members(world: &World, name: &str, field: &str) -> Value {
     all_pages(world, &format!("{ACME}/groups/{name}/members?limit=2"), field).await
 }
 
-async fn permit(world: &World, role: &str, permissions: Value) {
+pub(super) async fn permit(world: &World, role: &str, permissions: Value) {
     let path = format!("/v1/admin/rbac/roles/{role}/perms?tenant_id=acme");
     assert_eq!(world.ask("POST", &path, &world.root(), json!({"add": permissions})).await.status, 200);
 }
 
 /// Ann is in `staff`, which includes the role `viewer`. The client `web` gets all claims. Returns her id.
-async fn with_staff(world: &World) -> String {
+pub(super) async fn with_staff(world: &World) -> String {
     put_group(world, "staff", json!({"roles": ["viewer"]})).await;
     world.with_scopes("acme").await;
     world.put_client("acme", "web", json!({"scopes": ["openid", "roles", "permissions", "groups"]})).await;

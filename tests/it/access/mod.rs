@@ -11,6 +11,7 @@ mod demanded_password;
 mod factors;
 mod forward_auth;
 mod grants;
+mod group_renames;
 mod groups;
 mod guards;
 mod links;
@@ -85,7 +86,7 @@ impl World {
         text_of(&made.json()["user"], "id")
     }
 
-    async fn id_of(&self, email: &str) -> String {
+    pub(crate) async fn id_of(&self, email: &str) -> String {
         text_of(
             &self.get(&format!("/v1/admin/users?tenant_id=acme&q={email}"), &self.root()).await.json()["items"]
                 [0],

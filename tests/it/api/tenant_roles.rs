@@ -46,6 +46,7 @@ const ALLOWED: &str = "
     ASR GET /v1/admin/tenants/{slug}/groups/{name}
     A PUT /v1/admin/tenants/{slug}/groups/{name}
     A DELETE /v1/admin/tenants/{slug}/groups/{name}
+    A POST /v1/admin/tenants/{slug}/groups/{name}/rename
     ASR GET /v1/admin/tenants/{slug}/groups/{name}/members
     A POST /v1/admin/tenants/{slug}/groups/{name}/members
     AR GET /v1/admin/tenants/{slug}/webhooks
@@ -151,6 +152,7 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
         }
         "/v1/admin/consents/revoke" => json!({"tenant_id": tenant, "user_id": user, "client_id": "web"}),
         "/v1/admin/tenants/{slug}/scopes" => json!({"scopes": []}),
+        "/v1/admin/tenants/{slug}/groups/{name}/rename" => json!({"name": "crew"}),
         "/v1/admin/plan" => json!({"tenants": {tenant: {}}}),
         "/v1/admin/tenants/{slug}/apply" => json!({"files": {}, "version": "outdated"}),
         _ => json!({}),

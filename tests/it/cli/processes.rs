@@ -316,6 +316,8 @@ fn groups_and_access_are_managed_by_commands() {
     assert!(run("admin clients put box --allow *", 0).contains("matches no user"));
     assert!(run("admin clients put box --allow-everybody", 0).contains("anybody can register"));
     run(&access, 0);
+    assert!(run("admin groups rename R&D/ops R&D/it", 0).contains("R&D/it"));
+    run("admin groups rename R&D/it R&D/ops", 0);
     run("admin groups delete R&D/ops", 0);
     assert!(run("admin groups get R&D/ops", 1).contains("group_not_found"));
     dev.end(Signal::SIGTERM);

@@ -50,6 +50,11 @@ async fn a_group_is_made_filled_and_deleted() {
     assert!(!page.text().contains("Our wiki"));
     assert_eq!(support.send_to(GROUP, &page, &[("remove", &ann)]).await.answer.status, 403);
 
+    world.wait_for_newest_format().await;
+    root.fill_in(GROUP, &[("new_name", "viewer")]).await.says(422, "This name is already in use");
+    root.fill_in(GROUP, &[("new_name", "lab")]).await.says(200, "ann@");
+    root.fill_in("/tenants/acme/groups/lab", &[("new_name", NAME)]).await.says(200, SAVED);
+
     world.put_tenant("acme", json!({"settings": {"groups": {NAME: {"default": true}}}})).await;
     root.visit(GROUP).await.says(200, "Anybody can register and so join");
     root.fill_in("/tenants/acme/do/delete_group?of=R%26D+team", &[]).await.says(200, "The group was deleted");

@@ -13,7 +13,7 @@ use crate::state::{ReplicatedState, json_bytes};
 /// What stands for a secret.
 const HIDDEN: &str = "changed";
 /// Members that hellojohn sets.
-const STAMPS: [&str; 9] = [
+const STAMPS: [&str; 10] = [
     "slug",
     "id",
     "client_id",
@@ -23,6 +23,7 @@ const STAMPS: [&str; 9] = [
     "updated_at",
     "source_revisions",
     "deleted_groups",
+    "renamed_groups",
 ];
 /// Settings whose members are independent of each other, so that the first one to be set is a member like the others.
 const GROUPS: [&str; 10] = [

@@ -3,14 +3,23 @@
 //! A group is a declared role that can include other roles. Its members are the holders of that role in the user database.
 //! A deletion cannot remove them in the same transaction, so the name of a deleted group counts for nothing until a group takes
 //! it again. The leader removes the former members before that.
+//!
+//! The members of a renamed group stay stored under its former name for a while. That name counts as the new one.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
 
 use super::Tenant;
 use super::declare::object;
 use super::value::TextRule;
-use crate::limits;
+use crate::format::CLAIMS_FORMAT;
 use crate::validate::DocumentErrors;
+use crate::{Timestamp, limits};
+
+/// The time that nodes and running requests get to learn of a rename. It is part of the log's format.
+const RENAME_SETTLES: Duration = Duration::from_secs(60);
 
 object! {
     /// A group of users. Its name counts as a role of its members.
@@ -21,6 +30,8 @@ object! {
         RecentLogin roles: Vec<String> [TextRule::Short("viewer")] = Vec::new();
         /// Whether every new user joins the group. Default: false.
         RecentLogin default: bool = false;
+        /// The former name of the group. If a group has that name, it is renamed and keeps its members.
+        RecentLogin renamed_from / "renamedFrom": Option<String> [TextRule::Short("employees")] = None, since CLAIMS_FORMAT;
     }
     at most limits::GROUPS_PER_TENANT;
 }
@@ -35,11 +46,51 @@ object! {
     }
 }
 
+/// What became of a group's former name.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RenamedGroup {
+    /// The present name of the group.
+    pub to: String,
+    /// When the group got that name.
+    pub at: Timestamp,
+}
+
+impl RenamedGroup {
+    /// Whether a node may still know only the former name.
+    pub fn is_recent(&self, now: Timestamp) -> bool {
+        now < self.at.plus(RENAME_SETTLES)
+    }
+}
+
 impl Tenant {
-    /// These roles, and all that they include as groups. Deleted groups are left out.
+    /// The name that a stored role counts as.
+    pub fn present_name<'a>(&'a self, role: &'a str) -> &'a str {
+        self.renamed_groups.get(role).map_or(role, |renamed| renamed.to.as_str())
+    }
+
+    /// These stored roles by their present names, without deleted groups.
+    pub fn present_names(&self, stored: &[String]) -> Vec<String> {
+        let mut seen = BTreeSet::new();
+        let names = stored.iter().map(|role| self.present_name(role));
+        names
+            .filter(|name| !self.deleted_groups.contains(*name) && seen.insert(*name))
+            .map(str::to_owned)
+            .collect()
+    }
+
+    /// Whether giving the group `new` this `renamedFrom` asks for a rename. Repeating the stored value does not.
+    pub fn is_rename(&self, old: &str, new: &str) -> bool {
+        let groups = &self.settings.groups;
+        groups.contains_key(old)
+            && groups.get(new).is_none_or(|group| group.renamed_from.as_deref() != Some(old))
+    }
+
+    /// These roles, and all that they include as groups, by their present names. Deleted groups are left out.
     pub fn with_included_roles<'a>(&'a self, held: impl IntoIterator<Item = &'a str>) -> BTreeSet<&'a str> {
         let (mut found, mut open) = (BTreeSet::new(), Vec::from_iter(held));
         while let Some(name) = open.pop() {
+            let name = self.present_name(name);
             if !self.deleted_groups.contains(name) && found.insert(name) {
                 open.extend(
                     self.settings.groups.get(name).iter().flat_map(|group| &group.roles).map(String::as_str),
@@ -67,8 +118,12 @@ impl Tenant {
         }
         self.deleted_groups.extend(before.settings.groups.keys().cloned());
         self.deleted_groups.retain(|name| !groups.contains_key(name));
+        self.renamed_groups
+            .retain(|old, renamed| !groups.contains_key(old) && groups.contains_key(&renamed.to));
+        let is_deleted =
+            |role: &&String| self.deleted_groups.contains(*role) && !self.renamed_groups.contains_key(*role);
         for (name, group) in groups {
-            if let Some(deleted) = group.roles.iter().find(|role| self.deleted_groups.contains(*role)) {
+            if let Some(deleted) = group.roles.iter().find(is_deleted) {
                 let message = format!(
                     "the group {name} would include the deleted group {deleted}; take it out of its roles"
                 );

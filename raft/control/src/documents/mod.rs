@@ -20,6 +20,7 @@ pub mod mail;
 pub mod patch;
 mod proxy;
 mod public_url;
+mod role_references;
 mod saml;
 mod schema;
 pub mod scopes;
@@ -52,11 +53,12 @@ pub use directory::{Directory, DirectoryPatch, ScimSource, ScimSourcePatch, Setu
 pub use events::EventSettings;
 pub use field_class::FieldClass;
 pub use field_path::{FieldPath, HasFields, TypedPath};
-pub use groups::{ClientAccess, ClientAccessPatch, Group, GroupPatch};
+pub use groups::{ClientAccess, ClientAccessPatch, Group, GroupPatch, RenamedGroup};
 pub use logins::{LoginRules, PasskeySettings, PasskeySettingsPatch, SmsKind, SmsSettings};
 pub use mail::{SmtpOAuth, SmtpOAuthPatch, SmtpPatch, SmtpTls, TenantSmtp};
 pub use patch::Patch;
 pub use proxy::{ClientProxy, ClientProxyPatch, PROXY_CALLBACK_PATH};
+pub(crate) use role_references::NamesRoles;
 pub use saml::{
     SamlApplication, SamlApplicationPatch, SamlBinding, SamlKey, SamlKeyPatch, SamlProvider,
     SamlProviderPatch, SamlSettings, SamlSettingsPatch, SamlSigning, SamlValue,

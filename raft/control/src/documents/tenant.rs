@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::Patch;
 use super::declare::document;
 use super::settings::{SettingsPatch, TenantSettings};
 use super::value::{MemberValue as _, TextRule, choices};
+use super::{Patch, RenamedGroup};
 use crate::validate::{DocumentError, DocumentErrors};
 use crate::{Slug, Timestamp};
 
@@ -63,6 +63,8 @@ document! {
             source_revisions: BTreeMap<String, u64> = BTreeMap::new(),
             /// The names of deleted groups, which count as no role.
             deleted_groups: BTreeSet<String> = BTreeSet::new(),
+            /// Those of the deleted names whose group lives on under another name.
+            renamed_groups: BTreeMap<String, RenamedGroup> = BTreeMap::new(),
         }
         members show_members {
             /// The display name of the tenant. Default: the slug.
@@ -101,7 +103,10 @@ impl Tenant {
     /// A tenant with defaults only. The machine sets its revision.
     pub fn new(slug: Slug, at: Timestamp) -> Self {
         let name = slug.as_str().to_owned();
-        Self { name, ..Self::with_defaults(slug, BTreeMap::new(), BTreeSet::new(), 0, at, at) }
+        Self {
+            name,
+            ..Self::with_defaults(slug, BTreeMap::new(), BTreeSet::new(), BTreeMap::new(), 0, at, at)
+        }
     }
 
     /// The tenant with the patch merged in, or all errors in the result. `format` is the format of the cluster: a rule that

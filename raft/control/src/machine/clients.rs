@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use uuid::Uuid;
 
+use super::group_renames::check_no_former_name;
 use super::workloads::check_workload_issuer;
 use super::{Machine, check, invalid, limit};
 use crate::documents::{Client, ClientPatch, ClientSecret, ClientType, NewClientSecret};
@@ -43,6 +44,7 @@ impl Machine {
         let mut client = base.merged(patch, self.state.format()).map_err(invalid)?;
         check_metadata_url(&client, &entry)?;
         check_scopes(&client, &entry)?;
+        check_no_former_name(&client, &entry.tenant)?;
         check_workload_issuer(&client, &entry.tenant)?;
         let secret_taken = client.client_type == ClientType::Confidential && client.secrets.is_empty();
         if secret_taken {
@@ -103,7 +105,7 @@ impl Machine {
         Ok(Outcome::ClientDeleted { id: client.id })
     }
 
-    fn store_client(
+    pub(super) fn store_client(
         &mut self,
         slug: &Slug,
         entry: &TenantEntry,

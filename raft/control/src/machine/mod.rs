@@ -5,6 +5,7 @@ mod apply;
 mod clients;
 mod cluster;
 mod databases;
+mod group_renames;
 mod keys;
 mod reseal;
 mod restore_tenant;

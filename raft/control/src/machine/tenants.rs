@@ -5,6 +5,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use super::apis::check_removed_apis;
+use super::group_renames::{check_no_former_name, check_reused_names};
 use super::keys::check_new_key;
 use super::workloads::check_removed_issuers;
 use super::{Machine, check, invalid, limit};
@@ -27,9 +28,10 @@ impl Machine {
         precondition: Option<&Precondition>,
         at: Timestamp,
     ) -> Result<Outcome, Reject> {
-        let existing = self.state.tenants.get(slug).cloned();
-        let current = existing.as_ref().map(|entry| entry.tenant.revision);
+        let current = self.state.tenants.get(slug).map(|entry| entry.tenant.revision);
         check(precondition, current)?;
+        self.rename_groups(slug, patch, at)?;
+        let existing = self.state.tenants.get(slug).cloned();
         if existing.is_none() && self.state.tenants.len() >= limits::TENANTS {
             return Err(limit("tenants", limits::TENANTS));
         }
@@ -38,6 +40,8 @@ impl Machine {
             None => Arc::new(Tenant::new(slug.clone(), at)),
         };
         let mut tenant = base.merged(patch, self.state.format()).map_err(invalid)?;
+        check_reused_names(&base, &tenant, at)?;
+        check_no_former_name(&tenant, &tenant)?;
         if tenant.settings.issuer_override != base.settings.issuer_override {
             self.check_issuer_is_free(&tenant)?;
         }
@@ -167,6 +171,7 @@ impl Machine {
             ScopesMode::Merge => old.merged(scopes),
         }
         .map_err(invalid)?;
+        check_no_former_name(&new, &entry.tenant)?;
         for client in entry.clients.values() {
             if let Some(scope) = client.scopes.iter().find(|scope| !new.contains(scope)) {
                 return Err(Reject::ScopeInUse { scope: scope.clone(), client_id: client.client_id.clone() });

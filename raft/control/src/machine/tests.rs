@@ -8,6 +8,7 @@ mod cluster;
 mod databases;
 mod domains;
 mod format;
+mod group_renames;
 mod idempotency;
 mod key_rotation;
 mod keys;

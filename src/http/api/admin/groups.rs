@@ -5,8 +5,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_api::operations::groups::{
-    ChangeGroupMembers, DeleteGroup, GetGroup, GroupMember, GroupMemberChange, ListGroupMembers, ListGroups,
-    NamedGroup, PutGroup,
+    ChangeGroupMembers, DeleteGroup, GetGroup, GroupMember, GroupMemberChange, GroupRename, ListGroupMembers,
+    ListGroups, NamedGroup, PutGroup, RenameGroup,
 };
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{Patch, Tenant, source_name};
@@ -31,6 +31,7 @@ pub(super) fn surface() -> Surface<AppState> {
         .serve(GetGroup, get)
         .serve(PutGroup, put)
         .serve(DeleteGroup, delete)
+        .serve(RenameGroup, rename)
         .serve(ListGroupMembers, members)
         .serve(ChangeGroupMembers, change_members)
 }
@@ -94,6 +95,18 @@ async fn delete(
 ) -> ApiResult<Response> {
     let (.., index) = control_plane.write_group(&context, &slug, &name, Patch::Clear, &stores).await?;
     Ok(deletion_answer(&DeletedDocument { index, cleanup: TokenCleanup::Done }))
+}
+
+async fn rename(
+    State(control_plane): State<ControlPlaneService>,
+    State(stores): State<UserStores>,
+    Segment(slug): Segment<Slug>,
+    Segment(GroupName(old)): Segment<GroupName>,
+    Extracted(context): Extracted<WriteContext>,
+    JsonBody(GroupRename { name }): JsonBody<GroupRename>,
+) -> ApiResult<AdminAnswer<NamedGroup>> {
+    let (tenant, index) = control_plane.rename_group(&context, &slug, [&old, &name], &stores).await?;
+    answer(index, &tenant, name)
 }
 
 async fn members(

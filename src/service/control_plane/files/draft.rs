@@ -61,6 +61,7 @@ impl ControlPlaneService {
         for (slug, files) in tenants {
             let mut draft = Box::pin(self.begin_draft(rights, &slug, &files, prune, stores)).await?;
             Box::pin(draft.add_files(files)).await?;
+            Box::pin(draft.list_removed_groups()).await?;
             plans.push(draft.plan);
         }
         Ok(plans)
@@ -98,6 +99,7 @@ impl ControlPlaneService {
             managed_by_files: before.as_ref().is_some_and(|entry| entry.tenant.settings.managed_by_files),
             changes: Vec::new(),
             kept: Vec::new(),
+            removed_groups: Vec::new(),
             problems: Vec::new(),
         };
         Ok(TenantDraft {

@@ -8,6 +8,7 @@ mod apply;
 mod clients;
 mod draft;
 mod export;
+mod groups;
 mod patch;
 mod permissions;
 mod scopes;

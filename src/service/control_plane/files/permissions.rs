@@ -93,7 +93,12 @@ impl TenantDraft<'_> {
                 Err(why) => self.add_problem(ROLES_DOCUMENT, name, "invalid_value", &why),
             }
         }
-        let stored = &self.permissions_before;
+        let present = |role: &Role| Role::parse(entry.tenant.present_name(role.as_str())).ok();
+        let stored = &self
+            .permissions_before
+            .iter()
+            .filter_map(|(role, permissions)| Some((present(role)?, permissions.clone())))
+            .collect::<RolePermissions>();
         if !self.prune {
             self.plan.kept.extend(
                 stored.keys().filter(|role| !wanted.contains_key(*role)).map(|role| format!("roles.{role}")),
@@ -124,6 +129,9 @@ impl TenantDraft<'_> {
         tenant: &Tenant,
     ) -> std::result::Result<(Role, Vec<Permission>), String> {
         let role = Role::parse(name).map_err(|why| why.to_string())?;
+        if let Some(renamed) = tenant.renamed_groups.get(role.as_str()) {
+            return Err(format!("was renamed to {}; write that name", renamed.to));
+        }
         if tenant.deleted_groups.contains(role.as_str()) {
             return Err(
                 "is the name of a deleted group; remove it here, or add it to settings.groups".to_owned()

@@ -8,6 +8,7 @@ use hellojohn_domain::tenant_files::{TENANT_DOCUMENT, TENANT_FILE};
 use serde_json::{Map, Value, json};
 
 use super::draft::TenantDraft;
+use super::groups::follow_renames;
 use crate::control_plane::errors::from_seal_failure;
 use crate::control_plane::login_settings::check_passkey_domain;
 use crate::control_plane::new_documents::{complete_tenant, or_default};
@@ -68,8 +69,10 @@ impl TenantDraft<'_> {
                 groups.insert(cleaned.map_or(name, String::from), group);
             }
         }
+        let mut stored = json!(current);
+        follow_renames(&file, &mut stored);
         let mut input: TenantInput =
-            self.read_patch(TENANT_DOCUMENT, &TENANT_FILE, file, &json!(current), &STAYING)?;
+            self.read_patch(TENANT_DOCUMENT, &TENANT_FILE, file, &stored, &STAYING)?;
         if let Patch::Set(settings) = &mut input.settings
             && settings.public_url.as_set().is_some()
         {

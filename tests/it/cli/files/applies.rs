@@ -174,3 +174,37 @@ async fn an_apply_deletes_no_client_that_an_api_still_names() {
     files.run("apply DIR --prune", 0).await;
     files.world.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn files_rename_a_group_with_its_members() {
+    let files = Checkout::new().await;
+    let world = &files.world;
+    let ann = world.session("acme", "ann@example.com").await.claims().sub;
+    let write = |groups: &str, name: &str| {
+        files.write("acme/tenant.yaml", format!("settings:\n  groups:\n    {groups}\n"));
+        files.write("acme/clients/web.yaml", format!("{WEB}access:\n  allow: [{name}]\n"));
+        files.write("acme/roles.yaml", format!("{name}: [read]\n"));
+    };
+    write("staff: {roles: [editor]}", "staff");
+    files.run("apply DIR", 0).await;
+    assert_eq!(world.change_role(&files.bearer, &ann, json!({"add": ["staff"]})).await.status, 200);
+    let tokens = world.login("acme", "ann@example.com").await;
+
+    write("Staff: {}", "Staff");
+    assert_has(
+        &files.run("plan DIR --prune", 6).await.out,
+        &["deleting the group staff drops 1 member;", "give Staff \"renamedFrom: staff\""],
+    );
+    write("Staff: {renamedFrom: staff}", "staff");
+    assert_has(&files.run("plan DIR", 2).await.err, &["the group staff was renamed to Staff"]);
+
+    write("Staff: {renamedFrom: staff}", "Staff");
+    let applied = files.run("apply DIR", 0).await.out;
+    assert!(!applied.contains("drops") && !applied.contains("groups.staff is in no file"), "{applied}");
+    files.run("plan DIR --prune", 0).await;
+    write("Staff: {}", "Staff");
+    files.run("apply DIR --prune", 0).await;
+    assert_eq!(world.refresh(&tokens.refresh).await.status, 200);
+    assert_eq!(world.count("SELECT count(*) FROM role_permissions").await, 1);
+    files.world.end().await;
+}

@@ -1,0 +1,97 @@
+//! Every field that names a role or a group. A rename of a group changes them all, so a new one must be listed here.
+
+use std::collections::BTreeMap;
+
+use super::{ClaimSource, Client, ScopeCatalogue, Tenant};
+
+/// A document that names roles.
+pub(crate) trait NamesRoles: Clone {
+    /// Calls `visit` with each name and its field.
+    fn visit_roles(&mut self, visit: &mut impl FnMut(&'static str, &mut String));
+
+    /// The field and the name of the first role that is wanted.
+    fn find_role(&self, is_wanted: impl Fn(&str) -> bool) -> Option<(&'static str, String)> {
+        let mut found = None;
+        self.clone().visit_roles(&mut |field, role| {
+            if found.is_none() && is_wanted(role) {
+                found = Some((field, role.clone()));
+            }
+        });
+        found
+    }
+}
+
+impl NamesRoles for Tenant {
+    fn visit_roles(&mut self, visit: &mut impl FnMut(&'static str, &mut String)) {
+        let settings = &mut self.settings;
+        for group in settings.groups.values_mut() {
+            visit_each("settings.groups", &mut group.roles, visit);
+        }
+        for api in settings.apis.values_mut() {
+            visit_each("settings.apis", &mut api.allow, visit);
+        }
+        if let Some(logins) = &mut settings.logins {
+            visit_each("settings.logins.twoFactorRoles", &mut logins.two_factor_roles, visit);
+        }
+        for directory in settings.directories.values_mut() {
+            visit_each("settings.directories", directory.group_roles.values_mut(), visit);
+        }
+        for source in settings.scim_sources.values_mut() {
+            visit_each("settings.scimSources", source.group_roles.values_mut(), visit);
+        }
+        for provider in settings.social_providers.values_mut() {
+            let of_saml = provider.saml.iter_mut().flat_map(|saml| saml.group_roles.values_mut());
+            visit_each("settings.socialProviders", provider.group_roles.values_mut().chain(of_saml), visit);
+        }
+    }
+}
+
+impl NamesRoles for Client {
+    fn visit_roles(&mut self, visit: &mut impl FnMut(&'static str, &mut String)) {
+        visit_each("access.allow", self.access.iter_mut().flat_map(|access| &mut access.allow), visit);
+        visit_each("visible_groups", self.visible_groups.iter_mut().flatten(), visit);
+        visit_each("two_factor_roles", &mut self.two_factor_roles, visit);
+        visit_each("service_roles", &mut self.service_roles, visit);
+        visit_claims("claims", &mut self.claims, visit);
+        visit_claims("service_claims", &mut self.service_claims, visit);
+        for claims in self.claim_sources.values_mut() {
+            visit_claims("claim_sources", claims, visit);
+        }
+        for values in self.saml.iter_mut().flat_map(|saml| saml.role_attributes.values_mut()) {
+            for (mut role, value) in std::mem::take(values) {
+                visit("saml.role_attributes", &mut role);
+                values.insert(role, value);
+            }
+        }
+    }
+}
+
+impl NamesRoles for ScopeCatalogue {
+    fn visit_roles(&mut self, visit: &mut impl FnMut(&'static str, &mut String)) {
+        for scope in &mut self.scopes {
+            visit_claims("scopes", &mut scope.claim_sources, visit);
+        }
+    }
+}
+
+fn visit_each<'a>(
+    field: &'static str,
+    roles: impl IntoIterator<Item = &'a mut String>,
+    visit: &mut impl FnMut(&'static str, &mut String),
+) {
+    for role in roles {
+        visit(field, role);
+    }
+}
+
+fn visit_claims(
+    field: &'static str,
+    claims: &mut BTreeMap<String, ClaimSource>,
+    visit: &mut impl FnMut(&'static str, &mut String),
+) {
+    for source in claims.values_mut() {
+        if let ClaimSource::ByRole(pairs) = source {
+            visit_each(field, pairs.iter_mut().map(|(role, _)| role), visit);
+        }
+    }
+}
