@@ -23,6 +23,8 @@ pub enum ConfigWarning<'a> {
     OpenToStrangers,
     /// Anybody can register and so join this default group.
     OpenGroup { value: &'a str },
+    /// Users can change this attribute, and it fills a claim or a SAML attribute of the client.
+    WritableAttribute { value: &'a str },
 }
 
 impl fmt::Display for ConfigWarning<'_> {
@@ -31,6 +33,7 @@ impl fmt::Display for ConfigWarning<'_> {
             Self::NoRole { field, value } => write!(f, "'{value}' in {field} matches no user; each entry is the exact name of one group or role"),
             Self::NoProvider { value } => write!(f, "'{value}' in providers is no login method of this tenant"),
             Self::OpenGroup { value } => write!(f, "anybody can register and so join the default group '{value}'; set the tenant's selfRegistration or registrationDomains"),
+            Self::WritableAttribute { value } => write!(f, "users can change the attribute '{value}', which this application receives; base no identity or right on it, or set its user to read"),
             Self::OpenToStrangers => f.write_str(
                 "anybody can register and then use this application; allow only groups that new users do not join, \
                  or set the tenant's selfRegistration or registrationDomains",
@@ -54,7 +57,22 @@ pub fn find_warnings<'a>(tenant: &'a Value, client: Option<&'a Value>) -> Vec<Co
     let unknown = texts(&client["providers"]).filter(|name| !is_login_method(settings, name));
     warnings.extend(unknown.map(|value| ConfigWarning::NoProvider { value }));
     warnings.extend(is_open_to_strangers(settings, client).then_some(ConfigWarning::OpenToStrangers));
+    let writable =
+        sent_attributes(client).into_iter().filter(|name| settings["attributes"][*name]["user"] == "write");
+    warnings.extend(writable.map(|value| ConfigWarning::WritableAttribute { value }));
     warnings
+}
+
+/// The attributes that the client's own fields put into claims and SAML attributes.
+fn sent_attributes(client: &Value) -> BTreeSet<&str> {
+    let maps = [&client["claims"], &client["saml"]["attributes"]]
+        .into_iter()
+        .chain(values(&client["claim_sources"]));
+    maps.flat_map(values).filter_map(|source| source.as_str()?.strip_prefix("custom.")).collect()
+}
+
+fn values(map: &Value) -> impl Iterator<Item = &Value> {
+    map.as_object().into_iter().flat_map(serde_json::Map::values)
 }
 
 fn texts(list: &Value) -> impl Iterator<Item = &str> {
@@ -132,6 +150,16 @@ mod tests {
         ] {
             assert_eq!(is_open_to_strangers(settings, &client), is_open, "{settings} {client}");
         }
+    }
+
+    #[test]
+    fn a_writable_attribute_that_a_client_receives_is_named_once() {
+        let attributes = json!({"a": {"user": "write"}, "b": {"user": "write"}, "c": {"user": "read"}});
+        let tenant = json!({"settings": {"selfRegistration": false, "attributes": attributes}});
+        let client = json!({"claims": {"x": "custom.a", "y": "custom.c"}, "saml": {"attributes": {"x": "custom.a"}},
+            "claim_sources": {"profile": {"z": "custom.b"}}});
+        let expected = ["a", "b"].map(|value| ConfigWarning::WritableAttribute { value });
+        assert_eq!(find_warnings(&tenant, Some(&client)), expected);
     }
 
     #[test]

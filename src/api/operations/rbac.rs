@@ -1,9 +1,12 @@
 //! Roles of users, permissions of roles, and access to applications.
 
+use std::collections::BTreeMap;
+
 use hellojohn_control::ClientId;
 use hellojohn_domain::role::{Permission, Role};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use crate::Auth;
 use crate::operation::operations;
@@ -90,6 +93,19 @@ operations! {
         statuses: [200: body("The decision.")],
         codes: [TenantNotFound, UserNotFound, ClientNotFound, TenantDbMissing, TenantDbError],
     }
+
+    /// Preview what an application would receive about a user
+    ///
+    /// Nothing is signed or stored. The preview assumes that the user consents, and shows a second factor only where one is
+    /// required. The claims `jti`, `sid`, `nonce` and `at_hash` are left out.
+    PreviewUserClaims(user_id: USER_ID) = Get "/v1/admin/users/{user_id}/claims" {
+        tag: "rbac", plane: User, guard: Auth::READ,
+        parameters: [TENANT_ID],
+        query: ClaimsPreviewQuery,
+        response: ClaimsPreview,
+        statuses: [200: body("What the application would receive, or why the login would be refused.")],
+        codes: [TenantNotFound, UserNotFound, ClientNotFound, TenantDbMissing, TenantDbError],
+    }
 }
 
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -161,4 +177,35 @@ pub struct UserAccess {
     pub reason: Option<String>,
     /// The reason as a sentence.
     pub detail: Option<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ClaimsPreviewQuery {
+    #[schemars(extend("example" = "web"))]
+    pub client_id: ClientId,
+    /// The requested scopes, separated by spaces. Default: those of a request without `scope`.
+    #[schemars(extend("example" = "openid"))]
+    pub scope: Option<String>,
+}
+
+/// Each part is `null` if the application does not receive it.
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct ClaimsPreview {
+    pub allowed: bool,
+    /// The reason of a refusal as a stable name.
+    #[schemars(extend("example" = "not_allowed"))]
+    pub reason: Option<String>,
+    /// The reason as a sentence.
+    pub detail: Option<String>,
+    /// The login method that the preview assumes.
+    #[schemars(extend("example" = "password"))]
+    pub login_method: Option<String>,
+    pub access_token: Option<Map<String, Value>>,
+    pub id_token: Option<Map<String, Value>>,
+    pub userinfo: Option<Map<String, Value>>,
+    /// The NameID, unless it is transient.
+    pub saml_name_id: Option<String>,
+    pub saml_attributes: Option<BTreeMap<String, Vec<String>>>,
+    /// The headers of forward auth.
+    pub headers: Option<BTreeMap<String, String>>,
 }

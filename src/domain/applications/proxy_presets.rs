@@ -14,6 +14,10 @@ pub const PROXY_SCOPES: [&str; 3] = ["openid", "profile", "email"];
 
 /// Stands before and after lines that apply only if hellojohn's URL is https.
 const IF_HTTPS: &str = "<if-https>\n";
+/// The same for lines that apply only to a client with `proxy.headers`.
+const IF_HEADERS: &str = "<if-headers>\n";
+/// A line with a placeholder that begins like this is printed once for each of these headers.
+const HEADER: &str = "<header";
 
 /// A reverse proxy that `--for` and the console know.
 #[derive(Debug, Deserialize)]
@@ -43,17 +47,23 @@ pub fn proxy_client(origin: &str) -> Map<String, Value> {
 
 impl ProxyPreset {
     /// Each place in the proxy's configuration, with the lines that protect `origin`. Empty if that is no URL.
+    /// `headers` has the names in the client's `proxy.headers`.
     pub fn steps(
         &self,
         origin: &str,
         client_id: &str,
+        headers: &[&str],
         provider: &ProviderMetadata,
     ) -> Vec<(&'static str, String)> {
         let check = format!("{}/oauth2/proxy/{client_id}", provider.endpoints);
         let (Ok(site), Ok(check)) = (Url::parse(origin), Url::parse(&check)) else { return Vec::new() };
         let name = site[Position::BeforeHost..Position::AfterPort]
             .replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
-        let values: [(&str, &str); 8] = [
+        // Many servers take any sign for a hyphen, so a caller's header of such a name must go too.
+        let patterns: Vec<String> =
+            headers.iter().map(|header| format!("|^(?i:{})$", header.replace('-', "[^a-zA-Z0-9]"))).collect();
+        let values: [(&str, &str); 9] = [
+            ("<or-headers>", &patterns.concat()),
             ("<name>", &format!("hellojohn-{name}")),
             ("<origin>", origin),
             ("<site-host>", site.host_str().unwrap_or_default()),
@@ -68,10 +78,31 @@ impl ProxyPreset {
                 .split(IF_HTTPS)
                 .step_by(if check.scheme() == "https" { 1 } else { 2 })
                 .collect();
+            let lines = fill_headers(&lines, headers);
             values.iter().fold(lines.trim_end().to_owned(), |lines, (name, value)| lines.replace(name, value))
         };
         self.steps.iter().map(|step| (step.place, fill(step.lines))).collect()
     }
+}
+
+fn fill_headers(lines: &str, headers: &[&str]) -> String {
+    let lines: String = lines.split(IF_HEADERS).step_by(if headers.is_empty() { 2 } else { 1 }).collect();
+    let mut filled = String::new();
+    for line in lines.split_inclusive('\n') {
+        if !line.contains(HEADER) {
+            filled.push_str(line);
+            continue;
+        }
+        for (number, header) in headers.iter().enumerate() {
+            let lower = header.to_ascii_lowercase();
+            filled += &line
+                .replace("<header>", header)
+                .replace("<header-lower>", &lower)
+                .replace("<header-variable>", &lower.replace('-', "_"))
+                .replace("<header-number>", &number.to_string());
+        }
+    }
+    filled
 }
 
 #[cfg(test)]
@@ -85,13 +116,30 @@ mod tests {
                 json!({"issuer": "", "userinfo_endpoint": format!("{scheme}://id.example/auth/userinfo")});
             let provider = ProviderMetadata::new(&json!({"slug": "acme"}), &discovery).unwrap();
             for preset in PROXY_PRESETS.iter() {
-                let steps = preset.steps("https://wiki.example", "wiki", &provider);
+                let steps = preset.steps("https://wiki.example", "wiki", &[], &provider);
                 let lines: String = steps.into_iter().map(|(_, lines)| lines).collect();
                 assert!(!lines.contains('<') && lines.contains("/auth/t/acme/oauth2/proxy/wiki"), "{lines}");
                 // The others verify by default.
                 let needs_roots = scheme == "https" && matches!(preset.name, "nginx" | "envoy");
                 assert_eq!(lines.contains("ca-certificates"), needs_roots, "{lines}");
             }
+        }
+    }
+
+    #[test]
+    fn every_proxy_preset_replaces_each_configured_header() {
+        let discovery = json!({"issuer": "", "userinfo_endpoint": "https://id.example/userinfo"});
+        let provider = ProviderMetadata::new(&json!({"slug": "acme"}), &discovery).unwrap();
+        for preset in PROXY_PRESETS.iter() {
+            let steps = preset.steps("https://wiki.example", "wiki", &["X-Level", "X-Team"], &provider);
+            let lines: String = steps.into_iter().map(|(_, lines)| lines).collect();
+            let expected = match preset.name {
+                "caddy" => ["request_header -X-Level\n", "copy_headers X-Team\n"],
+                "envoy" => ["== \"x-level\" then", "replace(\"x-team\", answer[\"x-team\"]"],
+                "nginx" => ["_header_0 $upstream_http_x_level;", "X-Team $hellojohn_header_1;"],
+                _ => ["|^(?i:X[^a-zA-Z0-9]Level)$", "|^(?i:X[^a-zA-Z0-9]Team)$"],
+            };
+            assert!(!lines.contains('<') && expected.iter().all(|part| lines.contains(part)), "{lines}");
         }
     }
 }

@@ -110,9 +110,12 @@ pub(super) async fn show(visit: Visit) -> Shown {
         instructions
     };
     let mut sites = Vec::new();
+    let headers: Vec<&str> =
+        open.client.proxy.iter().flat_map(|proxy| proxy.headers.keys()).map(String::as_str).collect();
     for origin in open.client.proxy.iter().flat_map(|proxy| &proxy.origins) {
-        let proxies =
-            PROXY_PRESETS.iter().map(|preset| (preset.title, preset.steps(origin, &visit.id, &provider)));
+        let proxies = PROXY_PRESETS
+            .iter()
+            .map(|preset| (preset.title, preset.steps(origin, &visit.id, &headers, &provider)));
         sites.push((origin, proxies.collect::<Vec<_>>()));
     }
     open.show_tab(&visit, "setup", json!({"instructions": instructions, "sites": sites}), None)

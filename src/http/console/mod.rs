@@ -12,6 +12,7 @@ mod audit;
 mod changes;
 mod charts;
 mod checks;
+mod claims_preview;
 mod client_access;
 mod cluster;
 mod companies;
@@ -173,6 +174,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/applications/{id}/exceptions", ToWrite(|_, _| true), exceptions::show)
         .page(Get, "/tenants/{slug}/exceptions", Administrator, exceptions::list)
         .page(Get, "/tenants/{slug}/applications/{id}/setup", Administrator, instructions::show)
+        .page(Get, "/tenants/{slug}/applications/{id}/preview", Administrator, claims_preview::show)
         .page(Get, "/tenants/{slug}/applications/{id}/activity", Administrator, applications::activity)
         .form("/tenants/{slug}/applications/{id}/try", ToOpen(VisitParts::is_post), trial::try_it)
         .page(Get, "/tenants/{slug}/connect", Administrator, connect::choose)

@@ -37,6 +37,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "application_access",
     "application_activity",
     "application_exceptions",
+    "application_preview",
     "application_settings",
     "application_setup",
     "application_tags",

@@ -36,6 +36,11 @@ impl DecodedJwt {
         Some(Self { header: parts.next()??, claims: parts.next()?? })
     }
 
+    /// Claims without a header.
+    pub fn unsigned(claims: Map<String, Value>) -> Self {
+        Self { header: Map::new(), claims }
+    }
+
     /// Its claims, then its header.
     pub fn explained(&self, language: Language) -> Vec<ExplainedValue> {
         let mut claims: Vec<_> = self.claims.iter().collect();

@@ -28,7 +28,7 @@ mod refresh_logout;
 mod registration;
 mod revoke;
 mod rights;
-mod scope;
+pub(crate) mod scope;
 mod short_secret;
 mod tenant_lookup;
 mod token_request;
@@ -44,6 +44,7 @@ pub use authorize_outcome::{
 };
 pub use client_authentication::{ClientProof, PresentedClient};
 pub use device::{DeviceCodes, device_user_code};
+pub(crate) use forward_auth::site_headers;
 pub use forward_auth::{ProtectedSite, ProxiedUser};
 use hellojohn_cluster::ControlPlane;
 use hellojohn_config::Config;

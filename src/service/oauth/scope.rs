@@ -33,7 +33,7 @@ pub(super) fn parse_scope(text: Option<&str>) -> Result<Option<Vec<ScopeName>>> 
 ///
 /// # Errors
 /// `invalid_scope`, also if nothing is left.
-pub(super) fn parse_known_scope(
+pub(crate) fn parse_known_scope(
     entry: &TenantEntry,
     client: &Client,
     text: Option<&str>,
@@ -79,7 +79,7 @@ fn split_names(text: &str) -> Result<Vec<&str>> {
 ///
 /// # Errors
 /// `invalid_scope`.
-pub(super) fn check_scope(
+pub(crate) fn check_scope(
     entry: &TenantEntry,
     client: &Client,
     wanted: Option<Vec<ScopeName>>,

@@ -29,17 +29,15 @@ impl OAuthService {
         }
         let scope: Vec<ScopeName> =
             principal.scopes.iter().filter_map(|scope| ScopeName::parse(scope).ok()).collect();
-        let mut told = user_claims::claims(&entry, &scope, &user);
         let client = principal.client_id.as_deref().and_then(|client_id| entry.clients.get(client_id));
         let client = client.ok_or_else(|| Error::internal("a live token is of an unknown client"))?;
         let claims = RightsClaims::of(&entry, client, &scope);
-        told.extend(claims.of_user(&rights, &user));
+        let mut told = user_claims::userinfo(&entry, &scope, &user, claims.of_user(&rights, &user));
         if let Some(left_out) = claims.left_out_of(&rights) {
             let roles =
                 Box::pin(self.0.sessions.read_role_claims_alone(&entry, (user.id, &amr), &left_out)).await?;
             told.extend(left_out.of_access_token(&user, &roles));
         }
-        told.insert("sub".to_owned(), Value::from(principal.subject));
         Ok(told)
     }
 }

@@ -3,6 +3,7 @@
 //! What a browser carries between two steps is sealed, or a token for a row in the database, so any node can continue.
 
 mod acs;
+pub(crate) mod attributes;
 mod logout;
 mod peers;
 mod portal;

@@ -14,36 +14,28 @@ use hellojohn_connectors::saml::binding::{
 };
 use hellojohn_connectors::saml::context_class::ContextClass;
 use hellojohn_connectors::saml::login::{AuthnRequest, NewAssertion, name_id_format};
-use hellojohn_control::documents::{Client, SamlApplication, SamlValue};
+use hellojohn_control::documents::{ClaimSource, Client, SamlApplication, SamlSource, SamlValue};
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
 use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::held_roles::visible_roles;
 use hellojohn_domain::rng;
-use hellojohn_domain::role::Role;
 use hellojohn_domain::saml_subject::{NameId, SamlParty, SamlSubject};
-use hellojohn_domain::user::User;
 use hellojohn_store::pg::saml::NewSamlSession;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::SamlService;
+use super::attributes::{SamlUser, is_unconfirmed};
 use crate::access::{AccessPoint, AccessRefusal, FactSource, check_client};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::long_work::parse_message;
 use crate::sessions::BrowserUser;
+use crate::sessions::role_claims::read_session_rights;
 use crate::{Code, Error, Result};
 
 /// How long a login may take.
 const TICKET_LIFE: Duration = Duration::from_secs(60 * 60);
 /// How far a provider's clock may be behind.
 const SKEW: Duration = Duration::from_secs(60);
-const USUAL_ATTRIBUTES: [(&str, SamlValue); 5] = [
-    ("email", SamlValue::Email),
-    ("firstName", SamlValue::GivenName),
-    ("lastName", SamlValue::FamilyName),
-    ("displayName", SamlValue::Name),
-    ("roles", SamlValue::Roles),
-];
 
 /// A checked request, sealed.
 #[derive(Debug, Clone)]
@@ -262,20 +254,17 @@ impl SamlService<'_> {
         if checked.request.two_factors && !login.has_both_factors() {
             return Err(AccessRefusal::MfaRequired.into());
         }
-        let mut named = if user.username.is_some() {
+        let user = &if user.username.is_some() {
             user.clone()
         } else {
             self.login.sessions().with_username(&mut work, entry, user).await?
         };
-        if settings.use_preferred_username {
-            named.username = named.preferred_username().map(str::to_owned);
-        }
-        let user = &named;
-        let roles = visible_roles(
-            &work.roles().held(user.id).await?.of_session(tenant, &session.amr),
-            tenant,
-            client,
-        );
+        let with_permissions =
+            settings.attributes.values().any(|source| *source == SamlSource::Claim(ClaimSource::Permissions));
+        let rights =
+            read_session_rights(&mut work, (tenant, client), (user.id, &session.amr), with_permissions)
+                .await?;
+        let described = SamlUser { client, settings, user, rights: &rights, amr: &session.amr };
         if let Some((status, reason)) = unmet_wish(&checked.request, settings, class) {
             tracing::warn!(
                 tenant = tenant.slug.as_str(),
@@ -296,21 +285,14 @@ impl SamlService<'_> {
         let value = match settings.name_id {
             // mod_auth_mellon finds the session to end by this name alone, so each must have its own.
             SamlValue::Transient => self.new_id(),
-            value => values_of(user, &roles, value).pop().ok_or_else(no_name)?,
+            _ => described.name_id().ok_or_else(no_name)?,
         };
         let name_id = NameId {
             value,
             attributes: vec![("Format".to_owned(), name_id_format(settings.name_id).to_owned())],
         };
         let subject = &SamlSubject { name_id, session_index: Some(self.new_id()) };
-        let mut attributes: Vec<_> = attributes_of(settings)
-            .into_iter()
-            .map(|(name, value)| match value {
-                SamlValue::Amr => (name, session.amr.clone()),
-                _ => (name, values_of(user, &roles, value)),
-            })
-            .collect();
-        add_stated_values(&mut attributes, settings, &roles);
+        let attributes = described.attributes();
         let new = NewAssertion {
             id: &self.new_id(),
             audience: &settings.entity_id,
@@ -372,62 +354,6 @@ fn unmet_wish(
             format!("its RequestedAuthnContext lacks {}, the class of this login", class.uri()),
         )
     })
-}
-
-/// Adds the fixed values and those of the user's roles. Values of one name share one attribute.
-fn add_stated_values<'a>(
-    attributes: &mut Vec<(&'a str, Vec<String>)>,
-    settings: &'a SamlApplication,
-    roles: &[Role],
-) {
-    let of_roles = settings.role_attributes.iter().flat_map(|(name, values)| {
-        roles
-            .iter()
-            .filter(|role| !role.is_system())
-            .filter_map(move |role| Some((name, values.get(role.as_str())?)))
-    });
-    for (name, value) in settings.fixed_attributes.iter().chain(of_roles) {
-        match attributes.iter_mut().find(|(known, _)| *known == name.as_str()) {
-            Some((_, values)) if values.contains(value) => {}
-            Some((_, values)) => values.push(value.clone()),
-            None => attributes.push((name.as_str(), vec![value.clone()])),
-        }
-    }
-}
-
-fn attributes_of(settings: &SamlApplication) -> Vec<(&str, SamlValue)> {
-    if settings.attributes.is_empty() && settings.default_attributes {
-        return USUAL_ATTRIBUTES.to_vec();
-    }
-    settings.attributes.iter().map(|(name, value)| (name.as_str(), *value)).collect()
-}
-
-/// SAML has no `email_verified`, so applications believe every address that they are told.
-fn is_unconfirmed(client: &Client, settings: &SamlApplication, user: &User) -> bool {
-    let is_told = settings.name_id == SamlValue::Email
-        || attributes_of(settings).iter().any(|(_, value)| *value == SamlValue::Email);
-    !user.email_verified
-        && (user.must_confirm_email
-            || client.require_verified_email
-            || is_told && !user.email.is_placeholder())
-}
-
-fn values_of(user: &User, roles: &[Role], value: SamlValue) -> Vec<String> {
-    let one = match value {
-        SamlValue::Id => Some(user.id.to_string()),
-        SamlValue::Email => {
-            user.email_verified.then(|| user.email.shown().to_owned()).filter(|email| !email.is_empty())
-        }
-        SamlValue::Username => user.username.clone(),
-        SamlValue::GivenName => user.given_name.clone(),
-        SamlValue::FamilyName => user.family_name.clone(),
-        SamlValue::Name => user.name(),
-        SamlValue::Amr | SamlValue::Transient => None,
-        SamlValue::Roles => {
-            return roles.iter().filter(|role| !role.is_system()).cloned().map(String::from).collect();
-        }
-    };
-    one.into_iter().collect()
 }
 
 fn answer(checked: &CheckedRequest, response: &str) -> SsoOutcome {

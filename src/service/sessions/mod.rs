@@ -5,7 +5,7 @@
 pub(crate) mod browser;
 mod logout;
 mod refresh;
-mod role_claims;
+pub(crate) mod role_claims;
 pub(crate) mod start;
 
 use std::sync::Arc;

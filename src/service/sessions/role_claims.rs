@@ -1,7 +1,7 @@
 //! Reads the roles and permissions that a token carries.
 
 use hellojohn_control::TenantEntry;
-use hellojohn_control::documents::ClaimSource;
+use hellojohn_control::documents::{ClaimSource, Client, Tenant};
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 
@@ -42,23 +42,33 @@ impl Sessions {
         if !self.needs_roles(entry, rights) {
             return Ok(RoleClaims::default());
         }
-        let tenant = &entry.tenant;
-        let held = work.roles().held(user).await?;
-        let roles = held.of_session(tenant, amr);
-        let mut claims = RoleClaims::of(&roles, tenant, rights.client);
-        if rights.need(&ClaimSource::Permissions) {
-            let found = work.roles().permissions_of(&Vec::from_iter(roles), MAX_PERMISSIONS + 1).await?;
-            // An application would take a shortened list for the whole one.
-            if found.len() > MAX_PERMISSIONS {
-                tracing::warn!(%user, "too many permissions for a token; it carries none");
-            } else {
-                claims.permissions = Some(found);
-            }
-        }
-        Ok(claims)
+        let with_permissions = rights.need(&ClaimSource::Permissions);
+        read_session_rights(work, (&entry.tenant, rights.client), (user, amr), with_permissions).await
     }
 
     fn needs_roles(&self, entry: &TenantEntry, rights: &RightsClaims<'_>) -> bool {
         self.0.tokens.has_administrators(entry) || rights.need_roles()
     }
+}
+
+/// The roles that the client receives in a session with this `amr`. Their permissions take a second statement.
+pub(crate) async fn read_session_rights(
+    work: &mut UnitOfWork,
+    (tenant, client): (&Tenant, &Client),
+    (user, amr): (UserId, &[String]),
+    with_permissions: bool,
+) -> Result<RoleClaims> {
+    let held = work.roles().held(user).await?;
+    let roles = held.of_session(tenant, amr);
+    let mut claims = RoleClaims::of(&roles, tenant, client);
+    if with_permissions {
+        let found = work.roles().permissions_of(&Vec::from_iter(roles), MAX_PERMISSIONS + 1).await?;
+        // An application would take a shortened list for the whole one.
+        if found.len() > MAX_PERMISSIONS {
+            tracing::warn!(%user, "too many permissions for a token; it carries none");
+        } else {
+            claims.permissions = Some(found);
+        }
+    }
+    Ok(claims)
 }

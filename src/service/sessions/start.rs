@@ -190,21 +190,8 @@ impl Sessions {
         };
         let user = named.as_ref().unwrap_or(user);
         let NewTokenFamily { grant, user_agent, kind, browser_session, target, nonce } = opening;
-        let family = TokenFamily {
-            id: FamilyId(rng::uuid(self.0.rng.as_ref())),
-            tenant: entry.tenant.slug.clone(),
-            user_id: user.id,
-            client_uuid: client.id,
-            client_id: client.client_id.clone(),
-            amr: grant.amr().to_vec(),
-            auth_time: grant.auth_time(),
-            created_at: now,
-            expires_at: grant.expires_at(),
-            grant: kind,
-            browser_session,
-            resources: grant.audience().to_vec(),
-            revoked: None,
-        };
+        let family =
+            TokenFamily { browser_session, ..self.new_family((entry, client), user, &grant, kind, now) };
         let hears_logout = client.backchannel_logout_uri.is_some();
         let (token, row) = may_refresh(client)
             .then(|| self.new_refresh_token((entry, client), &family, &grant, now))
@@ -226,6 +213,32 @@ impl Sessions {
             nonce: nonce.as_deref(),
         };
         Ok((family.id, self.0.tokens.issue(&grant, refresh, now)?))
+    }
+
+    /// A family that belongs to no browser session. It is not stored.
+    pub(crate) fn new_family(
+        &self,
+        (entry, client): (&TenantEntry, &Client),
+        user: &User,
+        grant: &AllowedGrant,
+        kind: FamilyGrant,
+        now: Timestamp,
+    ) -> TokenFamily {
+        TokenFamily {
+            id: FamilyId(rng::uuid(self.0.rng.as_ref())),
+            tenant: entry.tenant.slug.clone(),
+            user_id: user.id,
+            client_uuid: client.id,
+            client_id: client.client_id.clone(),
+            amr: grant.amr().to_vec(),
+            auth_time: grant.auth_time(),
+            created_at: now,
+            expires_at: grant.expires_at(),
+            grant: kind,
+            browser_session: None,
+            resources: grant.audience().to_vec(),
+            revoked: None,
+        }
     }
 
     /// Gives a username to an account that has none: a new one, or one that a node of an older release made.

@@ -23,40 +23,54 @@ impl TokenIssuer {
         access: &AccessToken,
         now: Timestamp,
     ) -> Result<Option<SecretString>, IssueError> {
-        let AuthorizedGrant { view, entry, client, user, family, nonce, .. } = *grant;
-        let scope = grant.allowed.scope();
-        if !scope.iter().any(|scope| ScopeName::as_str(scope) == OPENID) {
+        let Some(claims) = id_claims(grant, rights, access.token.expose(), access.expires_at, now) else {
             return Ok(None);
-        }
-        let mut scope_claims = user_claims::standard_claims(entry, scope, user);
-        // Many applications read roles only from the ID token.
-        scope_claims.extend(rights);
-        if client.keycloak_profile {
-            scope_claims.insert("typ".to_owned(), Value::from("ID"));
-        }
-        let alg = id_alg(entry, client);
-        let client_id = client.public_id().to_owned();
-        let claims = IdClaims {
-            iss: view.issuer_of(entry),
-            sub: user.id.to_string(),
-            aud: client_id.clone(),
-            azp: client_id,
-            exp: access.expires_at.secs(),
-            iat: now.secs(),
-            auth_time: family.auth_time.secs(),
-            nonce: nonce.map(str::to_owned),
-            acr: acr_of(&family.amr).to_owned(),
-            amr: family.amr.clone(),
-            at_hash: at_hash(alg, access.token.expose()),
-            sid: family.browser_session.unwrap_or(family.id).to_string(),
-            tid: entry.tenant.slug.as_str().to_owned(),
-            scope_claims,
         };
-        let key = self.signing_key(view, entry, alg).map_err(IssueError::Key)?;
+        let key = self
+            .signing_key(grant.view, grant.entry, id_alg(grant.entry, grant.client))
+            .map_err(IssueError::Key)?;
         let token = key.sign(TokenType::Id, &claims).map_err(IssueError::Sign)?;
         metrics::counter!("hellojohn_tokens_issued_total", "kind" => "id").increment(1);
         Ok(Some(SecretString::from(token)))
     }
+}
+
+/// `None` unless `openid` is granted.
+pub(super) fn id_claims(
+    grant: &AuthorizedGrant<'_>,
+    rights: Map<String, Value>,
+    access_token: &str,
+    expires_at: Timestamp,
+    now: Timestamp,
+) -> Option<IdClaims> {
+    let AuthorizedGrant { view, entry, client, user, family, nonce, .. } = *grant;
+    let scope = grant.allowed.scope();
+    if !scope.iter().any(|scope| ScopeName::as_str(scope) == OPENID) {
+        return None;
+    }
+    let mut scope_claims = user_claims::standard_claims(entry, scope, user);
+    // Many applications read roles only from the ID token.
+    scope_claims.extend(rights);
+    if client.keycloak_profile {
+        scope_claims.insert("typ".to_owned(), Value::from("ID"));
+    }
+    let client_id = client.public_id().to_owned();
+    Some(IdClaims {
+        iss: view.issuer_of(entry),
+        sub: user.id.to_string(),
+        aud: client_id.clone(),
+        azp: client_id,
+        exp: expires_at.secs(),
+        iat: now.secs(),
+        auth_time: family.auth_time.secs(),
+        nonce: nonce.map(str::to_owned),
+        acr: acr_of(&family.amr).to_owned(),
+        amr: family.amr.clone(),
+        at_hash: at_hash(id_alg(entry, client), access_token),
+        sid: family.browser_session.unwrap_or(family.id).to_string(),
+        tid: entry.tenant.slug.as_str().to_owned(),
+        scope_claims,
+    })
 }
 
 /// The algorithm of ID tokens: the client's choice, otherwise the tenant's default.

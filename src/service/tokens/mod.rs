@@ -7,9 +7,11 @@ mod id_token;
 mod keycloak_claims;
 mod logout_token;
 pub mod paseto;
+mod preview;
 mod refresh_cookie;
 pub(super) mod resources;
 pub(super) mod rights_claims;
+pub(super) mod source_values;
 pub(super) mod user_claims;
 
 use std::collections::BTreeSet;
@@ -221,8 +223,7 @@ impl TokenIssuer {
         refresh: Option<SecretString>,
         now: Timestamp,
     ) -> Result<TokenSet> {
-        let lifetime =
-            self.lifetimes.access_of(grant.entry, grant.client).min(grant.allowed.expires_at().since(now));
+        let lifetime = self.access_lifetime(grant, now);
         let mut claims = self.claims(grant, now, now.plus(lifetime));
         let (refresh, refresh_expires_in) = match refresh {
             Some(token) if grant.client.keycloak_profile => {
@@ -250,6 +251,10 @@ impl TokenIssuer {
         }
     }
 
+    fn access_lifetime(&self, grant: &AuthorizedGrant<'_>, now: Timestamp) -> Duration {
+        self.lifetimes.access_of(grant.entry, grant.client).min(grant.allowed.expires_at().since(now))
+    }
+
     fn sign_access_token(
         &self,
         view: &View,
@@ -263,8 +268,7 @@ impl TokenIssuer {
             TokenFormat::Jwt => {
                 let key =
                     self.signing_key(view, entry, access_alg(entry, client)).map_err(IssueError::Key)?;
-                // An application that names a resource follows RFC 9068.
-                let signed = if client.keycloak_profile && claims.aud.contains(&claims.client_id) {
+                let signed = if has_keycloaks_form(client, claims) {
                     claims.mark_as_bearer();
                     key.sign_access_as_plain_jwt(claims)
                 } else {
@@ -382,6 +386,11 @@ impl TokenIssuer {
             Map::from_iter([(SYS_CLAIM.to_owned(), rights)])
         })
     }
+}
+
+/// An application that names a resource follows RFC 9068.
+fn has_keycloaks_form(client: &Client, claims: &AccessClaims) -> bool {
+    client.keycloak_profile && claims.aud.contains(&claims.client_id)
 }
 
 /// Leaves a whole claim out, because an application would take a shortened list for the whole one. False if none is left.

@@ -6,17 +6,15 @@ use hellojohn_control::documents::{ClaimSource, Client, UserField};
 use hellojohn_control::{ScopeName, TenantEntry};
 use hellojohn_domain::held_roles::service_roles;
 use hellojohn_domain::user::User;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 use super::RoleClaims;
-use super::keycloak_claims::keycloak_claim;
+use super::source_values::{source_value, user_field};
 
 /// The scope and the claim with a user's roles.
 const ROLES: &str = "roles";
 /// The scope and the claim with a user's permissions.
 const PERMISSIONS: &str = "permissions";
-/// Longest attribute in a token, as bytes of JSON, because a token is sent with every request.
-const MAX_ATTRIBUTE: usize = 2048;
 
 /// The claims of the granted scopes, and what they are made of.
 #[derive(Debug)]
@@ -108,19 +106,7 @@ impl<'a> RightsClaims<'a> {
     }
 
     fn values(&self, user: Option<&User>, rights: &RoleClaims) -> Map<String, Value> {
-        let value = |source: &ClaimSource| match source {
-            ClaimSource::Roles => Some(json!(rights.roles)),
-            ClaimSource::Groups => Some(json!(rights.groups)),
-            ClaimSource::Permissions => rights.permissions.as_ref().map(|permissions| json!(permissions)),
-            ClaimSource::Custom(name) => attribute(user?, name),
-            ClaimSource::User(field) => user_field(user?, *field),
-            ClaimSource::Text(_) | ClaimSource::Json(_) | ClaimSource::ByRole(_) => {
-                source.fixed_value(|name| rights.roles.iter().any(|role| role.as_str() == name))
-            }
-            ClaimSource::Keycloak(claim) => {
-                Some(keycloak_claim(*claim, &rights.roles, &self.client.client_id))
-            }
-        };
+        let value = |source: &ClaimSource| source_value(source, self.client, user, rights);
         self.claims
             .iter()
             .filter_map(|(name, claim)| Some(((*name).to_owned(), value(claim.source)?)))
@@ -153,27 +139,4 @@ fn add_sources<'a>(
             );
         }
     }
-}
-
-pub(super) fn user_field(user: &User, field: UserField) -> Option<Value> {
-    match field {
-        UserField::Id => Some(json!(user.id.to_string())),
-        UserField::Email | UserField::EmailVerified if user.email.is_placeholder() => None,
-        UserField::Email => Some(json!(user.email.as_str())),
-        UserField::EmailVerified => Some(json!(user.email_verified)),
-        UserField::Username => user.preferred_username().map(Value::from),
-        UserField::Name => user.name().map(Value::from),
-        UserField::GivenName => user.given_name.as_deref().map(Value::from),
-        UserField::FamilyName => user.family_name.as_deref().map(Value::from),
-    }
-}
-
-fn attribute(user: &User, name: &str) -> Option<Value> {
-    let value = user.custom.get(name).filter(|value| !value.is_null())?;
-    if value.to_string().len() > MAX_ATTRIBUTE {
-        // An application would take a shortened value for the whole one.
-        tracing::warn!(user = %user.id, name, "an attribute is over {MAX_ATTRIBUTE} bytes long; no token has it");
-        return None;
-    }
-    Some(value.clone())
 }

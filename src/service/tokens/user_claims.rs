@@ -5,7 +5,7 @@ use hellojohn_control::{ScopeName, TenantEntry};
 use hellojohn_domain::user::User;
 use serde_json::{Map, Value, json};
 
-use super::rights_claims::user_field;
+use super::source_values::user_field;
 
 /// Claims about the token itself. A user's attribute cannot replace them.
 const RESERVED: [&str; 22] = [
@@ -33,14 +33,22 @@ const RESERVED: [&str; 22] = [
     "cnf",
 ];
 
-/// All claims of the granted scopes that the account has a value for. For userinfo.
-pub(crate) fn claims(entry: &TenantEntry, scope: &[ScopeName], user: &User) -> Map<String, Value> {
-    claims_of_scopes(entry, scope, |name| {
+/// The response of userinfo: `sub`, `rights`, and all claims of the granted scopes that the account has a value for.
+pub(crate) fn userinfo(
+    entry: &TenantEntry,
+    scope: &[ScopeName],
+    user: &User,
+    rights: Map<String, Value>,
+) -> Map<String, Value> {
+    let mut claims = claims_of_scopes(entry, scope, |name| {
         standard_claim(name, entry, user).or_else(|| tenant_attribute(name, user))
-    })
+    });
+    claims.extend(rights);
+    claims.insert("sub".to_owned(), Value::from(user.id.to_string()));
+    claims
 }
 
-/// As [`claims`], without the tenant's own attributes: ID tokens travel in headers and URLs and must stay small.
+/// The claims of the scopes without the tenant's own attributes: ID tokens travel in headers and URLs and must stay small.
 pub(super) fn standard_claims(entry: &TenantEntry, scope: &[ScopeName], user: &User) -> Map<String, Value> {
     claims_of_scopes(entry, scope, |name| standard_claim(name, entry, user))
 }

@@ -11,14 +11,15 @@ use hellojohn_store::UnitOfWork;
 
 use super::{UserService, find_user};
 use crate::access::{
-    AccessPoint, AccessRequest, AccessVerdict, AccountFacts, FactSource, Grant, linked_providers,
+    AccessPoint, AccessRefusal, AccessRequest, AccessVerdict, AccountFacts, FactSource, Grant,
+    linked_providers,
 };
 use crate::audit::Administrator;
 use crate::{Code, Result};
 
 impl UserService {
     /// What a user who shows a second factor would meet at the client, for each login method of the tenant and each linked provider.
-    async fn check_each_method(
+    pub(super) async fn check_each_method(
         &self,
         work: &mut UnitOfWork,
         entry: &TenantEntry,
@@ -70,12 +71,7 @@ impl UserService {
             .filter(|(_, verdict)| verdict.is_ok())
             .map(|(first, _)| first.name().to_owned())
             .collect();
-        // The method that got furthest has the reason that is worth removing.
-        let refusal = verdicts
-            .into_iter()
-            .filter_map(|(_, verdict)| verdict.err())
-            .max()
-            .filter(|_| login_methods.is_empty());
+        let refusal = refusal_of_all(&verdicts);
         Ok(UserAccess {
             allowed: refusal.is_none(),
             login_methods,
@@ -83,4 +79,11 @@ impl UserService {
             detail: refusal.map(|refusal| refusal.explanation_at(client)),
         })
     }
+}
+
+/// `None` if a login method is allowed. Otherwise the method that got furthest has the reason that is worth removing.
+pub(super) fn refusal_of_all(verdicts: &[(FirstFactor, AccessVerdict)]) -> Option<AccessRefusal> {
+    let refusals: Option<Vec<_>> =
+        verdicts.iter().map(|(_, verdict)| verdict.as_ref().err().copied()).collect();
+    refusals?.into_iter().max()
 }

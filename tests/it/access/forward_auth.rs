@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use axum::http::HeaderValue;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::groups::change_members;
 use super::restricted_clients::{make_member, restrict};
 use super::{ACME, ADA};
-use crate::oauth::{ASK, encoded, query, value, with};
+use crate::oauth::{ASK, encoded, oauth_error, query, value, with};
 use crate::world::page_browser::PageBrowser;
 use crate::world::{Choice, TestAnswer, World, call};
 
@@ -80,6 +80,44 @@ async fn a_site_receives_the_user_as_the_account_is_now() {
 
     change_members(&world, "finance", json!({"remove": [id]})).await;
     assert_eq!(check().await.status, 401);
+    drop(browser);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_site_receives_each_configured_header_as_the_preview_says() {
+    let world = World::with_apps().await;
+    let (id, mut browser) = protect_sites(&world).await;
+    let expected = [
+        ("X-Department", "custom.department", "Sales  Spain"),
+        ("X-Floors", "custom.floors", "1,two"),
+        ("X-Missing", "custom.missing", ""),
+        ("X-Level", "by_role:finance=Editor", "Editor"),
+        ("X-May", "permissions", "pay"),
+        ("X-Mail", "email", ""),
+    ];
+    let headers: Value = expected.iter().map(|(name, source, _)| (*name, *source)).collect();
+    world.put_client("acme", "app", json!({"proxy": {"headers": headers}})).await;
+    let permissions = "/v1/admin/rbac/roles/finance/perms?tenant_id=acme";
+    assert_eq!(world.ask("POST", permissions, &world.root(), json!({"add": ["pay"]})).await.status, 200);
+    let cookie = enter_site(&world, &mut browser).await;
+    world.sql(r#"UPDATE users SET custom = '{"department": "Sales\r\nSpain", "floors": [1, "two"]}'"#).await;
+    world.sql("UPDATE users SET email_verified = false").await;
+
+    let passed = ask_as_proxy(&world, "/", &[("cookie", &cookie), ("x-missing", "forged")]).await;
+    let preview = world.preview(&id, "client_id=app").await;
+    for (name, _, value) in expected {
+        assert_eq!(passed.header(name), Some(value), "{name}");
+        assert_eq!(preview["headers"][name], value, "{preview}");
+    }
+
+    let long = format!("text:{}", "x".repeat(2000));
+    world
+        .put_client("acme", "app", json!({"proxy": {"headers": {"X-A": long, "X-B": long, "X-C": long}}}))
+        .await;
+    let refused = ask_as_proxy(&world, "/", &[("cookie", &cookie)]).await;
+    assert_eq!(oauth_error(&refused), (400, "access_denied".to_owned()));
+    assert_eq!(world.preview(&id, "client_id=app").await["reason"], "access_denied");
     drop(browser);
     world.end().await;
 }

@@ -83,6 +83,7 @@ const ALLOWED: &str = "
     ASR GET /v1/admin/users/{user_id}/passkeys
     AS DELETE /v1/admin/users/{user_id}/passkeys/{passkey_id}
     ASR GET /v1/admin/users/{user_id}/access
+    AR GET /v1/admin/users/{user_id}/claims
     ASR GET /v1/admin/rbac/roles
     ASR GET /v1/admin/rbac/users/{user_id}/roles
     A POST /v1/admin/rbac/users/{user_id}/roles
@@ -158,7 +159,7 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
         _ => json!({}),
     };
     let body = if route.verb.mutates() { body.to_string() } else { String::new() };
-    let client = if path.ends_with("/access") { "&client_id=web" } else { "" };
+    let client = if path.ends_with("/access") || path.ends_with("/claims") { "&client_id=web" } else { "" };
     // Unchecked, because some routes ignore the parameter.
     let request =
         call(route.verb.method().as_str(), &format!("{path}?tenant_id={tenant}{client}"), Some(token), &body);

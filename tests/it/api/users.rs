@@ -232,7 +232,8 @@ async fn an_account_of_another_tenant_is_nobodys_on_every_route() {
             ("ghost", 404, "tenant_not_found"),
             ("A!", 400, "invalid_slug"),
         ] {
-            let client = if path.ends_with("/access") { "&client_id=web" } else { "" };
+            let needs_client = path.ends_with("/access") || path.ends_with("/claims");
+            let client = if needs_client { "&client_id=web" } else { "" };
             let path = format!("{path}?tenant_id={tenant}{client}");
             let answer = world.ask(spec.verb.method().as_str(), &path, &admin, json!({})).await;
             assert_eq!(answer.refusal(), (status, code.to_owned()), "{spec} {tenant}");

@@ -295,6 +295,8 @@ fn groups_and_access_are_managed_by_commands() {
     assert!(run(&access, 1).contains("reason"));
     run(&format!("admin groups add R&D/ops {email} Ann+x@example.com"), 0);
     run(&access, 0);
+    let preview = format!("admin clients preview box --user {email} --scope openid --scope email");
+    assert!(run(&preview, 0).contains(&format!("email: \"{email}\"")));
     assert_eq!(machine.json(&["admin", "source", "--tenant", "local", "corp"]), json!({"items": []}));
     let roles = machine.json(&["admin", "roles", "--tenant", "local"]);
     assert!(

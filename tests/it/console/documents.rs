@@ -99,6 +99,7 @@ fn special(path: &str, is_client: bool, world: &World) -> Vec<(&'static str, Str
             pairs(&[("workload.issuer", "cluster"), ("workload.subject", "pod")])
         }
         "claim_sources" => pairs(&[("claim_sources.0.key", "email")]),
+        "proxy.headers" => pairs(&[("proxy.headers.0.key", "X-Team")]),
         "default_scopes" => pairs(&[("scopes", "email")]),
         "client_type" | "metadata_url" | "open_registration" => {
             pairs(&[("client_type", "public"), ("grant_types", "authorization_code")])

@@ -11,6 +11,26 @@ use crate::world::World;
 const TRY: &str = "/tenants/acme/applications/app/try";
 
 #[tokio::test]
+async fn the_preview_tab_shows_what_an_application_receives_about_a_user() {
+    const PREVIEW: &str = "/tenants/acme/applications/app/preview";
+    let world = World::with_console().await;
+    world.furnish_apps("acme").await;
+    let client = json!({"claims": {"floor": "text:in-a-token"}, "proxy": {"headers": {"X-Floor": "text:in-a-header"}}});
+    world.put_client("acme", "app", client).await;
+    world.register("acme", "ann@example.com").await;
+    let (mut browser, _) = world.in_console("local", ROOT).await;
+    let page = browser.visit(&format!("{PREVIEW}?user=ann@example.com&scope=")).await;
+    page.says(200, "in-a-token");
+    page.says(200, "in-a-header");
+    browser
+        .visit(&format!("{PREVIEW}?user=ann@example.com&scope=absent"))
+        .await
+        .says(200, "would be refused");
+    browser.visit(&format!("{PREVIEW}?user=nobody@example.com")).await.says(404, "nobody@example.com");
+    world.end().await;
+}
+
+#[tokio::test]
 async fn an_application_is_tried_with_a_real_login_that_leaves_no_tokens() {
     let world = World::with_console().await;
     world.furnish_apps("acme").await;

@@ -157,6 +157,37 @@ async fn an_application_gets_the_values_and_the_context_that_it_asks_for() {
 }
 
 #[tokio::test]
+async fn saml_attributes_take_the_sources_of_claims_as_the_preview_says() {
+    let mailing = Mailing::with_ways(json!({"saml": {}})).await;
+    let (world, mut ann) = (&mailing.world, mailing.world.visitor());
+    world.wait_for_newest_format().await;
+    let attributes = json!({"a": "custom.department", "b": "custom.floors", "c": "custom.missing",
+        "d": "by_role:reader=Viewer", "e": "email", "f": "amr"});
+    let saml =
+        json!({"entity_id": "wiki", "acs_urls": ["https://wiki.example/acs"], "attributes": attributes});
+    world.put_client("acme", "wiki", json!({"saml": saml})).await;
+    world.give_role("reader").await;
+    ann.sit(ANN).await;
+    world.sql(r#"UPDATE users SET custom = '{"department": "Sales", "floors": [1, "two"]}'"#).await;
+    let response = ann.ask_by_saml("").await.saml_response();
+    let values: Vec<_> =
+        response.split("<saml:AttributeValue>").skip(1).filter_map(|rest| rest.split('<').next()).collect();
+    assert_eq!(values, ["Sales", "1", "two", "Viewer", ANN, "pwd"]);
+
+    let found = world.get(&format!("/v1/admin/users?tenant_id=acme&q={ANN}"), &world.root()).await.json();
+    let id = found["items"][0]["id"].as_str().unwrap();
+    let preview = world.preview(id, "client_id=wiki").await;
+    let expected = json!({"a": ["Sales"], "b": ["1", "two"], "d": ["Viewer"], "e": [ANN], "f": ["pwd"]});
+    assert_eq!(preview["saml_attributes"], expected);
+    assert!(preview["saml_name_id"] == id && preview["access_token"].is_null(), "{preview}");
+
+    world.sql("UPDATE users SET email_verified = false").await;
+    assert_eq!(world.preview(id, "client_id=wiki").await["reason"], "email_unverified");
+    assert!(!ann.ask_by_saml("").await.text().contains("SAMLResponse"));
+    mailing.end().await;
+}
+
+#[tokio::test]
 async fn only_a_new_application_receives_the_preferred_username_unasked() {
     let mailing = Mailing::with_ways(json!({"saml": {}})).await;
     let (world, mut ann) = (&mailing.world, mailing.world.visitor());

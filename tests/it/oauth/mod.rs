@@ -8,6 +8,7 @@ mod authorize;
 pub(crate) mod backchannel;
 mod cited;
 mod claim_sources;
+mod claims_preview;
 mod client_defaults;
 mod client_exceptions;
 mod code;

@@ -22,6 +22,7 @@ mod proxy;
 mod public_url;
 mod role_references;
 mod saml;
+mod saml_source;
 mod schema;
 pub mod scopes;
 pub mod secret_hash;
@@ -63,6 +64,7 @@ pub use saml::{
     SamlApplication, SamlApplicationPatch, SamlBinding, SamlKey, SamlKeyPatch, SamlProvider,
     SamlProviderPatch, SamlSettings, SamlSettingsPatch, SamlSigning, SamlValue,
 };
+pub use saml_source::SamlSource;
 pub use schema::{MemberSchemas, SchemaSide, Schemas};
 pub use scopes::{Scope, ScopeCatalogue};
 pub use secret_hash::SecretHash;

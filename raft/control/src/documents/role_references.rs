@@ -1,8 +1,6 @@
 //! Every field that names a role or a group. A rename of a group changes them all, so a new one must be listed here.
 
-use std::collections::BTreeMap;
-
-use super::{ClaimSource, Client, ScopeCatalogue, Tenant};
+use super::{ClaimSource, Client, SamlSource, ScopeCatalogue, Tenant};
 
 /// A document that names roles.
 pub(crate) trait NamesRoles: Clone {
@@ -52,10 +50,20 @@ impl NamesRoles for Client {
         visit_each("visible_groups", self.visible_groups.iter_mut().flatten(), visit);
         visit_each("two_factor_roles", &mut self.two_factor_roles, visit);
         visit_each("service_roles", &mut self.service_roles, visit);
-        visit_claims("claims", &mut self.claims, visit);
-        visit_claims("service_claims", &mut self.service_claims, visit);
+        visit_claims("claims", self.claims.values_mut(), visit);
+        visit_claims("service_claims", self.service_claims.values_mut(), visit);
         for claims in self.claim_sources.values_mut() {
-            visit_claims("claim_sources", claims, visit);
+            visit_claims("claim_sources", claims.values_mut(), visit);
+        }
+        visit_claims(
+            "proxy.headers",
+            self.proxy.iter_mut().flat_map(|proxy| proxy.headers.values_mut()),
+            visit,
+        );
+        for source in self.saml.iter_mut().flat_map(|saml| saml.attributes.values_mut()) {
+            if let SamlSource::Claim(source) = source {
+                visit_claims("saml.attributes", [source], visit);
+            }
         }
         for values in self.saml.iter_mut().flat_map(|saml| saml.role_attributes.values_mut()) {
             for (mut role, value) in std::mem::take(values) {
@@ -69,7 +77,7 @@ impl NamesRoles for Client {
 impl NamesRoles for ScopeCatalogue {
     fn visit_roles(&mut self, visit: &mut impl FnMut(&'static str, &mut String)) {
         for scope in &mut self.scopes {
-            visit_claims("scopes", &mut scope.claim_sources, visit);
+            visit_claims("scopes", scope.claim_sources.values_mut(), visit);
         }
     }
 }
@@ -84,12 +92,12 @@ fn visit_each<'a>(
     }
 }
 
-fn visit_claims(
+fn visit_claims<'a>(
     field: &'static str,
-    claims: &mut BTreeMap<String, ClaimSource>,
+    sources: impl IntoIterator<Item = &'a mut ClaimSource>,
     visit: &mut impl FnMut(&'static str, &mut String),
 ) {
-    for source in claims.values_mut() {
+    for source in sources {
         if let ClaimSource::ByRole(pairs) = source {
             visit_each(field, pairs.iter_mut().map(|(role, _)| role), visit);
         }

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::SecretField;
 use super::declare::object;
 use super::value::{TextRule, choices};
+use super::{SamlSource, SecretField};
 use crate::Sealed;
 use crate::format::ACCESS_FORMAT;
 use crate::validate::DocumentErrors;
@@ -87,7 +87,7 @@ pub enum SamlBinding {
     Post,
 }
 
-/// A value of the user that a service provider receives.
+/// What a NameID is made of. Only some of these are valid. Logs hold commands that were refused for the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SamlValue {
@@ -163,9 +163,9 @@ object! {
         RecentLogin use_preferred_username / "usePreferredUsername": bool = false, since ACCESS_FORMAT;
         /// Whether the assertion, the response or both are signed. Default: `both`.
         RecentLogin sign: SamlSigning = SamlSigning::Both;
-        /// The attributes that the service provider receives, by name. Default: `email`, `firstName`, `lastName`,
-        /// `displayName` and `roles`.
-        RecentLogin attributes: BTreeMap<String, SamlValue> = BTreeMap::new();
+        /// The attributes that the service provider receives, by name. Each has the source of a claim, such as
+        /// `custom.department`, or `amr`. Default: `email`, `firstName`, `lastName`, `displayName` and `roles`.
+        RecentLogin attributes: BTreeMap<String, SamlSource> = BTreeMap::new();
         /// Whether the default attributes are sent while `attributes` is empty. Default: true.
         RecentLogin default_attributes / "defaultAttributes": bool = true, since ACCESS_FORMAT;
         /// Attributes with the same value for every user, such as `{"company": "Acme"}`.
@@ -207,7 +207,7 @@ impl SamlApplication {
         if !names.contains(&self.name_id) {
             errors.add("saml.name_id", "invalid_value", "must be id, email, username or transient");
         }
-        if self.attributes.values().any(|value| *value == SamlValue::Transient) {
+        if self.attributes.values().any(|value| *value == SamlSource::Transient) {
             errors.add("saml.attributes", "invalid_value", "transient is for name_id only");
         }
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use uuid::Uuid;
 
 use super::group_renames::check_no_former_name;
+use super::proxy_headers::check_header_sources;
 use super::workloads::check_workload_issuer;
 use super::{Machine, check, invalid, limit};
 use crate::documents::{Client, ClientPatch, ClientSecret, ClientType, NewClientSecret};
@@ -46,6 +47,7 @@ impl Machine {
         check_scopes(&client, &entry)?;
         check_no_former_name(&client, &entry.tenant)?;
         check_workload_issuer(&client, &entry.tenant)?;
+        check_header_sources(&client, &entry.tenant)?;
         let secret_taken = client.client_type == ClientType::Confidential && client.secrets.is_empty();
         if secret_taken {
             client.secrets.push(new_secret(new.secret, at));

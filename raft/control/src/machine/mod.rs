@@ -7,6 +7,7 @@ mod cluster;
 mod databases;
 mod group_renames;
 mod keys;
+mod proxy_headers;
 mod reseal;
 mod restore_tenant;
 mod tenants;

@@ -7,6 +7,7 @@ use imbl::OrdMap;
 use super::apis::check_removed_apis;
 use super::group_renames::{check_no_former_name, check_reused_names};
 use super::keys::check_new_key;
+use super::proxy_headers::check_writable_attributes;
 use super::workloads::check_removed_issuers;
 use super::{Machine, check, invalid, limit};
 use crate::command::ScopesMode;
@@ -61,6 +62,7 @@ impl Machine {
         if let Some(entry) = &existing {
             check_removed_apis(entry, &tenant)?;
             check_removed_issuers(entry, &tenant)?;
+            check_writable_attributes(entry, &tenant)?;
         }
         let old_keys = existing.as_ref().map_or_else(KeyRing::default, |entry| entry.keys.clone());
         let (keys, keys_changed) = if self.is_rehearsal {

@@ -14,6 +14,7 @@ mod key_rotation;
 mod keys;
 mod oidc;
 mod preconditions;
+mod proxy_headers;
 mod reseal;
 mod scopes;
 mod support;

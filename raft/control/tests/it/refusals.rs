@@ -47,6 +47,7 @@ fn is_map(path: &str) -> bool {
         "/groupRoles",
         "/saml/keys",
         "/attributes",
+        "/proxy/headers",
         "/acs_indexes",
         "/fixed_attributes",
         "/identities/tenants",

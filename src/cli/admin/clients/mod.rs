@@ -2,6 +2,7 @@
 
 mod application;
 mod members;
+mod preview;
 mod proxy_preset;
 mod saml_preset;
 mod used_uris;
@@ -25,6 +26,7 @@ use serde_json::{Map, Value, json};
 
 use self::application::{ClientPreset, fetch_metadata};
 use self::members::ClientMembers;
+use self::preview::PreviewClientArgs;
 use self::used_uris::AdoptUrisArgs;
 use super::{document_table, report_removal, report_warnings, scopes};
 use crate::connection::ApiConnection;
@@ -43,6 +45,13 @@ pub enum ClientsCommand {
     #[command(after_long_help = "Examples:
   hellojohn admin clients get --tenant acme web --output json")]
     Get(ClientArgs),
+    /// Show the claims, SAML attributes or headers that a client would receive about a user
+    ///
+    /// Nothing is signed or stored. The exit code is 1 if the login would be refused.
+    #[command(after_long_help = "Examples:
+  hellojohn admin clients preview --tenant acme web --user ann@example.com
+  hellojohn admin clients preview --tenant acme web --user ann@example.com --scope openid")]
+    Preview(PreviewClientArgs),
     /// Create or change a client
     ///
     /// The command merges the given fields into the client. A list replaces the stored list. In a file, null resets
@@ -165,6 +174,7 @@ impl ClientsCommand {
                 let api = connection.authorised(context).await?;
                 show(&api.send(GetClient::call(tenant, client_id)).await?, context)?;
             }
+            ClientsCommand::Preview(preview) => return preview.run(context).await,
             ClientsCommand::Put(put) => put.run(context).await?,
             ClientsCommand::Delete(DeleteClientArgs { client, soft }) => {
                 let api = client.connection.authorised(context).await?;

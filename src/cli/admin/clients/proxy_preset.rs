@@ -15,7 +15,7 @@ impl PutClientArgs {
     pub(super) async fn put_proxy_preset(
         &self,
         preset: &ProxyPreset,
-        given: Map<String, Value>,
+        mut given: Map<String, Value>,
         context: &mut CommandContext<'_>,
     ) -> Result<(), CommandError> {
         let mut connection = self.client.connection.clone();
@@ -43,9 +43,17 @@ impl PutClientArgs {
                 proxy_client(&origin)
             }
         };
+        // Options that set only the headers must not replace the site.
+        if let Some(proxy) = given.get_mut(field!(Client.proxy).name()).and_then(Value::as_object_mut) {
+            let origins = field!(ClientProxy.origins);
+            let ours = client.get(field!(Client.proxy).name()).map(|ours| origins.of(ours).clone());
+            proxy.entry(origins.name()).or_insert(ours.unwrap_or_default());
+        }
         client.extend(given);
         let answer = self.put(&api, &client, context).await?;
-        let steps = preset.steps(&origin, self.client.client_id.as_str(), &provider);
+        let headers = field!(Client.proxy.headers).of(&answer.json).as_object();
+        let headers: Vec<&str> = headers.into_iter().flat_map(Map::keys).map(String::as_str).collect();
+        let steps = preset.steps(&origin, self.client.client_id.as_str(), &headers, &provider);
         let mut body = answer.json.clone();
         body["application"]["steps"] =
             steps.iter().map(|(place, lines)| json!({"place": place, "lines": lines})).collect();

@@ -10,10 +10,9 @@ use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::documents::PROXY_CALLBACK_PATH;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::pkce::new_verifier;
-use hellojohn_domain::role::Role;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::{ProtectedSite, ProxiedUser};
-use hellojohn_service::{Code, Error, Result};
+use hellojohn_service::{Error, Result};
 
 use super::parse_query;
 use crate::pages::{ErrorPlace, error_page, is_outage, outage_page};
@@ -36,8 +35,6 @@ const LOGOUT_PATH: &str = "/_hellojohn/logout";
 const SESSION_COOKIE: &str = "hj_proxy";
 /// Binds a login to the browser that began it.
 const LOGIN_COOKIE: &str = "hj_proxy_login";
-/// Web servers refuse longer header lines.
-const MAX_GROUPS: usize = 8000;
 
 /// Whether this is a check of a site's ordinary request. All those come from the proxy's IP address, and reach the database only
 /// with a cookie or token that we issued. So the rate limit leaves them out.
@@ -81,10 +78,10 @@ async fn answer(app: &AppState, site: &ProtectedSite<'_>, parts: &Parts) -> Resu
     }
     // The cookie comes first, because the site may have bearer tokens of its own.
     if let Some(user) = user {
-        return let_pass(&user);
+        return let_pass(site, &user);
     }
     if let Ok(bearer) = bearer_of(headers) {
-        return let_pass(&site.check_bearer(bearer.expose()).await?);
+        return let_pass(site, &site.check_bearer(bearer.expose()).await?);
     }
     if !is_page_load(headers) {
         return Ok(unauthorized("Log in, or send an access token.\n"));
@@ -127,25 +124,10 @@ async fn finish_login(
     }
 }
 
-/// Sends every header, also an empty one, so that the proxy replaces the caller's.
-fn let_pass(ProxiedUser { user, roles }: &ProxiedUser) -> Result<Response> {
-    let (id, name) = (user.id.to_string(), user.name().unwrap_or_default().replace(char::is_control, " "));
-    // Anybody can register with an address of somebody else, and a site cannot tell.
-    let email = if user.email_verified && !user.email.is_placeholder() { user.email.as_str() } else { "" };
-    let groups = roles.iter().map(Role::as_str).collect::<Vec<_>>().join(",");
-    // A site would take a shortened list for the whole one.
-    if groups.len() > MAX_GROUPS {
-        let detail = "the user's groups do not fit into Remote-Groups: set the client's visible_groups";
-        return Err(Error::new(Code::AccessDenied).detail(detail));
-    }
+fn let_pass(site: &ProtectedSite<'_>, user: &ProxiedUser) -> Result<Response> {
     let mut response = StatusCode::OK.into_response();
-    for (name, value) in [
-        ("remote-id", id.as_str()),
-        ("remote-user", user.username.as_deref().unwrap_or(&id)),
-        ("remote-name", name.trim()),
-        ("remote-email", email),
-        ("remote-groups", groups.as_str()),
-    ] {
+    for (name, value) in site.headers_of(user)? {
+        let name = HeaderName::from_bytes(name.as_bytes()).map_err(Error::internal)?;
         response
             .headers_mut()
             .insert(name, HeaderValue::from_bytes(value.as_bytes()).map_err(Error::internal)?);

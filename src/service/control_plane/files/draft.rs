@@ -125,6 +125,7 @@ impl TenantDraft<'_> {
         let TenantFiles { tenant, scopes, without_scopes, clients, roles } = files;
         self.delete_clients(&clients)?;
         self.release_apis(&clients)?;
+        self.release_headers(&clients)?;
         let written = Box::pin(self.put_tenant(tenant)).await;
         let is_tenant_refused = written.is_err();
         let deletions = self.report(TENANT_DOCUMENT, written)?.flatten();

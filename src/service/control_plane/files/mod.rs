@@ -11,5 +11,6 @@ mod export;
 mod groups;
 mod patch;
 mod permissions;
+mod proxy_headers;
 mod scopes;
 mod tenant;

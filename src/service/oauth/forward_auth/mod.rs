@@ -3,25 +3,28 @@
 //! The site's cookie names a token family of the client. Every check reads that family and asks for the access decision, so
 //! nothing has to expire after a logout or a change of the rules.
 
+mod headers;
 mod login;
 
+use hellojohn_control::documents::ClaimSource;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::held_roles::visible_roles;
 use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::pg::proxy_status::ProxyStatus;
 use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+pub(crate) use self::headers::site_headers;
 use super::{NamedClient, OAuthService, TenantHint};
 use crate::access::{
     AccessPoint, AccessRefusal, AccessRequest, AccountFacts, FactSource, Grant, check_client,
 };
 use crate::authenticator::{TokenUser, invalid_token, token_user_in};
 use crate::login_target::TenantClient;
+use crate::sessions::role_claims::read_session_rights;
+use crate::tokens::RoleClaims;
 use crate::{Code, Error, Result, client_ip};
 
 /// The purpose of a sealed [`SiteSession`].
@@ -41,9 +44,8 @@ pub struct ProtectedSite<'a> {
 /// A user who may pass.
 #[derive(Debug)]
 pub struct ProxiedUser {
-    pub user: User,
-    /// The groups and roles that the client receives.
-    pub roles: Vec<Role>,
+    user: User,
+    rights: RoleClaims,
 }
 
 impl OAuthService {
@@ -73,6 +75,14 @@ impl ProtectedSite<'_> {
 
     pub fn client_name(&self) -> NamedClient {
         self.tenant_client.name()
+    }
+
+    /// The names and values of the headers that the site receives.
+    ///
+    /// # Errors
+    /// `access_denied` if they are too long.
+    pub fn headers_of(&self, proxied: &ProxiedUser) -> Result<Vec<(&str, String)>> {
+        site_headers(&self.tenant_client.client, &proxied.user, &proxied.rights)
     }
 
     /// The user of the site's cookie. `None` calls for a login, which also explains a refusal to the user.
@@ -115,8 +125,20 @@ impl ProtectedSite<'_> {
         let TokenStatus { denied, session, user } = status;
         let session = session.filter(|session| !denied && session.client_uuid == client.id);
         let grant = Grant::of_site_visit(session.ok_or_else(|| invalid_token("the session is over"))?);
-        let mut roles = visible_roles(&held.of_session(&entry.tenant, grant.amr()), &entry.tenant, client);
-        roles.retain(|role| !role.is_system());
+        let has_permissions = client
+            .proxy
+            .as_ref()
+            .is_some_and(|proxy| proxy.headers.values().any(|source| *source == ClaimSource::Permissions));
+        let rights = if has_permissions {
+            // Boxed, because few sites need it and every check would reserve its space.
+            Box::pin(async {
+                let mut work = parts.stores.read(&entry.tenant).await?;
+                read_session_rights(&mut work, (&entry.tenant, client), (user.id, grant.amr()), true).await
+            })
+            .await?
+        } else {
+            RoleClaims::of(&held.of_session(&entry.tenant, grant.amr()), &entry.tenant, client)
+        };
         let request = AccessRequest {
             point: AccessPoint::ForwardAuth,
             entry,
@@ -128,7 +150,7 @@ impl ProtectedSite<'_> {
         let facts = AccountFacts::known(&request, Some(held));
         let source = facts.as_ref().map_or(FactSource::Stores(&parts.stores), FactSource::Known);
         parts.access.check(source, request).await?.map_err(refused)?;
-        Ok(ProxiedUser { user, roles })
+        Ok(ProxiedUser { user, rights })
     }
 
     /// A site sees its cookies, so they must open nothing else.

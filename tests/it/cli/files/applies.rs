@@ -134,6 +134,24 @@ async fn one_apply_moves_or_deletes_an_api_but_never_opens_its_url() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_apply_swaps_a_header_and_the_right_to_edit_its_attribute() {
+    const HEADER: &str = "proxy:\n  headers:\n    X-Team: custom.team\n";
+    let files = Checkout::new().await;
+    let write = |user: &str, client: &str| {
+        files.write("shop/tenant.yaml", format!("settings:\n  attributes:\n    team:\n      user: {user}\n"));
+        files.write("shop/clients/wiki.yaml", client);
+    };
+    for (user, client) in [("read", HEADER), ("write", "{}"), ("read", HEADER)] {
+        write(user, client);
+        files.run("apply DIR", 0).await;
+        files.run("plan DIR", 0).await;
+    }
+    write("write", HEADER);
+    assert_has(&files.run("apply DIR", 2).await.err, &["users could choose the header X-Team"]);
+    files.world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_tenants_administrator_has_the_limits_of_single_writes() {
     let mut files = Checkout::new().await;
     files.bearer = files.world.holder_of(ADMIN).await.access;

@@ -24,14 +24,17 @@ const ACME: &str = "/v1/admin/tenants/acme";
 const MEMBER: &str = "ann@example.com";
 const OUTSIDER: &str = "otto@example.com";
 const PAGE: &str = "/reports/a%20b?year=2026&next=%2F";
+/// Nobody has a team.
+const HEADERS: &str = r#"{"headers":{"X-Level":"by_role:staff=Editor","X-Team":"custom.team"}}"#;
 
 /// Every page lists the identity headers of its request. Returns the port.
 async fn start_site() -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let page = |headers: HeaderMap| {
-        let told =
-            headers.iter().filter(|(name, value)| name.as_str().starts_with("remote") && !value.is_empty());
+        let is_identity =
+            |name: &str| name.starts_with("remote") || name.ends_with("level") || name.ends_with("team");
+        let told = headers.iter().filter(|(name, value)| is_identity(name.as_str()) && !value.is_empty());
         let mut told: Vec<_> =
             told.map(|(name, value)| format!("{name}={}", value.to_str().unwrap())).collect();
         told.sort();
@@ -47,7 +50,7 @@ async fn put_client(node: &str, admin: &str, proxy: &str, origin: &str) -> Vec<S
     let environment = [("HELLOJOHN_ADMIN_URL", node), ("HELLOJOHN_BEARER", admin), ("DISABLE_DOTENV", "1")];
     let environment = BTreeMap::from(environment.map(|(name, value)| (name.to_owned(), value.to_owned())));
     let command = format!(
-        "--output json admin clients put --tenant acme wiki --for {proxy} --url {origin} --allow staff"
+        "--output json admin clients put --tenant acme wiki --for {proxy} --url {origin} --allow staff --proxy {HEADERS}"
     );
     let put = async || {
         let ran = run(&command.split(' ').collect::<Vec<_>>(), &environment);
@@ -86,7 +89,7 @@ async fn log_in(browser: &Browser, origin: &str, email: &str) {
 async fn read_site(browser: &Browser, origin: &str) -> Value {
     browser.reach("Site").await;
     assert_eq!(browser.url().await, format!("{origin}{PAGE}"));
-    let script = "const headers = ['Remote-User', 'Remote-Name', 'Remote-Groups', 'Remote_Email', 'X-Hellojohn-Origin'].map(name => [name, 'forged'])
+    let script = "const headers = ['Remote-User', 'Remote-Name', 'Remote-Groups', 'Remote_Email', 'X-Level', 'X-Team', 'X_Team', 'X-Hellojohn-Origin'].map(name => [name, 'forged'])
         return fetch('/data', {method: 'POST', body: 'text', headers}).then(response => response.text())";
     browser.run(script).await
 }
@@ -142,8 +145,9 @@ async fn three_proxies_let_only_a_group_in_and_outlast_a_node() {
     browser.forget_cookies().await;
 
     // A logout must close every site, or the next round finds no login page.
-    let told =
-        format!("<h1>Site</h1>remote-email={MEMBER} remote-groups=staff remote-id={id} remote-user=ann");
+    let told = format!(
+        "<h1>Site</h1>remote-email={MEMBER} remote-groups=staff remote-id={id} remote-user=ann x-level=Editor"
+    );
     for (round, (first, _)) in proxies.iter().enumerate() {
         log_in(&browser, first, MEMBER).await;
         assert_eq!(read_site(&browser, first).await, told);

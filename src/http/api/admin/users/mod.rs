@@ -13,7 +13,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use hellojohn_api::operations::import::ExportUsers;
-use hellojohn_api::operations::rbac::GetUserAccess;
+use hellojohn_api::operations::rbac::{GetUserAccess, PreviewUserClaims};
 use hellojohn_api::operations::users::{
     CreateUser, DeleteUser, DisableUser, EditUser, EnableUser, EndUserSession, EndUserSessions, GetUser,
     GetUserMfa, Invitation, InvitationLink, InviteUser, ListUserLinks, ListUserPasskeys, ListUserSessions,
@@ -48,6 +48,7 @@ pub(super) fn surface() -> Surface<AppState> {
         .serve(ListUserLinks, links::list)
         .serve(RemoveUserLink, links::remove)
         .serve(GetUserAccess, access::get)
+        .serve(PreviewUserClaims, access::preview)
         .serve(ListUserSessions, sessions::list)
         .serve(EndUserSessions, sessions::end_all)
         .serve(EndUserSession, sessions::end_one)

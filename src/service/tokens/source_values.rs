@@ -1,0 +1,77 @@
+//! The value of a source, for tokens, userinfo, SAML attributes and the headers of forward auth.
+
+use hellojohn_control::documents::{ClaimSource, Client, UserField};
+use hellojohn_domain::user::User;
+use serde_json::{Value, json};
+
+use super::RoleClaims;
+use super::keycloak_claims::keycloak_claim;
+
+/// Longest attribute that an application receives, as bytes of JSON, because a token is sent with every request.
+const MAX_ATTRIBUTE: usize = 2048;
+
+/// `user` is `None` for a client's own token.
+pub(super) fn source_value(
+    source: &ClaimSource,
+    client: &Client,
+    user: Option<&User>,
+    rights: &RoleClaims,
+) -> Option<Value> {
+    match source {
+        ClaimSource::Roles => Some(json!(rights.roles)),
+        ClaimSource::Groups => Some(json!(rights.groups)),
+        ClaimSource::Permissions => rights.permissions.as_ref().map(|permissions| json!(permissions)),
+        ClaimSource::Custom(name) => attribute(user?, name),
+        ClaimSource::User(field) => user_field(user?, *field),
+        ClaimSource::Text(_) | ClaimSource::Json(_) | ClaimSource::ByRole(_) => {
+            source.fixed_value(|name| rights.roles.iter().any(|role| role.as_str() == name))
+        }
+        ClaimSource::Keycloak(claim) => Some(keycloak_claim(*claim, &rights.roles, &client.client_id)),
+    }
+}
+
+/// The value for SAML and headers, which have only texts. A list gives one for each item.
+pub(crate) fn source_texts(
+    source: &ClaimSource,
+    client: &Client,
+    user: &User,
+    rights: &RoleClaims,
+) -> Vec<String> {
+    // Anybody can register with an address of somebody else, and no `email_verified` comes along here.
+    if *source == ClaimSource::User(UserField::Email) && !user.email_verified {
+        return Vec::new();
+    }
+    let items = match source_value(source, client, Some(user), rights) {
+        Some(Value::Array(items)) => items,
+        one => Vec::from_iter(one),
+    };
+    let text = |item: Value| match item {
+        Value::Null => None,
+        Value::String(text) => Some(text),
+        other => Some(other.to_string()),
+    };
+    items.into_iter().filter_map(text).collect()
+}
+
+pub(super) fn user_field(user: &User, field: UserField) -> Option<Value> {
+    match field {
+        UserField::Id => Some(json!(user.id.to_string())),
+        UserField::Email | UserField::EmailVerified if user.email.is_placeholder() => None,
+        UserField::Email => Some(json!(user.email.as_str())),
+        UserField::EmailVerified => Some(json!(user.email_verified)),
+        UserField::Username => user.preferred_username().map(Value::from),
+        UserField::Name => user.name().map(Value::from),
+        UserField::GivenName => user.given_name.as_deref().map(Value::from),
+        UserField::FamilyName => user.family_name.as_deref().map(Value::from),
+    }
+}
+
+fn attribute(user: &User, name: &str) -> Option<Value> {
+    let value = user.custom.get(name).filter(|value| !value.is_null())?;
+    if value.to_string().len() > MAX_ATTRIBUTE {
+        // An application would take a shortened value for the whole one.
+        tracing::warn!(user = %user.id, name, "an attribute is over {MAX_ATTRIBUTE} bytes long; no application receives it");
+        return None;
+    }
+    Some(value.clone())
+}
