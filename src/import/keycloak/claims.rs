@@ -9,7 +9,8 @@ use hellojohn_control::{ScopeName, limits};
 use serde_json::{Value, json};
 
 use super::RealmConversion;
-use super::export::{compact, entries, find, is_on_or_absent, label, list, text, texts};
+use super::clients::logs_users_in;
+use super::export::{compact, entries, find, is_on, is_on_or_absent, label, list, some_text, text, texts};
 use super::mappers::MappedClaims;
 
 const OPENID: &str = "openid";
@@ -36,12 +37,10 @@ impl<'a> RealmConversion<'a> {
                 if scope["protocol"] == "saml" {
                     continue;
                 }
-                if self.is_for_some_users(name) {
-                    self.note(
-                        name,
-                        "Scopes that depend on a role are left out.",
-                        "Let the API check the role.",
-                    );
+                if self.is_for_some_users(name)
+                    && !(is_default && self.allow_only_holders(client, name, document))
+                {
+                    self.note_scope_for_some_users(name);
                     continue;
                 }
                 let needs_no_name = is_default && MAPPER_SCOPES.contains(&name);
@@ -57,6 +56,7 @@ impl<'a> RealmConversion<'a> {
                     let mut mapped = MappedClaims::default();
                     self.convert_mappers(id, scope, &mut mapped);
                     audiences_on_request.extend(mapped.audiences);
+                    always.renamed_roles.extend(mapped.renamed_roles);
                     by_scope.insert(name, mapped.claims);
                 }
             }
@@ -65,13 +65,11 @@ impl<'a> RealmConversion<'a> {
         self.convert_audiences(client, &always.audiences, &audiences_on_request, document);
         document["scopes"] = json!(scopes);
         document["default_scopes"] = json!(default_scopes);
-        if !is_on_or_absent(&client["fullScopeAllowed"]) {
-            let mut sources = by_scope.values().chain([&always.claims]).flat_map(BTreeMap::values);
-            let gets_groups = sources.any(|source| {
+        let gets_groups =
+            by_scope.values().chain([&always.claims]).flat_map(BTreeMap::values).any(|source| {
                 matches!(source, ClaimSource::Keycloak(KeycloakClaim::GroupPaths | KeycloakClaim::GroupNames))
             });
-            document["visible_groups"] = json!(self.visible_roles(client, gets_groups));
-        }
+        self.limit_visible_roles(client, gets_groups, &always.renamed_roles, document);
         if !always.claims.is_empty() {
             document["claims"] = json!(always.claims);
         }
@@ -119,32 +117,87 @@ impl<'a> RealmConversion<'a> {
     }
 
     /// Keycloak grants a scope with role mappings only to the holders of those roles.
-    fn is_for_some_users(&self, scope: &str) -> bool {
+    pub(super) fn is_for_some_users(&self, scope: &str) -> bool {
         let needed = self.scope_mappings("clientScope", scope);
         let defaults = self.roles.expanded(self.roles.default_role.as_deref());
         let is_usual = scope == "offline_access" && defaults.contains(scope);
         !needed.is_empty() && !is_usual
     }
 
-    fn visible_roles(&mut self, client: &Value, gets_groups: bool) -> Vec<String> {
-        let id = text(&client["clientId"]);
+    pub(super) fn note_scope_for_some_users(&mut self, scope: &str) {
+        self.note(scope, "Scopes that depend on a role are left out.", "Let the application check the role.");
+    }
+
+    /// A scope cannot depend on a role here, but a client can. That keeps nobody out if every user has the role.
+    /// Returns whether the client now allows only users whom Keycloak gave the scope.
+    fn allow_only_holders(&mut self, client: &Value, scope: &str, document: &mut Value) -> bool {
+        // `access` does not apply to a service account, and a flow of the client's own can replace it.
+        if !logs_users_in(client)
+            || is_on(&client["serviceAccountsEnabled"])
+            || some_text(&client["authenticationFlowBindingOverrides"]["browser"]).is_some()
+        {
+            return false;
+        }
+        let users: Vec<&Value> = list(&self.realm["users"])
+            .filter(|user| is_on(&user["enabled"]) && user["serviceAccountClientId"].is_null())
+            .collect();
+        let holds = |user: &Value, role: &str| {
+            let held = self.roles.held_by(user);
+            self.roles.expanded(held.iter().map(String::as_str)).contains(role)
+        };
+        let chosen = some_text(&document["access"]["allow"]);
+        let role = self.scope_mappings("clientScope", scope).into_iter().flatten().find(|role| {
+            chosen.is_none_or(|chosen| chosen == role.as_str())
+                && !users.is_empty()
+                && users.iter().all(|user| holds(user, role))
+        });
+        let Some(role) = role else { return false };
+        document["access"] = json!({"allow": [role]});
+        self.note(
+            &format!("{}: {role}", text(&client["clientId"])),
+            "Clients allow only users with the role that a default scope needs. All imported users have it.",
+            "Give new users the role, or remove access if everybody may have the scope.",
+        );
+        true
+    }
+
+    /// Sets `visible_groups`, unless the client sees every role.
+    pub(super) fn limit_visible_roles(
+        &mut self,
+        client: &Value,
+        gets_groups: bool,
+        hidden: &BTreeSet<String>,
+        document: &mut Value,
+    ) {
+        let (id, has_full_scope) = (text(&client["clientId"]), is_on_or_absent(&client["fullScopeAllowed"]));
+        if has_full_scope && hidden.is_empty() {
+            return;
+        }
         let mut mapped = self.scope_mappings("client", id);
         mapped.extend(
             texts(&client["defaultClientScopes"]).flat_map(|scope| self.scope_mappings("clientScope", scope)),
         );
-        let prefix = format!("{id}/");
-        let own = self.roles.names().filter(|name| name.starts_with(&prefix));
+        let prefix = format!("{}/", self.roles.client_id(id));
+        let own = self
+            .roles
+            .names()
+            .filter(|name| name.starts_with(&prefix) || (has_full_scope && !name.starts_with('/')));
         let roles = self.roles.expanded(own.chain(mapped.iter().flatten().map(String::as_str)));
         let groups = self.roles.names().filter(|name| gets_groups && name.starts_with('/'));
-        let mut visible: Vec<String> = roles.into_iter().chain(groups).map(str::to_owned).collect();
+        let mut visible: Vec<String> = roles
+            .into_iter()
+            .filter(|role| !hidden.contains(*role))
+            .chain(groups)
+            .map(str::to_owned)
+            .collect();
         if visible.len() > limits::LIST {
             visible.truncate(limits::LIST);
             self.note(
                 id,
-                "Clients without full scope see only 100 roles and groups.",
+                "Clients without full scope, or with a renamed role, see only 100 roles and groups.",
                 "Choose them in visible_groups.",
             );
         }
-        visible
+        document["visible_groups"] = json!(visible);
     }
 }

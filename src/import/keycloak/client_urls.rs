@@ -10,8 +10,8 @@ use super::{RealmConversion, check_client};
 
 impl RealmConversion<'_> {
     pub(super) fn convert_urls(&mut self, id: &str, client: &Value, document: &mut Value) {
-        let (root, attributes) = (text(&client["rootUrl"]).trim_end_matches('/'), &client["attributes"]);
-        let absolute = |url: &str| if url.starts_with('/') { format!("{root}{url}") } else { url.to_owned() };
+        let attributes = &client["attributes"];
+        let absolute = |url: &str| absolute_url(client, url);
         let redirects: Vec<String> = texts(&client["redirectUris"]).map(absolute).collect();
         // `+` stands for the redirect URIs.
         let after_logout: Vec<String> = some_text(&attributes["post.logout.redirect.uris"])
@@ -91,7 +91,7 @@ impl RealmConversion<'_> {
     }
 
     /// Whether a node takes the URL in these fields of a client. Otherwise it is reported.
-    fn accepts_url(&mut self, client: &str, url: &str, fields: Value) -> bool {
+    pub(super) fn accepts_url(&mut self, client: &str, url: &str, fields: Value) -> bool {
         let is_valid = check_client(fields).is_ok();
         if !is_valid {
             self.note(
@@ -102,6 +102,11 @@ impl RealmConversion<'_> {
         }
         is_valid
     }
+}
+
+pub(super) fn absolute_url(client: &Value, url: &str) -> String {
+    let root = if url.starts_with('/') { text(&client["rootUrl"]).trim_end_matches('/') } else { "" };
+    format!("{root}{url}")
 }
 
 /// Keycloak compares the text before the wildcard, so `https://app*` also matches other hosts. Here it means one origin.

@@ -10,6 +10,7 @@ use super::export::{
 use super::flows::FlowDemands;
 use super::password_grant::needs_password_grant;
 use super::placeholders::is_real_secret;
+use super::saml_clients::is_saml;
 use super::{RealmConversion, check_client};
 
 /// Keycloak's own pages and APIs.
@@ -61,7 +62,7 @@ const IDLE_TIMEOUTS: [(&str, &str); 2] = [
 
 impl<'a> RealmConversion<'a> {
     pub(super) fn convert_clients(&mut self) {
-        for client in list(&self.realm["clients"]) {
+        for client in list(&self.realm["clients"]).filter(|client| !is_saml(client)) {
             let id = text(&client["clientId"]);
             if BUILT_IN_CLIENTS.contains(&id) {
                 self.note(
@@ -72,8 +73,8 @@ impl<'a> RealmConversion<'a> {
             } else if some_text(&client["protocol"]).is_some_and(|protocol| protocol != "openid-connect") {
                 self.note(
                     id,
-                    "SAML and Docker clients are left out.",
-                    "Add each SAML application in the console, from its metadata.",
+                    "Clients of other protocols than OpenID Connect and SAML, such as Docker's, are left out.",
+                    "Let the application use one of the two.",
                 );
             } else if ClientId::parse(id).is_err() {
                 self.note(
@@ -268,7 +269,7 @@ impl<'a> RealmConversion<'a> {
         }
     }
 
-    fn convert_login_rules(&mut self, id: &str, client: &Value, document: &mut Value) {
+    pub(super) fn convert_login_rules(&mut self, id: &str, client: &Value, document: &mut Value) {
         let own = &client["authenticationFlowBindingOverrides"]["browser"];
         let has_own = some_text(own).is_some();
         let named = if has_own { own } else { &self.realm["browserFlow"] };

@@ -15,7 +15,7 @@ pub(super) fn complete_realm(realm: &mut Value) {
     set_default(realm, "ssoSessionMaxLifespan", json!(36_000));
     if realm["clientScopes"].is_null() {
         set_default(realm, "clientScopes", built_in_scopes());
-        set_default(realm, "defaultDefaultClientScopes", json!(["profile", "email", "roles"]));
+        set_default(realm, "defaultDefaultClientScopes", json!(["profile", "email", "roles", "role_list"]));
         set_default(realm, "defaultOptionalClientScopes", json!(["offline_access"]));
     }
     let defaults = realm["defaultDefaultClientScopes"].clone();
@@ -122,7 +122,7 @@ fn declare(roles: &mut Value, names: &BTreeSet<String>) {
     append(roles, names.difference(&declared).map(|name| json!({"name": name})));
 }
 
-/// The scopes of a new realm that put claims into tokens.
+/// The scopes of a new realm that put claims into tokens, or attributes into assertions.
 fn built_in_scopes() -> Value {
     let mapper = |kind: &str, claim: &str, attribute: &str| {
         json!({"name": claim, "protocolMapper": format!("oidc-{kind}-mapper"),
@@ -142,7 +142,9 @@ fn built_in_scopes() -> Value {
         mapper("usermodel-client-role", "resource_access.${client_id}.roles", ""),
         mapper("audience-resolve", "aud", ""),
     ];
+    let role_list = json!({"name": "role list", "protocolMapper": "saml-role-list-mapper", "config": {"attribute.name": "Role"}});
     json!([
+        {"name": "role_list", "protocol": "saml", "protocolMappers": [role_list]},
         {"name": "profile", "protocolMappers": profile},
         {"name": "email", "protocolMappers": email},
         {"name": "roles", "protocolMappers": roles},

@@ -13,12 +13,14 @@ use super::{RealmConversion, RealmSource};
 impl RealmConversion<'_> {
     pub(super) fn convert_directories(&mut self) {
         for component in list(&self.realm["components"]["org.keycloak.storage.UserStorageProvider"]) {
-            let managed_roles = self.read_directory_mappers(component);
-            let name = self.convert_directory(component);
-            self.directories.insert(
-                text(&component["id"]),
-                RealmSource { name, config: &component["config"], managed_roles },
-            );
+            let mut source = RealmSource {
+                name: self.convert_directory(component),
+                config: &component["config"],
+                managed_roles: BTreeSet::new(),
+                fixed_roles: BTreeSet::new(),
+            };
+            self.convert_directory_mappers(component, &mut source);
+            self.directories.insert(text(&component["id"]), source);
         }
     }
 
@@ -75,39 +77,16 @@ impl RealmConversion<'_> {
         self.settings["directories"][&name] = document;
         Some(name)
     }
+}
 
-    /// Returns the roles and groups that may have come from the directory.
-    fn read_directory_mappers(&mut self, component: &Value) -> BTreeSet<String> {
-        let mut managed = BTreeSet::new();
-        for mapper in list(&component["subComponents"]["org.keycloak.storage.ldap.mappers.LDAPStorageMapper"])
-        {
-            let kind = text(&mapper["providerId"]);
-            if !kind.contains("group") && !kind.contains("role") {
-                continue;
-            }
-            if !kind.contains("hardcoded") && text(&mapper["config"]["mode"]) != "IMPORT" {
-                let of_kind =
-                    self.roles.names().filter(|name| name.starts_with('/') == kind.contains("group"));
-                managed.extend(
-                    of_kind
-                        .filter(|name| Some(*name) != self.roles.default_role.as_deref())
-                        .map(str::to_owned),
-                );
-            }
-            self.note(
-                &format!("{}: {}", text(&component["name"]), text(&mapper["name"])),
-                "LDAP mappers are left out, with the groups or roles that they may keep up to date.",
-                "Set the directory's groupSearchBase and groupRoles.",
-            );
-        }
-        managed
-    }
+/// `classes` are separated by commas. An entry must have all of them.
+pub(super) fn class_filter(classes: &str) -> String {
+    let classes = classes.split(',').map(str::trim).filter(|class| !class.is_empty());
+    classes.map(|class| format!("(objectClass={class})")).collect()
 }
 
 fn user_filter(config: &Value) -> String {
-    let classes =
-        text(&config["userObjectClasses"]).split(',').map(str::trim).filter(|class| !class.is_empty());
-    let classes: String = classes.map(|class| format!("(objectClass={class})")).collect();
+    let classes = class_filter(text(&config["userObjectClasses"]));
     let custom = text(&config["customUserSearchFilter"]).trim();
     let name = text(&config["usernameLDAPAttribute"]);
     format!("(&{classes}{custom}(|({name}={{username}})(mail={{username}})))")

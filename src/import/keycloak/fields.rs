@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::RealmConversion;
 use super::clients::BUILT_IN_CLIENTS;
 use super::export::{entries, list, text};
+use super::saml_clients::is_saml;
 
 /// Other modules convert or report these.
 const REALM_READ: &str = "realm, displayName, enabled, attributes, components, users, federatedUsers, groups, roles, \
@@ -49,7 +50,17 @@ const CLIENT_ATTRIBUTES_READ: &str = "access.token.lifespan, client.session.max.
     user.info.response.signature.alg";
 const CLIENT_ATTRIBUTES_HARMLESS: &str = "client.secret.creation.time, backchannel.logout.session.required, \
     frontchannel.logout.*, display.on.consent.screen, consent.screen.text, exclude.session.state.from.auth.response, \
-    oauth2.device.polling.interval, oauth2.device.code.lifespan=600, realm_client, saml*";
+    oauth2.device.polling.interval, oauth2.device.code.lifespan=600, realm_client";
+const OIDC_ATTRIBUTES_HARMLESS: &str = "saml*";
+const SAML_ATTRIBUTES_READ: &str = "saml_assertion_consumer_url_post, saml_assertion_consumer_url_redirect, \
+    saml_single_logout_service_url_post, saml_single_logout_service_url_redirect, saml_name_id_format, \
+    saml_force_name_id_format, saml_idp_initiated_sso_url_name, saml.server.signature, saml.assertion.signature, \
+    saml.client.signature, saml.signing.certificate, saml.encrypt, saml.artifact.binding, saml.onetimeuse.condition, \
+    saml.force.post.binding, minimum.acr.value";
+const SAML_ATTRIBUTES_HARMLESS: &str = "saml.authnstatement, saml.signing.private.key, saml.encryption.*, \
+    saml.artifact.binding.identifier, saml.server.signature.keyinfo.*, saml.signature.algorithm=RSA_SHA256, \
+    saml_signature_canonicalization_method=http://www.w3.org/2001/10/xml-exc-c14n#, post.logout.redirect.uris, \
+    use.refresh.tokens";
 
 const USER: &str = "id, username, enabled, email, emailVerified, firstName, lastName, attributes, createdTimestamp, \
     credentials, totp, requiredActions, realmRoles, clientRoles, groups, federatedIdentities, federationLink, \
@@ -72,9 +83,13 @@ impl RealmConversion<'_> {
         self.note_unread("the realm", "roles.", &realm["roles"], &[ROLE_LISTS]);
         for client in list(&realm["clients"]) {
             let id = text(&client["clientId"]);
-            if self.result.clients.contains_key(id) && !BUILT_IN_CLIENTS.contains(&id) {
-                let (prefix, known) =
-                    (format!("{id}: "), [CLIENT_ATTRIBUTES_READ, CLIENT_ATTRIBUTES_HARMLESS]);
+            if self.result.clients.contains_key(self.roles.client_id(id)) && !BUILT_IN_CLIENTS.contains(&id) {
+                let known = if is_saml(client) {
+                    [SAML_ATTRIBUTES_READ, SAML_ATTRIBUTES_HARMLESS, CLIENT_ATTRIBUTES_HARMLESS]
+                } else {
+                    [CLIENT_ATTRIBUTES_READ, OIDC_ATTRIBUTES_HARMLESS, CLIENT_ATTRIBUTES_HARMLESS]
+                };
+                let prefix = format!("{id}: ");
                 self.note_unread("clients", &prefix, client, &[CLIENT_READ, CLIENT_HARMLESS]);
                 self.note_unread("clients", &prefix, &client["attributes"], &known);
             }
@@ -100,7 +115,7 @@ impl RealmConversion<'_> {
     }
 
     /// The note has no values, because an unknown field can hold a secret.
-    fn note_unread(&mut self, owner: &str, prefix: &str, object: &Value, known: &[&str]) {
+    pub(super) fn note_unread(&mut self, owner: &str, prefix: &str, object: &Value, known: &[&str]) {
         for (name, _) in entries(object).filter(|(name, value)| !is_accounted_for(name, value, known)) {
             self.note(
                 &format!("{prefix}{name}"),

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hellojohn_control::documents::{ClaimSource, KeycloakClaim, UserField};
+use hellojohn_control::documents::{AttributeKind, ClaimSource, KeycloakClaim, UserField};
 use serde_json::{Value, json};
 
 use super::export::{entries, is_on, list, some_text, text, texts};
@@ -21,11 +21,11 @@ pub(super) const PROFILE_ATTRIBUTES: [(&str, &str); 7] = [
 /// The scope `profile` has them without a mapper.
 const OWN_PROFILE_CLAIMS: [&str; 3] = ["locale", "nickname", "updated_at"];
 /// As attributes they would replace the username, and users may have chosen them.
-const NAME_ATTRIBUTES: [&str; 2] = ["preferred_username", "nickname"];
+pub(super) const NAME_ATTRIBUTES: [&str; 2] = ["preferred_username", "nickname"];
 /// Mappers of every realm, for the claims of the protocol.
 const PROTOCOL_MAPPERS: [&str; 3] = ["oidc-sub-mapper", "oidc-acr-mapper", "oidc-allowed-origins-mapper"];
-const ATTRIBUTE_MAPPER: &str = "oidc-usermodel-attribute-mapper";
-const PROPERTY_MAPPER: &str = "oidc-usermodel-property-mapper";
+pub(super) const ATTRIBUTE_MAPPER: &str = "oidc-usermodel-attribute-mapper";
+pub(super) const PROPERTY_MAPPER: &str = "oidc-usermodel-property-mapper";
 const IN_ACCESS_TOKEN: &str = "access.token.claim";
 
 /// What the mappers of a client or of its scopes add to tokens.
@@ -35,6 +35,8 @@ pub(super) struct MappedClaims<'a> {
     pub(super) audiences: BTreeSet<&'a str>,
     /// The claims that have the client's ID in the tokens of its service account.
     pub(super) client_id_claims: BTreeSet<&'a str>,
+    /// The roles that Keycloak's tokens had only under another name.
+    pub(super) renamed_roles: BTreeSet<String>,
 }
 
 /// How a mapper turns Keycloak's texts into JSON.
@@ -45,9 +47,24 @@ pub(super) struct ValueShape<'a> {
 }
 
 impl<'a> ValueShape<'a> {
+    pub(super) const TEXT: Self = Self { is_list: false, json_type: "String" };
+    pub(super) const LIST: Self = Self { is_list: true, json_type: "String" };
+    pub(super) const INTEGER: Self = Self { is_list: false, json_type: "long" };
+
     fn of(config: &'a Value) -> Self {
         let json_type = some_text(&config["jsonType.label"]).unwrap_or("String");
         Self { is_list: is_on(&config["multivalued"]), json_type }
+    }
+
+    /// `None` if no declared attribute can have such a value.
+    pub(super) fn attribute_kind(self) -> Option<AttributeKind> {
+        match (self.is_list, self.json_type) {
+            (false, "String") => Some(AttributeKind::Text),
+            (true, "String") => Some(AttributeKind::List),
+            (false, "boolean") => Some(AttributeKind::Boolean),
+            (false, "int" | "long") => Some(AttributeKind::Number),
+            _ => None,
+        }
     }
 
     /// `values` is a text or a list of texts. `None` if one does not have the type.
@@ -79,6 +96,10 @@ impl<'a> RealmConversion<'a> {
             let is_converted = match kind {
                 "oidc-audience-mapper" => add_audience(client, config, mapped),
                 "oidc-usersessionmodel-note-mapper" => add_session_note(config, mapped),
+                "oidc-role-name-mapper" => {
+                    mapped.renamed_roles.extend(self.roles.given_by(config));
+                    false
+                }
                 "oidc-audience-resolve-mapper" => {
                     self.note_resolved_audiences(client);
                     true
@@ -89,9 +110,20 @@ impl<'a> RealmConversion<'a> {
                         || self.add_claim(client, kind, config, mapped)
                 }
             };
-            if !is_converted {
+            if is_converted {
+                continue;
+            }
+            let subject = format!("{owner_name}: {}", text(&mapper["name"]));
+            if kind.contains("-role-") {
                 self.note(
-                    &format!("{owner_name}: {}", text(&mapper["name"])),
+                    &subject,
+                    "Role mappers are left out, because no claim can prefix, rename, nest or add roles, or list \
+                     those of another client. A renamed role is hidden by visible_groups.",
+                    "Let the application read realm_access or resource_access, or set a claim with by_role.",
+                );
+            } else {
+                self.note(
+                    &subject,
                     "Protocol mappers are left out.",
                     "Set the client's claims or default_audiences.",
                 );
@@ -196,7 +228,7 @@ fn claim_of(kind: &str, config: &Value, client: &str) -> Option<(String, ClaimSo
     Some((claim.replace("\\.", "."), source))
 }
 
-fn source_of(kind: &str, config: &Value, is_for_own_roles: bool) -> Option<ClaimSource> {
+pub(super) fn source_of(kind: &str, config: &Value, is_for_own_roles: bool) -> Option<ClaimSource> {
     let attribute = text(&config["user.attribute"]);
     if let Some(field) = user_field(kind, attribute) {
         return Some(ClaimSource::User(field));
@@ -204,8 +236,7 @@ fn source_of(kind: &str, config: &Value, is_for_own_roles: bool) -> Option<Claim
     let shape = match kind {
         "oidc-usermodel-realm-role-mapper" => KeycloakClaim::RealmRoles,
         "oidc-usermodel-client-role-mapper" if is_for_own_roles => KeycloakClaim::ClientRoles,
-        "oidc-group-membership-mapper" if is_on(&config["full.path"]) => KeycloakClaim::GroupPaths,
-        "oidc-group-membership-mapper" => KeycloakClaim::GroupNames,
+        "oidc-group-membership-mapper" => return Some(group_source(config)),
         "oidc-hardcoded-claim-mapper" => {
             return fixed_source(&ValueShape::of(config).convert_text(some_text(&config["claim.value"])?)?);
         }
@@ -215,6 +246,11 @@ fn source_of(kind: &str, config: &Value, is_for_own_roles: bool) -> Option<Claim
         _ => return None,
     };
     Some(ClaimSource::Keycloak(shape))
+}
+
+pub(super) fn group_source(config: &Value) -> ClaimSource {
+    let has_paths = is_on(&config["full.path"]);
+    ClaimSource::Keycloak(if has_paths { KeycloakClaim::GroupPaths } else { KeycloakClaim::GroupNames })
 }
 
 fn user_field(kind: &str, attribute: &str) -> Option<UserField> {

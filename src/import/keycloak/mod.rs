@@ -9,23 +9,35 @@ mod client_urls;
 mod clients;
 mod completion;
 mod directories;
+mod directory_mappers;
 mod export;
 mod fields;
 mod flows;
+#[cfg(test)]
+mod mapper_tests;
 mod mappers;
 mod password_grant;
 mod placeholders;
 mod plain_passwords;
+mod provider_mappers;
 mod providers;
 mod roles;
+mod saml_attributes;
+mod saml_clients;
+#[cfg(test)]
+mod saml_tests;
 mod service_accounts;
 mod settings;
 #[cfg(test)]
 mod short_realm_tests;
 mod signing_key;
+mod source_maps;
 #[cfg(test)]
 mod tests;
 pub(crate) mod user_login;
+mod user_profile;
+#[cfg(test)]
+mod user_profile_tests;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -84,6 +96,8 @@ struct RealmSource<'a> {
     config: &'a Value,
     /// The roles and groups that Keycloak took away when the source did. An import would make them permanent.
     managed_roles: BTreeSet<String>,
+    /// The roles and groups that all its users have, although the export does not list them.
+    fixed_roles: BTreeSet<String>,
 }
 
 struct RealmConversion<'a> {
@@ -98,10 +112,12 @@ struct RealmConversion<'a> {
     providers: BTreeMap<&'a str, RealmSource<'a>>,
     /// By the id of their component.
     directories: BTreeMap<&'a str, RealmSource<'a>>,
-    /// The attributes that claims need.
+    /// The attributes whose values come along.
     attributes: BTreeMap<&'a str, ValueShape<'a>>,
     /// The attributes that are standard claims of the scope `profile`, each with its claim.
     profile_attributes: BTreeMap<&'a str, &'a str>,
+    /// The attributes that a provider or a directory keeps up to date.
+    source_attributes: BTreeSet<&'a str>,
     /// The client IDs among all default audiences.
     audiences: BTreeSet<&'a str>,
     result: ConvertedRealm,
@@ -111,6 +127,7 @@ struct RealmConversion<'a> {
 pub fn convert_realm(mut export: Value, slug: &Slug, issuer: &str, compatible: bool) -> ConvertedRealm {
     completion::complete_realm(&mut export);
     let realm = &export;
+    let user_profile = user_profile::read_user_profile(realm);
     let mut result = ConvertedRealm::default();
     let mut conversion = RealmConversion {
         realm,
@@ -123,6 +140,7 @@ pub fn convert_realm(mut export: Value, slug: &Slug, issuer: &str, compatible: b
         directories: BTreeMap::new(),
         attributes: BTreeMap::new(),
         profile_attributes: BTreeMap::new(),
+        source_attributes: BTreeSet::new(),
         audiences: BTreeSet::new(),
         result,
     };
@@ -130,6 +148,8 @@ pub fn convert_realm(mut export: Value, slug: &Slug, issuer: &str, compatible: b
     conversion.convert_providers();
     conversion.convert_directories();
     conversion.convert_clients();
+    conversion.convert_user_profile(&user_profile);
+    conversion.convert_saml_clients();
     conversion.convert_users();
     conversion.note_unread_fields();
     let RealmConversion { settings, mut result, .. } = conversion;

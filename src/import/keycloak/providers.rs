@@ -14,9 +14,10 @@ impl RealmConversion<'_> {
     pub(super) fn convert_providers(&mut self) {
         for provider in list(&self.realm["identityProviders"]) {
             let (alias, config) = (text(&provider["alias"]), &provider["config"]);
-            let managed_roles = self.read_provider_mappers(alias, config);
             let name = self.convert_provider(alias, provider);
-            self.providers.insert(alias, RealmSource { name, config, managed_roles });
+            let managed_roles = self.convert_provider_mappers(provider, name.as_deref());
+            self.providers
+                .insert(alias, RealmSource { name, config, managed_roles, fixed_roles: BTreeSet::new() });
         }
     }
 
@@ -141,29 +142,6 @@ impl RealmConversion<'_> {
             && list(&self.realm["users"])
                 .filter(|user| find(&user["federatedIdentities"], "identityProvider", alias).is_some())
                 .all(|user| find(&user["credentials"], "type", "password").is_none())
-    }
-
-    /// Returns the roles and groups that each login updates.
-    fn read_provider_mappers(&mut self, alias: &str, provider_config: &Value) -> BTreeSet<String> {
-        let mut managed = BTreeSet::new();
-        for mapper in list(&self.realm["identityProviderMappers"])
-            .filter(|mapper| mapper["identityProviderAlias"] == alias)
-        {
-            let config = &mapper["config"];
-            let mode = some_text(&config["syncMode"]).filter(|mode| *mode != "INHERIT");
-            if mode.unwrap_or(text(&provider_config["syncMode"])) != "IMPORT"
-                && !text(&mapper["identityProviderMapper"]).contains("hardcoded")
-            {
-                managed.extend(self.roles.of_dotted(text(&config["role"])));
-                managed.extend(self.roles.of_group(text(&config["group"])));
-            }
-            self.note(
-                &format!("{alias}: {}", text(&mapper["name"])),
-                "Mappers of identity providers are left out, with the roles that they keep up to date.",
-                "Set the provider's groupRoles.",
-            );
-        }
-        managed
     }
 }
 

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::RealmNotes;
 use super::clients::BUILT_IN_CLIENTS;
 use super::export::{compact, entries, label, list, text, texts};
+use super::saml_clients::derive_client_ids;
 
 /// Its holders need MFA. No client can have the name before the slash, so no claim shows it.
 pub(super) const MFA_ROLE: &str = "_import/mfa";
@@ -24,13 +25,15 @@ struct RealmRole {
 #[derive(Default)]
 pub(super) struct RealmRoles {
     declared: BTreeMap<String, RealmRole>,
+    /// The new IDs of SAML clients, by entity ID.
+    client_ids: BTreeMap<String, String>,
     /// The realm role that every new user gets.
     pub(super) default_role: Option<String>,
 }
 
 impl RealmRoles {
     pub(super) fn read(realm: &Value, notes: &mut RealmNotes) -> Self {
-        let mut roles = Self::default();
+        let mut roles = Self { client_ids: derive_client_ids(realm), ..Self::default() };
         let mut found: Vec<(String, &Value)> = Vec::new();
         for role in list(&realm["roles"]["realm"]) {
             let name = text(&role["name"]);
@@ -41,9 +44,10 @@ impl RealmRoles {
         for (client, of_client) in
             entries(&realm["roles"]["client"]).filter(|(client, _)| !BUILT_IN_CLIENTS.contains(client))
         {
+            let client = roles.client_id(client).to_owned();
             for role in list(of_client) {
                 let name = format!("{client}/{}", text(&role["name"]));
-                if roles.declare(&name, ClientId::parse(client).is_ok(), role, notes) {
+                if roles.declare(&name, ClientId::parse(&client).is_ok(), role, notes) {
                     found.push((name, role));
                 }
             }
@@ -129,12 +133,17 @@ impl RealmRoles {
         self.declared.keys().map(String::as_str)
     }
 
+    /// The ID that a client of the realm has in the tenant, and in the names of its roles.
+    pub(super) fn client_id<'r>(&'r self, client: &'r str) -> &'r str {
+        self.client_ids.get(client).map_or(client, String::as_str)
+    }
+
     pub(super) fn of_realm(&self, name: &str) -> Option<String> {
         (!name.contains('/') && self.declared.contains_key(name)).then(|| name.to_owned())
     }
 
     pub(super) fn of_client(&self, client: &str, role: &str) -> Option<String> {
-        let name = format!("{}/{role}", ClientId::parse(client).ok()?);
+        let name = format!("{}/{role}", ClientId::parse(self.client_id(client)).ok()?);
         self.declared.contains_key(&name).then_some(name)
     }
 
@@ -148,6 +157,13 @@ impl RealmRoles {
         let of_clients =
             name.match_indices('.').filter_map(|(at, _)| self.of_client(&name[..at], &name[at + 1..]));
         of_clients.chain(self.of_realm(name)).collect()
+    }
+
+    /// All that a mapper can mean by its `role` or its `group`.
+    pub(super) fn given_by(&self, config: &Value) -> Vec<String> {
+        let mut names = self.of_dotted(text(&config["role"]));
+        names.extend(self.of_group(text(&config["group"])));
+        names
     }
 
     /// Those of a list of realm roles, and of a map of client roles, that come along.

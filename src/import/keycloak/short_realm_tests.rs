@@ -11,7 +11,7 @@ use super::{ConvertedRealm, check_client, convert_realm};
 
 const SECRET: &str = "q7Zr2LkV9xTb4NwHc8YdJ3mFs6GpA1eU";
 
-fn convert(mut realm: Value, compatible: bool) -> ConvertedRealm {
+pub(super) fn convert(mut realm: Value, compatible: bool) -> ConvertedRealm {
     realm["realm"] = json!("shop");
     realm["enabled"] = json!(true);
     let converted =
@@ -25,19 +25,19 @@ fn convert(mut realm: Value, compatible: bool) -> ConvertedRealm {
 }
 
 /// The subjects of the notes whose problem or remedy has these words.
-fn noted(converted: &ConvertedRealm, words: &str) -> Vec<String> {
+pub(super) fn noted(converted: &ConvertedRealm, words: &str) -> Vec<String> {
     let notes = converted.notes.0.iter();
     let found = notes.filter(|((problem, remedy), _)| problem.contains(words) || remedy.contains(words));
     found.flat_map(|(_, subjects)| subjects.iter().cloned()).collect()
 }
 
-fn mapper(kind: &str, mut config: Value) -> Value {
+pub(super) fn mapper(kind: &str, mut config: Value) -> Value {
     config["access.token.claim"] = json!("true");
     json!({"name": kind, "protocolMapper": format!("oidc-{kind}-mapper"), "config": config})
 }
 
 /// A confidential client with the code flow, and these fields.
-fn app(mut fields: Value) -> Value {
+pub(super) fn app(mut fields: Value) -> Value {
     fields["clientId"] = json!("app");
     fields["secret"] = json!(SECRET);
     fields["redirectUris"] = json!(["https://app.example/cb"]);

@@ -54,9 +54,12 @@ impl RealmConversion<'_> {
         self.extend_profile_scope();
     }
 
-    /// Lets userinfo give the standard claims that imported users have as attributes.
+    /// Lets userinfo give the standard claims that are declared, or that imported users have as attributes.
     fn extend_profile_scope(&mut self) {
-        let is_used = |claim: &&str| self.result.users.iter().any(|user| !user["custom"][*claim].is_null());
+        let is_used = |claim: &&str| {
+            !self.settings["attributes"][*claim].is_null()
+                || self.result.users.iter().any(|user| !user["custom"][*claim].is_null())
+        };
         let claims: BTreeSet<&str> = self
             .profile_attributes
             .values()
@@ -227,6 +230,7 @@ impl RealmConversion<'_> {
             user.plain_password = None;
             let link = self.directories.get(component).and_then(|directory| {
                 user.groups.retain(|role| !directory.managed_roles.contains(role));
+                user.groups.extend(directory.fixed_roles.iter().cloned());
                 let subject = entry_id(directory.config, some_text(&exported["attributes"]["LDAP_ID"])?)?;
                 directory.name.as_ref().map(|name| json!({"source": name, "subject": subject}))
             });
@@ -294,7 +298,7 @@ impl RealmConversion<'_> {
             if !is_kept {
                 self.note(
                     name,
-                    "Attributes of users are left out, because no imported claim can have their value.",
+                    "Attributes of users are left out, because no imported claim or declaration can have their value.",
                     "If an application needs one, set it as a custom attribute, and add it to the client's claims.",
                 );
             }

@@ -150,7 +150,9 @@ async fn a_short_realm_file_arrives_with_its_plain_password_and_again_without_ef
         "redirectUris": ["${APP_URL:https://app.example}/*"]});
     let ann = json!({"username": "ann", "email": "ann@example.com", "enabled": true,
         "credentials": [{"type": "password", "value": OLD}]});
-    let realm = json!({"realm": "My Shop", "enabled": true, "clients": [web], "users": [ann]});
+    let crm = json!({"clientId": "https://crm.example/saml", "protocol": "saml",
+        "redirectUris": ["https://crm.example/acs"]});
+    let realm = json!({"realm": "My Shop", "enabled": true, "clients": [web, crm], "users": [ann]});
     std::fs::write(directory.path().join("realm.json"), realm.to_string()).unwrap();
     let command = "hellojohn import keycloak DIR/realm.json --keycloak-url https://sso.example --out DIR/out \
         --compatible --fill-placeholders --output json";
@@ -162,6 +164,7 @@ async fn a_short_realm_file_arrives_with_its_plain_password_and_again_without_ef
     }
     let client = std::fs::read_to_string(directory.path().join("out/my-shop/clients/web.yaml")).unwrap();
     assert!(client.contains("https://app.example/*"), "{client}");
+    assert!(directory.path().join("out/my-shop/clients/crm-example-saml.yaml").exists());
     assert_eq!(world.try_login("my-shop", "ann@example.com", OLD).await.status, 200);
     world.end().await;
 }
