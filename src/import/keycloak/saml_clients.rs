@@ -67,7 +67,8 @@ impl<'a> RealmConversion<'a> {
             "name": label(&client["name"]),
             "enabled": (!logs_in).then_some(false),
             "require_verified_email": is_demanded(&self.realm["verifyEmail"]).then_some(true),
-            "saml": {"entity_id": entity_id, "use_preferred_username": false, "default_attributes": false},
+            // A name such as ann@corp.example is no username here, so the import keeps it in `preferred_username`.
+            "saml": {"entity_id": entity_id, "use_preferred_username": true, "default_attributes": false},
         }));
         document["grant_types"] = json!([]);
         self.convert_saml_urls(&id, client, &mut document);

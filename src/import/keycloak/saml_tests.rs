@@ -46,7 +46,7 @@ fn a_saml_client_keeps_its_urls_name_id_and_attributes() {
         "slo_url": "https://crm.example/slo",
         "name_id": "email",
         "sign": "both",
-        "use_preferred_username": false,
+        "use_preferred_username": true,
         "default_attributes": false,
         "attributes": {"mail": "email", "teams": "custom.team", "member": "keycloak.group_paths",
             "Role": "keycloak.realm_roles"},
