@@ -24,34 +24,22 @@ impl WritableAttributes {
         Self(writable.map(|(name, _)| name.clone()).collect())
     }
 
-    /// Leaves out what the user's sources fill. It reads only the links to a kind of source that maps a writable attribute.
+    /// Leaves out what the user's sources fill.
     pub(crate) async fn of_user(work: &mut UnitOfWork, tenant: &Tenant, user: &User) -> Result<Self> {
         let mut writable = Self::of_new_user(tenant);
-        let mut sources = Vec::from_iter(user.directory.clone().map(|id| (SourceKind::Directory, id)));
-        if writable.is_mapped_by(tenant, SourceKind::Provider) {
+        if is_any_mapped(tenant, SourceKind::Provider, &writable.0) {
             let links = work.identities().links(user.id).await?;
-            let providers = links.into_iter().filter(|link| !link.is_ended).filter_map(|link| link.provider);
-            sources.extend(providers.map(|id| (SourceKind::Provider, id)));
+            for id in links.into_iter().filter(|link| !link.is_ended).filter_map(|link| link.provider) {
+                exclude_mapped(tenant, SourceKind::Provider, &id, &mut writable.0);
+            }
         }
-        if writable.is_mapped_by(tenant, SourceKind::Scim) {
-            let owner = work.scim().owner(user.id).await?;
-            sources.extend(
-                owner.filter(|owner| !owner.is_deleted).map(|owner| (SourceKind::Scim, owner.source)),
-            );
-        }
-        for (kind, id) in sources.iter().filter(|(kind, id)| tenant.has_source(*kind, id)) {
-            writable.0.retain(|name| !maps(tenant, *kind, id, name));
-        }
+        exclude_provisioned(work, tenant, user, &mut writable.0).await?;
         Ok(writable)
     }
 
     /// Whether any source fills one of them.
     pub(crate) fn depends_on_links(&self, tenant: &Tenant) -> bool {
-        SourceKind::ALL.into_iter().any(|kind| self.is_mapped_by(tenant, kind))
-    }
-
-    fn is_mapped_by(&self, tenant: &Tenant, kind: SourceKind) -> bool {
-        tenant.source_ids(kind).any(|id| self.0.iter().any(|name| maps(tenant, kind, &id, name)))
+        SourceKind::ALL.into_iter().any(|kind| is_any_mapped(tenant, kind, &self.0))
     }
 
     /// Whether the user may write the attribute. Every form and every write asks here.
@@ -94,6 +82,36 @@ impl WritableAttributes {
             findings.custom(custom);
         }
     }
+}
+
+/// Takes out the names that the user's directory or SCIM source fills. Neither the user nor a provider writes those.
+pub(crate) async fn exclude_provisioned(
+    work: &mut UnitOfWork,
+    tenant: &Tenant,
+    user: &User,
+    names: &mut BTreeSet<String>,
+) -> Result<()> {
+    if let Some(id) = &user.directory {
+        exclude_mapped(tenant, SourceKind::Directory, id, names);
+    }
+    if is_any_mapped(tenant, SourceKind::Scim, names) {
+        let owner = work.scim().owner(user.id).await?;
+        if let Some(owner) = owner.filter(|owner| !owner.is_deleted) {
+            exclude_mapped(tenant, SourceKind::Scim, &owner.source, names);
+        }
+    }
+    Ok(())
+}
+
+fn exclude_mapped(tenant: &Tenant, kind: SourceKind, id: &str, names: &mut BTreeSet<String>) {
+    if tenant.has_source(kind, id) {
+        names.retain(|name| !maps(tenant, kind, id, name));
+    }
+}
+
+/// If not, the user's links to this kind of source need not be read.
+fn is_any_mapped(tenant: &Tenant, kind: SourceKind, names: &BTreeSet<String>) -> bool {
+    tenant.source_ids(kind).any(|id| names.iter().any(|name| maps(tenant, kind, &id, name)))
 }
 
 /// Whether the source with this id fills the attribute.

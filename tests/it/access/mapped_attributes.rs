@@ -203,3 +203,24 @@ async fn the_department_travels_from_a_scim_source() {
     drop(browser);
     mailing.end().await;
 }
+
+#[tokio::test]
+async fn a_provider_leaves_the_attributes_of_the_users_scim_source() {
+    let (mailing, company) = Mailing::with_company(&[]).await;
+    let (world, source) = (&mailing.world, Source::new(&mailing.world, "acme", "hr").await);
+    source.set(json!({"attributes": {"department": "department"}})).await;
+    let mapping = json!({"department": "ou", "team": "team"});
+    world.set(json!({"socialProviders": {"corp": {"attributes": mapping}}})).await;
+    let id = source.create("Users", json!({"userName": ADA, ENTERPRISE: {"department": "Sales"}})).await;
+
+    let sent = [("ou", "Legal"), ("team", "a")];
+    company.log_in(world, ADA, &sent).await;
+    assert_eq!(world.stored_attributes().await, json!({"department": "Sales", "team": "a"}));
+    company.log_in(world, ADA, &[]).await;
+    assert_eq!(world.stored_attributes().await, json!({"department": "Sales"}));
+
+    world.remove_links(&id, "scim").await;
+    company.log_in(world, ADA, &sent).await;
+    assert_eq!(world.stored_attributes().await, json!({"department": "Legal", "team": "a"}));
+    mailing.end().await;
+}

@@ -4,6 +4,8 @@
 //! provider has confirmed can take the account that has it (`account_linker`). An unconfirmed address links nothing: it can make a
 //! new account, and a mailed code confirms it.
 
+use std::collections::BTreeSet;
+
 use hellojohn_connectors::providers::{Provider, ProviderAddress, ProviderIdentity};
 use hellojohn_control::documents::{Client, SourceKind};
 use hellojohn_control::format::APPLICATIONS_FORMAT;
@@ -19,6 +21,7 @@ use super::profile::{describe, follow_names, profile_of};
 use crate::access::check_status;
 use crate::account_linker::{EmailClaim, Takeover, find_provider_link};
 use crate::audit::{AccountAction, AccountEvent};
+use crate::declared_attributes::exclude_provisioned;
 use crate::delivery::mail::Recipient;
 use crate::limits::LimitedAction;
 use crate::login::LoginService;
@@ -83,7 +86,12 @@ impl<'a> ProviderLogin<'a> {
         user: &mut User,
         now: Timestamp,
     ) -> Result<()> {
-        if follow_attributes(&self.entry.tenant, &self.provider.name, &self.identity.attributes, user) {
+        let (tenant, mut values) = (&self.entry.tenant, self.identity.attributes.clone());
+        let mut names: BTreeSet<String> = values.keys().cloned().collect();
+        // Users choose which identity they link, and could so replace or erase what their organisation has set.
+        Box::pin(exclude_provisioned(work, tenant, user, &mut names)).await?;
+        values.retain(|name, _| names.contains(name));
+        if follow_attributes(tenant, &self.provider.name, &values, user) {
             user.updated_at = work.users().update(user, now).await?;
         }
         Ok(())
