@@ -115,7 +115,7 @@ fn is_any_mapped(tenant: &Tenant, kind: SourceKind, names: &BTreeSet<String>) ->
 }
 
 /// Whether the source with this id fills the attribute.
-fn maps(tenant: &Tenant, kind: SourceKind, id: &str, attribute: &str) -> bool {
+pub(crate) fn maps(tenant: &Tenant, kind: SourceKind, id: &str, attribute: &str) -> bool {
     let (settings, name) = (&tenant.settings, source_name(id));
     let mapping = match kind {
         SourceKind::Provider => settings.social_providers.get(name).map(|source| &source.attributes),

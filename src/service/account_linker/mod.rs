@@ -147,7 +147,7 @@ impl AccountLinker {
         };
         let was_doubted = is_unproven && user.email_verified;
         let (action, mail) = if is_unproven {
-            self.reclaim(work, user).await?;
+            self.reclaim(work, &claim.entry.tenant, user).await?;
             (AccountAction::Reclaim, MailKind::Reclaimed)
         } else {
             (AccountAction::LinkProvider, MailKind::Linked)
@@ -162,7 +162,7 @@ impl AccountLinker {
             if !claim.is_sso_only {
                 return Ok(Err(LinkRefusal::UnprovenOwner));
             }
-            self.remove_factors_and_links(work, user.id).await?;
+            self.remove_factors_and_links(work, &claim.entry.tenant, user).await?;
         }
         if rules.ends_sessions {
             work.mail_tokens().drop_all_of_user(user.id).await?;

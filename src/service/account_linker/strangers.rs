@@ -4,11 +4,16 @@
 //! *unproven*, because they were added before the address was confirmed. The owner of the address must be able to get rid of them.
 //! But a mailbox must never be enough to remove the second factor of an account's true owner.
 
+use std::collections::BTreeSet;
+
+use hellojohn_control::documents::{SourceKind, Tenant};
 use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::identities::ProviderLink;
 
 use super::{AccountLinker, unlink_provider};
+use crate::declared_attributes::{WritableAttributes, exclude_provisioned, maps};
 use crate::second_factors::remove_second_factors;
 use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Error, Result};
@@ -22,7 +27,13 @@ impl AccountLinker {
     }
 
     /// For a user who has shown the mailbox: ends all logins, and removes what a stranger may have added.
-    pub(crate) async fn shut_out_strangers(&self, work: &mut UnitOfWork, user: &User) -> Result<()> {
+    /// The caller must store `user.custom`.
+    pub(crate) async fn shut_out_strangers(
+        &self,
+        work: &mut UnitOfWork,
+        tenant: &Tenant,
+        user: &mut User,
+    ) -> Result<()> {
         work.mail_tokens().drop_all_of_user(user.id).await?;
         work.refresh_tokens()
             .revoke_all_of_user(user.id, self.clock.now(), RevocationReason::PasswordChanged)
@@ -33,12 +44,11 @@ impl AccountLinker {
         if has_foreign_totp {
             remove_second_factors(work, user.id).await?;
         }
-        if self.remove_unproven_login_methods(work, user).await?
-            || has_foreign_totp
-            || self.is_email_unproven(work, user).await?
-        {
-            // Consents may be a stranger's, too.
+        let (links, had_keys) = self.remove_unproven_login_methods(work, user).await?;
+        if !links.is_empty() || had_keys || has_foreign_totp || self.is_email_unproven(work, user).await? {
+            // Consents and attributes may be a stranger's, too.
             work.consents().delete_all_of_user(user.id).await?;
+            Box::pin(self.remove_unproven_attributes(work, tenant, user, links)).await?;
         }
         if work.users().owner_is_doubted(user.id).await? && !has_factor_or_link(work, user.id).await? {
             work.users().end_doubt_of_owner(user.id).await?;
@@ -46,21 +56,58 @@ impl AccountLinker {
         Ok(())
     }
 
+    /// Takes out of `user.custom` what the removed `links` have filled, and what a stranger may have chosen.
+    async fn remove_unproven_attributes(
+        &self,
+        work: &mut UnitOfWork,
+        tenant: &Tenant,
+        user: &mut User,
+        mut links: Vec<ProviderLink>,
+    ) -> Result<()> {
+        let settings = &tenant.settings;
+        let can_be_chosen = user.custom.keys().any(|name| {
+            settings.attributes.contains_key(name)
+                || settings.social_providers.values().any(|provider| provider.attributes.contains_key(name))
+        });
+        // An invited or imported user keeps the values that an administrator has set.
+        if can_be_chosen && self.may_be_a_strangers(work, user).await? {
+            let writable = WritableAttributes::of_user(work, tenant, user).await?;
+            user.custom.retain(|name, _| !writable.allows(name));
+            // A value outlasts a link that the stranger has ended.
+            let remaining = work.identities().links(user.id).await?;
+            links.extend(remaining.into_iter().filter(|link| link.is_ended));
+        }
+        remove_attributes_of_links(work, tenant, user, &links).await.map(drop)
+    }
+
     /// Removes the last things that a stranger may have left in a reclaimed account.
-    pub(super) async fn remove_factors_and_links(&self, work: &mut UnitOfWork, user: UserId) -> Result<()> {
-        remove_second_factors(work, user).await?;
-        let links = work.identities().links(user).await?;
+    pub(super) async fn remove_factors_and_links(
+        &self,
+        work: &mut UnitOfWork,
+        tenant: &Tenant,
+        user: &mut User,
+    ) -> Result<()> {
+        remove_second_factors(work, user.id).await?;
+        let links = work.identities().links(user.id).await?;
         for link in &links {
             if !link.is_ended {
                 unlink_provider(work, link, self.clock.now()).await?;
             }
         }
-        Ok(work.users().end_doubt_of_owner(user).await?)
+        if Box::pin(remove_attributes_of_links(work, tenant, user, &links)).await? {
+            user.updated_at = work.users().update(user, self.clock.now()).await?;
+        }
+        Ok(work.users().end_doubt_of_owner(user.id).await?)
     }
 
     /// Gives an account with an unproven email address to the owner of the address, who has shown it without setting a password.
-    pub(crate) async fn reclaim(&self, work: &mut UnitOfWork, user: &mut User) -> Result<()> {
-        self.shut_out_strangers(work, user).await?;
+    pub(crate) async fn reclaim(
+        &self,
+        work: &mut UnitOfWork,
+        tenant: &Tenant,
+        user: &mut User,
+    ) -> Result<()> {
+        self.shut_out_strangers(work, tenant, user).await?;
         work.users().drop_password(user.id).await?;
         (user.email_verified, user.password_hash, user.failed_logins, user.locked_until) =
             (true, None, 0, None);
@@ -68,12 +115,13 @@ impl AccountLinker {
         Ok(())
     }
 
-    /// Removes unproven links, and the passkeys and the phone number that a stranger may have added. Whether there were any.
+    /// Removes unproven links, and the passkeys and the phone number that a stranger may have added.
+    /// Returns the links, and whether there was a passkey or a number.
     pub(crate) async fn remove_unproven_login_methods(
         &self,
         work: &mut UnitOfWork,
         user: &User,
-    ) -> Result<bool> {
+    ) -> Result<(Vec<ProviderLink>, bool)> {
         let links = work.identities().unproven(user.id).await?;
         for link in &links {
             unlink_provider(work, link, self.clock.now()).await?;
@@ -84,7 +132,7 @@ impl AccountLinker {
         if had_keys && work.totp().find(user.id).await?.is_none() {
             work.recovery_codes().delete(user.id).await?;
         }
-        Ok(had_keys || !links.is_empty())
+        Ok((links, had_keys))
     }
 
     /// For a right that is meant for the owner of the account's email address.
@@ -116,6 +164,22 @@ impl AccountLinker {
             || self.access.is_administrator(work, user).await?
             || work.users().owner_is_known(user.id).await?))
     }
+}
+
+/// Takes out of `user.custom` what the providers of these links map. Returns whether there was such a value.
+async fn remove_attributes_of_links(
+    work: &mut UnitOfWork,
+    tenant: &Tenant,
+    user: &mut User,
+    links: &[ProviderLink],
+) -> Result<bool> {
+    let mut names = BTreeSet::new();
+    for id in links.iter().filter_map(|link| link.provider.as_deref()) {
+        names.extend(user.custom.keys().filter(|name| maps(tenant, SourceKind::Provider, id, name)).cloned());
+    }
+    exclude_provisioned(work, tenant, user, &mut names).await?;
+    user.custom.retain(|name, _| !names.contains(name));
+    Ok(!names.is_empty())
 }
 
 pub(super) async fn has_factor_or_link(work: &mut UnitOfWork, user: UserId) -> Result<bool> {

@@ -121,7 +121,7 @@ impl LoginService {
             // As a reset does, but without a new password.
             check_status(&user)?;
             let had_password = user.password_hash.is_some();
-            self.0.linker.reclaim(&mut work, &mut user).await?;
+            self.0.linker.reclaim(&mut work, tenant, &mut user).await?;
             if had_password {
                 let (kind, by) = (MailKind::PasswordChanged, Some(event.requester));
                 told = self.queue_change_notice(&mut work, tenant, &user, kind, by).await?;

@@ -151,7 +151,7 @@ impl LoginService {
         hash: &PasswordHash,
     ) -> Result<Option<LoginOutcome>> {
         let mut work = self.0.stores.begin(&presented.entry.tenant).await?;
-        let account = work.users().find_for_update(token.user).await?.ok_or(Code::InvalidMailToken)?;
+        let mut account = work.users().find_for_update(token.user).await?.ok_or(Code::InvalidMailToken)?;
         self.check_shown_link(&mut work, token, &account).await?;
         let tenant = &presented.entry.tenant;
         let opens =
@@ -160,8 +160,12 @@ impl LoginService {
         let now = self.0.clock.now();
         let reset = work.mail_tokens().reset(&presented.hash, hash, now).await?;
         reset.filter(|reset| *reset == token.user).ok_or(Code::InvalidMailToken)?;
-        self.0.linker.shut_out_strangers(&mut work, &account).await?;
-        let user = work.users().find_by_id(token.user).await?.ok_or(Code::InvalidMailToken)?;
+        self.0.linker.shut_out_strangers(&mut work, tenant, &mut account).await?;
+        let mut user = work.users().find_by_id(token.user).await?.ok_or(Code::InvalidMailToken)?;
+        if user.custom != account.custom {
+            user.custom.clone_from(&account.custom);
+            user.updated_at = work.users().update(&user, now).await?;
+        }
         let by = Some(event.requester);
         // An invited user has changed nothing.
         let was_in_use = account.password_hash.is_some() || account.last_login_at.is_some();

@@ -10,7 +10,7 @@ use crate::harness::identity_provider::{CLIENT, FakeProvider, SECRET};
 use crate::oauth::{ASK, CALLBACK, encoded, with};
 use crate::world::mailing::Mailing;
 use crate::world::page_browser::PageBrowser;
-use crate::world::{TokenPair, World};
+use crate::world::{PASSWORD, TokenPair, World};
 
 const ENTERPRISE: &str = "urn:ietf:params:scim:schemas:extension:enterprise:2.0:User";
 const CUSTOM: &str = "urn:ietf:params:scim:schemas:extension:Corp:2.0:User";
@@ -222,5 +222,52 @@ async fn a_provider_leaves_the_attributes_of_the_users_scim_source() {
     world.remove_links(&id, "scim").await;
     company.log_in(world, ADA, &sent).await;
     assert_eq!(world.stored_attributes().await, json!({"department": "Legal", "team": "a"}));
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn the_owner_of_an_email_address_gets_no_attribute_that_a_stranger_chose() {
+    let (mailing, company) = Mailing::with_company(&[]).await;
+    let world = &mailing.world;
+    world.set(json!({"attributes": {"iban": {"user": "write"}, "floor": {"user": "read"}}})).await;
+    for proof in ["reset", "provider"] {
+        let email = format!("{proof}@company.example");
+        let stranger = json!({"tenant_id": "acme", "client_id": "web", "email": email, "password": PASSWORD,
+            "custom": {"iban": "x"}});
+        assert_eq!(mailing.mail_after(world.post("/v1/auth/register", &stranger)).await.0.status, 201);
+        world.sql(r#"UPDATE users SET custom = custom || '{"floor": "3"}' WHERE custom <> '{}'"#).await;
+        if proof == "reset" {
+            assert!(Box::pin(mailing.reset_by_mail(&email)).await);
+        } else {
+            Box::pin(company.log_in(world, &email, &[])).await;
+        }
+        assert_eq!(world.stored_attributes().await, json!({"floor": "3"}), "{proof}");
+        world.sql("UPDATE users SET custom = '{}'").await;
+    }
+
+    world.make_user(ADA, false).await;
+    world.sql(r#"UPDATE users SET custom = '{"iban": "x"}' WHERE email = 'ada@company.example'"#).await;
+    Box::pin(company.log_in(world, ADA, &[])).await;
+    assert_eq!(world.stored_attributes().await, json!({"iban": "x"}), "an administrator made this account");
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn mapped_attributes_go_with_a_strangers_link() {
+    let mailing = Mailing::with_ways(json!({})).await;
+    let world = &mailing.world;
+    let provider = FakeProvider::start(world.clock.clone()).await;
+    provider.set(|manner| {
+        manner.person["email"] = json!(ADA);
+        manner.claims = json!({"unit": "Sales"});
+    });
+    let corp = json!({"kind": "oidc", "issuer": provider.issuer, "clientId": CLIENT, "clientSecret": SECRET,
+        "linkByEmail": false, "attributes": {"department": "unit"}});
+    world.set(json!({"socialProviders": {"corp": corp}})).await;
+    world.put_client("acme", "app", json!({"providers": WITH_PROVIDER})).await;
+    log_in_at(world, &provider).await;
+    assert_eq!(world.stored_attributes().await, json!({"department": "Sales"}));
+    assert!(Box::pin(mailing.reset_by_mail(ADA)).await);
+    assert_eq!(world.stored_attributes().await, Value::Null);
     mailing.end().await;
 }
