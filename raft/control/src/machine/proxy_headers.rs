@@ -19,7 +19,8 @@ pub(super) fn check_header_sources(client: &Client, tenant: &Tenant) -> Result<(
     let mut errors = DocumentErrors::default();
     for (header, attribute) in writable_headers(client, tenant) {
         let message = format!(
-            "users can change this attribute; set settings.attributes.{attribute}.user to read first"
+            "users can change this attribute; use a new attribute that they cannot write, or set \
+             settings.attributes.{attribute}.user to read and then check the stored values, which users chose"
         );
         errors.add(format!("proxy.headers.{header}"), "writable_attribute", message);
     }

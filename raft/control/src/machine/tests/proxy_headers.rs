@@ -35,3 +35,14 @@ fn users_never_write_an_attribute_that_fills_a_header() {
     machine.client(WEB, json!({"proxy": {"headers": null}}), 1);
     machine.tenant(ACME, team("write"));
 }
+
+#[test]
+fn the_refusal_of_a_writable_header_warns_of_the_stored_values() {
+    let mut machine = raised(&[ACCESS_FORMAT, CLAIMS_FORMAT]);
+    machine.tenant(ACME, team("write"));
+    let Err(Reject::Invalid { errors }) = machine.try_client(WEB, header(), 1) else {
+        panic!("should be invalid")
+    };
+    let message = &errors[0].message;
+    assert!(message.contains("a new attribute") && message.contains("check the stored values"), "{message}");
+}
