@@ -142,7 +142,7 @@ impl<'a> RealmConversion<'a> {
             .filter(|user| is_on(&user["enabled"]) && user["serviceAccountClientId"].is_null())
             .collect();
         let holds = |user: &Value, role: &str| {
-            let held = self.roles.held_by(user);
+            let held = self.imported_roles(user);
             self.roles.expanded(held.iter().map(String::as_str)).contains(role)
         };
         let chosen = some_text(&document["access"]["allow"]);

@@ -164,3 +164,21 @@ fn a_default_scope_that_needs_a_role_comes_along_if_every_user_has_the_role() {
         realm[list][index][field] = json!(false);
     }
 }
+
+#[test]
+fn a_client_does_not_require_a_role_that_the_import_takes_from_a_user() {
+    let provider = json!({"alias": "corp", "providerId": "oidc",
+        "config": {"issuer": "https://login.example", "clientId": "shop", "syncMode": "FORCE"}});
+    let role = json!({"claim": "teams", "claim.value": "Board", "role": "boss"});
+    let mut realm = realm_with(&provider, &[provider_mapper("board", "oidc-role", &role)]);
+    realm["clients"] = json!([app(json!({"defaultClientScopes": ["firm"]}))]);
+    realm["clientScopes"] = json!([{"name": "firm"}]);
+    realm["scopeMappings"] = json!([{"clientScope": "firm", "roles": ["boss"]}]);
+    realm["users"] = json!([{"username": "ann", "enabled": true, "realmRoles": ["boss"]}]);
+    assert_eq!(convert(realm.clone(), false).clients["app"]["access"], json!({"allow": ["boss"]}));
+
+    realm["users"][0]["federatedIdentities"] = json!([{"identityProvider": "corp", "userId": "7"}]);
+    let converted = convert(realm, false);
+    assert_fields(&summary(&converted)["clients"]["app"], &json!({"/default_scopes": [], "/access": null}));
+    assert_eq!(noted(&converted, "Scopes that depend on a role"), ["firm"]);
+}

@@ -111,7 +111,7 @@ impl RealmConversion<'_> {
             "skip_default_groups": true,
         });
         note_administrator(name, &exported["clientRoles"], &mut self.result.notes);
-        let groups = self.roles.held_by(exported);
+        let groups = self.imported_roles(exported);
         let mut user = RealmUser { name, exported, line, groups, plain_password: None };
         self.convert_login(&mut user);
         self.convert_links(&mut user);
@@ -122,6 +122,19 @@ impl RealmConversion<'_> {
             self.result.plain_passwords.push(plain);
         }
         self.result.users.push(compact(user.line));
+    }
+
+    /// The roles and groups that a user has after the import. Those that a source of the user manages stay behind.
+    pub(super) fn imported_roles(&self, exported: &Value) -> BTreeSet<String> {
+        let providers = list(&exported["federatedIdentities"])
+            .filter_map(|identity| self.providers.get(text(&identity["identityProvider"])));
+        let directory = some_text(&exported["federationLink"]).and_then(|id| self.directories.get(id));
+        let mut roles = self.roles.held_by(exported);
+        for source in providers.chain(directory) {
+            roles.retain(|role| !source.managed_roles.contains(role));
+            roles.extend(source.fixed_roles.iter().cloned());
+        }
+        roles
     }
 
     fn disable(&mut self, user: &mut RealmUser<'_>, reason: &str, remedy: &'static str) {
@@ -220,7 +233,6 @@ impl RealmConversion<'_> {
         let (exported, mut links) = (user.exported, Vec::new());
         for identity in list(&exported["federatedIdentities"]) {
             let Some(provider) = self.providers.get(text(&identity["identityProvider"])) else { continue };
-            user.groups.retain(|role| !provider.managed_roles.contains(role));
             links.extend(
                 provider.name.as_ref().map(|name| json!({"source": name, "subject": identity["userId"]})),
             );
@@ -229,8 +241,6 @@ impl RealmConversion<'_> {
             user.line["password_hash"] = Value::Null;
             user.plain_password = None;
             let link = self.directories.get(component).and_then(|directory| {
-                user.groups.retain(|role| !directory.managed_roles.contains(role));
-                user.groups.extend(directory.fixed_roles.iter().cloned());
                 let subject = entry_id(directory.config, some_text(&exported["attributes"]["LDAP_ID"])?)?;
                 directory.name.as_ref().map(|name| json!({"source": name, "subject": subject}))
             });
