@@ -35,6 +35,18 @@ impl RealmConversion<'_> {
                 "Clients get no token, because the flow of their password grant has further checks.",
                 "Use the code flow or the device grant, and set access and two_factor_roles.",
             )
+        } else if some_text(&client["attributes"]["minimum.acr.value"]).is_some() {
+            (
+                false,
+                "Clients get no token, because the password grant cannot meet their minimum ACR value.",
+                "Use the code flow or the device grant, and set access and two_factor_roles.",
+            )
+        } else if is_on(&self.settings["logins"]["requireMfa"]) {
+            (
+                false,
+                "Clients get no token, because all users need MFA, and the password grant takes no second factor.",
+                "Use the code flow or the device grant, or replace requireMfa by twoFactorRoles and set exceptions.password_grant.",
+            )
         } else if self.compatible {
             (
                 true,

@@ -143,6 +143,27 @@ fn a_password_grant_with_further_checks_stays_closed() {
 }
 
 #[test]
+fn a_password_grant_stays_closed_under_required_mfa_or_a_minimum_acr() {
+    let step = |name: &str| json!({"authenticator": name, "requirement": "REQUIRED"});
+    let cli = json!({"clientId": "cli", "publicClient": true, "directAccessGrantsEnabled": true});
+    let with_mfa = json!({"clients": [cli], "authenticationFlows": [
+        {"alias": "browser", "authenticationExecutions": [step("auth-username-password-form"), step("auth-otp-form")]},
+        {"alias": "direct grant", "authenticationExecutions": [step("direct-grant-validate-password")]},
+    ]});
+    let mut with_acr = json!({"clients": [cli]});
+    with_acr["clients"][0]["attributes"] = json!({"minimum.acr.value": "gold"});
+    for (realm, words) in [(with_mfa, "takes no second factor"), (with_acr, "minimum ACR value")] {
+        let converted = convert(realm, true);
+        assert_fields(
+            &summary(&converted)["clients"]["cli"],
+            &json!({"/exceptions": null, "/providers": []}),
+        );
+        assert_eq!(noted(&converted, words), ["cli"]);
+        assert!(noted(&converted, "password grant is kept").is_empty());
+    }
+}
+
+#[test]
 fn mappers_become_claims_and_audiences() {
     let audience = |name: &str| mapper("audience", json!({"included.custom.audience": name}));
     let fixed = |claim: &str, value: &str, kind: &str| {
