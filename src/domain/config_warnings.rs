@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use hellojohn_control::documents::{ClaimSource, Scope};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -43,9 +44,13 @@ impl fmt::Display for ConfigWarning<'_> {
 }
 
 /// The warnings about a client, or without one about the tenant. Both are given as the API shows them.
-pub fn find_warnings<'a>(tenant: &'a Value, client: Option<&'a Value>) -> Vec<ConfigWarning<'a>> {
+/// A client comes with the tenant's scopes.
+pub fn find_warnings<'a>(
+    tenant: &'a Value,
+    client: Option<(&'a Value, &'a [Scope])>,
+) -> Vec<ConfigWarning<'a>> {
     let settings = &tenant["settings"];
-    let Some(client) = client else {
+    let Some((client, scopes)) = client else {
         let open = default_groups(&settings["groups"]).filter(|_| !limits_registration(settings));
         let mut warnings = check_roles(settings, "logins.twoFactorRoles");
         warnings.extend(open.map(|value| ConfigWarning::OpenGroup { value }));
@@ -57,18 +62,31 @@ pub fn find_warnings<'a>(tenant: &'a Value, client: Option<&'a Value>) -> Vec<Co
     let unknown = texts(&client["providers"]).filter(|name| !is_login_method(settings, name));
     warnings.extend(unknown.map(|value| ConfigWarning::NoProvider { value }));
     warnings.extend(is_open_to_strangers(settings, client).then_some(ConfigWarning::OpenToStrangers));
-    let writable =
-        sent_attributes(client).into_iter().filter(|name| settings["attributes"][*name]["user"] == "write");
+    let writable = sent_attributes(client, scopes)
+        .into_iter()
+        .filter(|name| settings["attributes"][*name]["user"] == "write");
     warnings.extend(writable.map(|value| ConfigWarning::WritableAttribute { value }));
     warnings
 }
 
-/// The attributes that the client's own fields put into claims and SAML attributes.
-fn sent_attributes(client: &Value) -> BTreeSet<&str> {
+/// The attributes that the client's own fields, and the `claim_sources` of its scopes, put into claims and SAML attributes.
+fn sent_attributes<'a>(client: &'a Value, scopes: &'a [Scope]) -> BTreeSet<&'a str> {
     let maps = [&client["claims"], &client["saml"]["attributes"]]
         .into_iter()
         .chain(values(&client["claim_sources"]));
-    maps.flat_map(values).filter_map(|source| source.as_str()?.strip_prefix("custom.")).collect()
+    let mut sent: BTreeSet<&str> =
+        maps.flat_map(values).filter_map(|source| source.as_str()?.strip_prefix("custom.")).collect();
+    for scope in scopes {
+        let name = scope.name.as_str();
+        // The client's entry for a scope replaces the scope's own sources.
+        if texts(&client["scopes"]).any(|own| own == name) && client["claim_sources"][name].is_null() {
+            sent.extend(scope.claim_sources.values().filter_map(|source| match source {
+                ClaimSource::Custom(attribute) => Some(attribute.as_str()),
+                _ => None,
+            }));
+        }
+    }
+    sent
 }
 
 fn values(map: &Value) -> impl Iterator<Item = &Value> {
@@ -159,7 +177,21 @@ mod tests {
         let client = json!({"claims": {"x": "custom.a", "y": "custom.c"}, "saml": {"attributes": {"x": "custom.a"}},
             "claim_sources": {"profile": {"z": "custom.b"}}});
         let expected = ["a", "b"].map(|value| ConfigWarning::WritableAttribute { value });
-        assert_eq!(find_warnings(&tenant, Some(&client)), expected);
+        assert_eq!(find_warnings(&tenant, Some((&client, [].as_slice()))), expected);
+    }
+
+    #[test]
+    fn a_writable_attribute_in_a_scope_of_the_client_is_named() {
+        let write = json!({"user": "write"});
+        let attributes = json!({"own": write, "replaced": write, "other": write});
+        let tenant = json!({"settings": {"selfRegistration": false, "attributes": attributes}});
+        let scopes: [Scope; 3] = ["own", "replaced", "other"].map(|name| {
+            let source = format!("custom.{name}");
+            serde_json::from_value(json!({"name": name, "claim_sources": {"x": source}})).unwrap()
+        });
+        let client = json!({"scopes": ["own", "replaced"], "claim_sources": {"replaced": {"x": "roles"}}});
+        let warnings = find_warnings(&tenant, Some((&client, scopes.as_slice())));
+        assert_eq!(warnings, [ConfigWarning::WritableAttribute { value: "own" }]);
     }
 
     #[test]
@@ -172,6 +204,6 @@ mod tests {
             ConfigWarning::NoRole { field: "two_factor_roles", value: "a, b" },
             ConfigWarning::NoProvider { value: "gogle" },
         ];
-        assert_eq!(find_warnings(&tenant, Some(&client)), expected);
+        assert_eq!(find_warnings(&tenant, Some((&client, [].as_slice()))), expected);
     }
 }

@@ -22,7 +22,7 @@ pub use clients::ClientsCommand;
 pub use groups::GroupsCommand;
 use hellojohn_api::json::from_value;
 use hellojohn_api::operations::tenants::CleanupPending;
-use hellojohn_control::documents::FieldPath;
+use hellojohn_control::documents::{FieldPath, Scope};
 use hellojohn_domain::config_warnings::find_warnings;
 pub use links::LinksCommand;
 pub use ping::PingArgs;
@@ -102,7 +102,7 @@ fn document_table(items: &Value, columns: &[(&str, FieldPath)], none: &str) -> S
 }
 
 /// Warns of a client's settings, or without a client of the tenant's.
-fn report_warnings(tenant: &Value, client: Option<&Value>, context: &mut CommandContext<'_>) {
+fn report_warnings(tenant: &Value, client: Option<(&Value, &[Scope])>, context: &mut CommandContext<'_>) {
     for warning in find_warnings(tenant, client) {
         context.terminal.note(&format!("warning: {warning}"));
     }

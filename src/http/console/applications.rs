@@ -116,7 +116,8 @@ impl OpenApplication {
         let (tenant, client) = (shown_tenant(&self.entry), json!(ShownClient::from(&self.client)));
         values["tab"] = json!(tab);
         values["application"] = json!(ApplicationSummary::of(visit, &self.client));
-        values["warnings"] = json!(find_warnings(&tenant, Some(&client)));
+        values["warnings"] =
+            json!(find_warnings(&tenant, Some((&client, self.entry.scopes.scopes.as_slice()))));
         visit.show_again(&format!("application_{tab}"), values, problem)
     }
 }
@@ -150,7 +151,8 @@ pub(super) async fn list(visit: Visit) -> Shown {
     let (tenant, mut rows) = (shown_tenant(&entry), Vec::new());
     for client in page.items.iter().filter_map(|item| entry.clients.get(item.client_id.as_str())) {
         let shown = json!(ShownClient::from(client));
-        let is_open = find_warnings(&tenant, Some(&shown)).contains(&ConfigWarning::OpenToStrangers);
+        let warnings = find_warnings(&tenant, Some((&shown, entry.scopes.scopes.as_slice())));
+        let is_open = warnings.contains(&ConfigWarning::OpenToStrangers);
         rows.push((ApplicationSummary::of(&visit, client), is_open));
     }
     let any_exceptions = entry.clients.values().any(|client| has_exceptions(client));

@@ -203,7 +203,7 @@ async fn make_client(
     };
     Ok(json!({
         "instructions": SetupInstructions::for_oidc(known, &values),
-        "warnings": find_warnings(&tenant, Some(&answer)),
+        "warnings": find_warnings(&tenant, Some((&answer, entry.scopes.scopes.as_slice()))),
         "allowed": field!(Client.access.allow).of(&client),
         "client": made,
     }))

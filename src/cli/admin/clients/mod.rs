@@ -15,6 +15,7 @@ use hellojohn_api::operations::clients::{
     DeleteClient, DeleteClientQuery, GetClient, ListClients, NewSecret, PutClient, RotateClientSecret,
     ShownClient,
 };
+use hellojohn_api::operations::scopes::GetScopes;
 use hellojohn_api::operations::tenants::GetTenant;
 use hellojohn_client::{ApiAnswer, ApiClient, CallError, Condition};
 use hellojohn_config::value::url::BaseUrl;
@@ -309,7 +310,9 @@ impl PutClientArgs {
         })?;
         // A failure here must not hide a secret that is shown only once.
         if let Ok(tenant) = api.send(GetTenant::call(&self.client.tenant)).await {
-            report_warnings(&tenant.json, Some(&answer.json), context);
+            let read = api.send(GetScopes::call(&self.client.tenant)).await.and_then(|read| read.body());
+            let known = read.map(|body| body.scopes).unwrap_or_default();
+            report_warnings(&tenant.json, Some((&answer.json, known.as_slice())), context);
         }
         Ok(answer)
     }
