@@ -4,7 +4,7 @@
 //! without an entry stays as it is.
 
 use hellojohn_control::documents::{AttributeKind, AttributeMisfit, Tenant, TenantSettings, UserAttribute};
-use hellojohn_domain::user::User;
+use hellojohn_domain::user::{User, UserId};
 use serde_json::{Map, Value};
 
 use crate::account_fields::FieldErrors;
@@ -23,10 +23,21 @@ pub(crate) fn follow_attributes(
     }
     let before = user.custom.clone();
     for (attribute, reason) in replace_values(&tenant.settings, values, &mut user.custom) {
-        let tenant = tenant.slug.as_str();
-        tracing::warn!(tenant, source, user = %user.id, attribute, reason, "a mapped attribute was left out");
+        log_left_out(tenant, source, Some(user.id), &attribute, &reason);
     }
     user.custom != before
+}
+
+/// `user` is `None` before the account is known. The reason must not contain the value.
+pub(crate) fn log_left_out(
+    tenant: &Tenant,
+    source: &str,
+    user: Option<UserId>,
+    attribute: &str,
+    reason: &str,
+) {
+    let (tenant, user) = (tenant.slug.as_str(), user.map(tracing::field::display));
+    tracing::warn!(tenant, source, user, attribute, reason, "a mapped attribute was left out");
 }
 
 /// What the test of a source shows for each attribute.

@@ -182,3 +182,14 @@ fn a_client_does_not_require_a_role_that_the_import_takes_from_a_user() {
     assert_fields(&summary(&converted)["clients"]["app"], &json!({"/default_scopes": [], "/access": null}));
     assert_eq!(noted(&converted, "Scopes that depend on a role"), ["firm"]);
 }
+
+#[test]
+fn no_claim_brings_an_identifying_attribute_along() {
+    for name in ["preferred_username", "Nickname", "phone_number_verified"] {
+        let claim = mapper("usermodel-attribute", json!({"claim.name": "alias", "user.attribute": name}));
+        let realm = json!({"clients": [app(json!({"protocolMappers": [claim]}))],
+            "users": [{"username": "ann", "attributes": {name: ["true"]}}]});
+        let expected = json!({"/clients/app/claims/alias": null, "/users/0/custom": null});
+        assert_fields(&summary(&convert(realm, false)), &expected);
+    }
+}

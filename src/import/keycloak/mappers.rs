@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hellojohn_control::documents::{AttributeKind, ClaimSource, KeycloakClaim, UserField};
+use hellojohn_control::documents::{
+    AttributeKind, ClaimSource, KeycloakClaim, UserField, is_identifying_attribute,
+};
 use serde_json::{Value, json};
 
 use super::export::{entries, is_on, list, some_text, text, texts};
@@ -20,8 +22,6 @@ pub(super) const PROFILE_ATTRIBUTES: [(&str, &str); 7] = [
 ];
 /// The scope `profile` has them without a mapper.
 const OWN_PROFILE_CLAIMS: [&str; 3] = ["locale", "nickname", "updated_at"];
-/// As attributes they would replace the username, and users may have chosen them.
-pub(super) const NAME_ATTRIBUTES: [&str; 2] = ["preferred_username", "nickname"];
 /// Mappers of every realm, for the claims of the protocol.
 const PROTOCOL_MAPPERS: [&str; 3] = ["oidc-sub-mapper", "oidc-acr-mapper", "oidc-allowed-origins-mapper"];
 pub(super) const ATTRIBUTE_MAPPER: &str = "oidc-usermodel-attribute-mapper";
@@ -240,7 +240,8 @@ pub(super) fn source_of(kind: &str, config: &Value, is_for_own_roles: bool) -> O
         "oidc-hardcoded-claim-mapper" => {
             return fixed_source(&ValueShape::of(config).convert_text(some_text(&config["claim.value"])?)?);
         }
-        ATTRIBUTE_MAPPER if !NAME_ATTRIBUTES.contains(&attribute) => {
+        // Users may have chosen the value, and applications would identify them by it.
+        ATTRIBUTE_MAPPER if !is_identifying_attribute(attribute) => {
             return Some(ClaimSource::Custom(attribute.to_owned()));
         }
         _ => return None,

@@ -2,13 +2,14 @@
 
 use hellojohn_control::documents::{
     AttributeAccess, AttributeKind, UserAttribute, is_attribute_name, is_identifying_attribute,
+    is_never_writable_attribute,
 };
 use hellojohn_control::limits;
 use serde_json::{Value, json};
 
 use super::RealmConversion;
 use super::export::{compact, entries, is_on, label, list, positive, text, texts};
-use super::mappers::{NAME_ATTRIBUTES, ValueShape};
+use super::mappers::ValueShape;
 
 const PROVIDER: &str = "org.keycloak.userprofile.UserProfileProvider";
 /// Fields of every account.
@@ -34,7 +35,7 @@ pub(super) fn read_user_profile(realm: &Value) -> Value {
 
 /// Whether an attribute of this name can be declared or mapped, and cannot change who its user is to an application.
 pub(super) fn is_free_attribute_name(name: &str) -> bool {
-    is_attribute_name(name) && !is_identifying_attribute(name) && !NAME_ATTRIBUTES.contains(&name)
+    is_attribute_name(name) && !is_identifying_attribute(name)
 }
 
 impl<'a> RealmConversion<'a> {
@@ -114,7 +115,7 @@ impl<'a> RealmConversion<'a> {
             return None;
         };
         let mut access = access_of(attribute);
-        let is_guarded = name.eq_ignore_ascii_case("phone_number") || self.source_attributes.contains(name);
+        let is_guarded = is_never_writable_attribute(name) || self.source_attributes.contains(name);
         if access == AttributeAccess::Write && (is_guarded || loses_validator(attribute, &declared)) {
             access = AttributeAccess::Read;
             self.note(

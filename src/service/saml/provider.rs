@@ -25,7 +25,7 @@ use hellojohn_store::pg::saml::NewSamlSession;
 
 use super::SamlService;
 use crate::long_work::parse_message;
-use crate::mapped_attributes::describe_attributes;
+use crate::mapped_attributes::{describe_attributes, log_left_out};
 use crate::{Code, Error, Result};
 
 /// What the id of a request begins with: a login's, and a test's.
@@ -53,17 +53,11 @@ fn party(name: &str) -> SamlParty {
 
 /// Leaves out the mapped attributes that have no room in the `code`.
 fn fit_into_url(tenant: &Tenant, source: &str, mut login: SamlLogin) -> SamlLogin {
-    let (tenant, mut room) = (tenant.slug.as_str(), MAX_ATTRIBUTES);
+    let mut room = MAX_ATTRIBUTES;
     login.attributes.retain(|attribute, value| {
         let Some(left) = room.checked_sub(attribute.len() + value.to_string().len()) else {
             let reason = "the mapped attributes of a SAML login must have at most 2 KiB";
-            tracing::warn!(
-                tenant,
-                source,
-                attribute = attribute.as_str(),
-                reason,
-                "a mapped attribute was left out"
-            );
+            log_left_out(tenant, source, None, attribute, reason);
             return false;
         };
         room = left;

@@ -170,7 +170,7 @@ impl UserAttribute {
                 let message = "users could not fill it in; set user to write, or switch required off";
                 errors.add(format!("{field}.required"), "invalid_value", message);
             }
-        } else if is_identifying_attribute(name) || name.eq_ignore_ascii_case(PHONE_NUMBER) {
+        } else if is_never_writable_attribute(name) {
             let message = "applications identify users by this name, so users cannot change it; set user to read, or \
                            choose another name";
             errors.add(format!("{field}.user"), "reserved_attribute", message);
@@ -200,6 +200,11 @@ fn boolean(item: &Value) -> Option<Value> {
 /// Whether applications identify a user by an attribute of this name. Some of them ignore case.
 pub fn is_identifying_attribute(name: &str) -> bool {
     IDENTIFYING.iter().any(|identifying| identifying.eq_ignore_ascii_case(name))
+}
+
+/// Whether an attribute of this name cannot have `user: write`.
+pub fn is_never_writable_attribute(name: &str) -> bool {
+    is_identifying_attribute(name) || name.eq_ignore_ascii_case(PHONE_NUMBER)
 }
 
 /// Whether an attribute can be declared or mapped under this name.

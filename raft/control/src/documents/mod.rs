@@ -40,7 +40,7 @@ mod workloads;
 pub use apis::{TenantApi, TenantApiPatch, is_same_resource};
 pub use attributes::{
     AttributeAccess, AttributeKind, AttributeMisfit, UserAttribute, UserAttributePatch, is_attribute_name,
-    is_identifying_attribute,
+    is_identifying_attribute, is_never_writable_attribute,
 };
 pub use budgets::Budgets;
 pub use claim_source::{ClaimSource, KeycloakClaim, UnknownClaimSource, UserField};

@@ -26,6 +26,7 @@ use super::UserService;
 use crate::access::check_tenant;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::long_work::parse_message;
+use crate::mapped_attributes::log_left_out;
 use crate::{Code, Error, Result};
 
 /// Most bytes of a resource without its members.
@@ -65,10 +66,9 @@ impl ScimCaller {
 
     /// Adds what the source maps of custom extensions to a user. `sent` is a PATCH of `patched`, or else the whole user.
     fn keep_mapped(&self, patched: Option<&ScimObject>, sent: &Value, attributes: &mut ScimObject) {
-        let (tenant, source) = (self.entry.tenant.slug.as_str(), self.name.as_str());
         for attribute in keep_custom_attributes(&self.settings.attributes, patched, sent, attributes) {
             let reason = "it is too long, or contains the character NUL";
-            tracing::warn!(tenant, source, attribute, reason, "a mapped attribute was left out");
+            log_left_out(&self.entry.tenant, &self.name, None, attribute, reason);
         }
     }
 }
