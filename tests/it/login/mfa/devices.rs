@@ -40,6 +40,21 @@ fn device_of(answer: &TestAnswer) -> String {
 }
 
 #[tokio::test]
+async fn a_trusted_device_does_not_skip_a_demanded_password() {
+    let world = World::new().await;
+    world.wait_for_newest_format().await;
+    let ann = world.holder("acme", "ann@example.com").await;
+    let (_, device) = world.remembered(&ann).await;
+    assert!(world.is_trusted(&ann, &device).await);
+    world.sql("UPDATE users SET must_change_password = true").await;
+    assert!(!world.is_trusted(&ann, &device).await);
+    let login = world.second_step(&world.first_step(&ann).await, &world.next_code(&ann.secret)).await;
+    assert_eq!(login.refusal(), (403, "password_change_required".to_owned()));
+    assert_eq!(login.header("set-cookie"), None);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_trusted_device_is_not_asked_and_gives_no_more_than_the_password() {
     let world = World::new().await;
     let ann = world.holder("acme", "ann@example.com").await;
