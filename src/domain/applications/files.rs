@@ -52,6 +52,11 @@ pub(super) const PROXY_FILES: &[&str] = &[
     include_str!("proxies/caddy.md"),
     include_str!("proxies/nginx.md"),
     include_str!("proxies/envoy.md"),
+    include_str!("proxies/envoy-ext-authz.md"),
+    include_str!("proxies/envoy-gateway.md"),
+    include_str!("proxies/istio.md"),
+    include_str!("proxies/ingress-nginx.md"),
+    include_str!("proxies/traefik-middleware.md"),
 ];
 
 /// The files are part of the program, and a test parses each, so none is left out here.

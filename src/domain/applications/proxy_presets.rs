@@ -55,23 +55,32 @@ impl ProxyPreset {
         headers: &[&str],
         provider: &ProviderMetadata,
     ) -> Vec<(&'static str, String)> {
-        let check = format!("{}/oauth2/proxy/{client_id}", provider.endpoints);
-        let (Ok(site), Ok(check)) = (Url::parse(origin), Url::parse(&check)) else { return Vec::new() };
-        let name = site[Position::BeforeHost..Position::AfterPort]
-            .replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
+        let (Ok(site), Ok(check)) = (Url::parse(origin), Url::parse(&provider.endpoints)) else {
+            return Vec::new();
+        };
+        let authority = &site[Position::BeforeHost..Position::AfterPort];
+        let name = authority.replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
+        let path = format!("/oauth2/site/{client_id}/{}/{authority}", site.scheme());
+        let slug = check.path().rsplit('/').next().unwrap_or_default();
+        let listed: Vec<String> = headers.iter().map(|header| format!(",{header}")).collect();
         // Many servers take any sign for a hyphen, so a caller's header of such a name must go too.
         let patterns: Vec<String> =
             headers.iter().map(|header| format!("|^(?i:{})$", header.replace('-', "[^a-zA-Z0-9]"))).collect();
-        let values: [(&str, &str); 9] = [
+        let values: [(&str, &str); 13] = [
+            ("<comma-headers>", &listed.concat()),
             ("<or-headers>", &patterns.concat()),
             ("<name>", &format!("hellojohn-{name}")),
             ("<origin>", origin),
             ("<site-host>", site.host_str().unwrap_or_default()),
+            ("<site-scheme>", site.scheme()),
+            ("<site-authority>", authority),
             ("<scheme>", check.scheme()),
             ("<authority>", &check[Position::BeforeHost..Position::AfterPort]),
             ("<host>", check.host_str().unwrap_or_default()),
             ("<port>", &check.port_or_known_default().unwrap_or_default().to_string()),
-            ("<path>", check.path()),
+            ("<path>", &format!("{}{path}", check.path())),
+            // A call to the nodes themselves lacks the prefix of the public URL.
+            ("<node-path>", &format!("/t/{slug}{path}")),
         ];
         let fill = |lines: &str| {
             let lines: String = format!("{lines}\n")
@@ -118,11 +127,33 @@ mod tests {
             for preset in PROXY_PRESETS.iter() {
                 let steps = preset.steps("https://wiki.example", "wiki", &[], &provider);
                 let lines: String = steps.into_iter().map(|(_, lines)| lines).collect();
-                assert!(!lines.contains('<') && lines.contains("/auth/t/acme/oauth2/proxy/wiki"), "{lines}");
+                assert!(
+                    !lines.contains('<') && lines.contains("/t/acme/oauth2/site/wiki/https/wiki.example/"),
+                    "{lines}"
+                );
+                assert_eq!(lines.contains("/auth/t/"), !lines.contains("the Service of"), "{lines}");
                 // The others verify by default.
-                let needs_roots = scheme == "https" && matches!(preset.name, "nginx" | "envoy");
+                let needs_roots =
+                    scheme == "https" && matches!(preset.name, "nginx" | "envoy" | "envoy-ext-authz");
                 assert_eq!(lines.contains("ca-certificates"), needs_roots, "{lines}");
             }
+        }
+    }
+
+    #[test]
+    fn the_proxy_presets_carry_websockets_and_uploads_and_keep_to_their_site() {
+        let discovery = json!({"issuer": "", "userinfo_endpoint": "https://id.example/userinfo"});
+        let provider = ProviderMetadata::new(&json!({"slug": "acme"}), &discovery).unwrap();
+        for (name, part) in [
+            ("nginx", "proxy_set_header Upgrade"),
+            ("nginx", "client_max_body_size 0;"),
+            ("nginx", "Host wiki.example:8443;"),
+            ("envoy", "typed_per_filter_config"),
+            ("envoy-ext-authz", "typed_per_filter_config"),
+        ] {
+            let preset = PROXY_PRESETS.iter().find(|preset| preset.name == name).unwrap();
+            let steps = preset.steps("https://wiki.example:8443", "wiki", &[], &provider);
+            assert!(steps.iter().any(|(_, lines)| lines.contains(part)), "{name}: {part}");
         }
     }
 
@@ -137,6 +168,9 @@ mod tests {
                 "caddy" => ["request_header -X-Level\n", "copy_headers X-Team\n"],
                 "envoy" => ["== \"x-level\" then", "replace(\"x-team\", answer[\"x-team\"]"],
                 "nginx" => ["_header_0 $upstream_http_x_level;", "X-Team $hellojohn_header_1;"],
+                "envoy-ext-authz" => ["|^(?i:X[^a-zA-Z0-9]Level)$", "- exact: x-team"],
+                "envoy-gateway" | "istio" => ["- x-level\n", "- x-team"],
+                "ingress-nginx" => ["Remote-Groups,X-Level", ",X-Team\""],
                 _ => ["|^(?i:X[^a-zA-Z0-9]Level)$", "|^(?i:X[^a-zA-Z0-9]Team)$"],
             };
             assert!(!lines.contains('<') && expected.iter().all(|part| lines.contains(part)), "{lines}");

@@ -21,6 +21,7 @@ use super::error::{is_outage, outage_page};
 use super::form_post::post_back;
 use super::html_page::HtmlPage;
 use super::page_request::PageRequest;
+use super::site_fragment::with_site_fragment;
 use crate::ApiResult;
 use crate::api::oauth2;
 use crate::server::extract::Extracted;
@@ -147,6 +148,7 @@ impl ConsentPage {
             ResponseMode::FormPost => post_back(back, self.visit.language),
             ResponseMode::Query | ResponseMode::Fragment => {
                 let (language, location) = (self.visit.language, back.location());
+                let location = with_site_fragment(&location, &self.visit.headers).unwrap_or(location);
                 let page = HtmlPage {
                     go_to: Some(&location),
                     ..HtmlPage::new(language, None, text(language, "one_moment"))

@@ -37,6 +37,7 @@ mod return_cookie;
 mod saml;
 mod saml_portal;
 mod setup;
+mod site_fragment;
 mod social_return;
 mod verify_email;
 
@@ -51,6 +52,7 @@ use hellojohn_service::{Code, Error, Result};
 pub(crate) use html_page::{brand_style, hash as hash_for_policy};
 pub(crate) use language::keep_language;
 pub(crate) use page_request::tenant_in_path;
+pub(crate) use site_fragment::with_site_fragment;
 pub(crate) use social_return::{
     LoginPageQuery, begin_social_login, social_login_failed, social_login_succeeded, unknown_social_login,
 };

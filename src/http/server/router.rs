@@ -13,12 +13,13 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::handler::Handler;
-use axum::routing::{MethodFilter, on_service};
+use axum::routing::{MethodFilter, any_service, on_service};
 use hellojohn_service::Code;
 
 pub(crate) use self::boxed_handler::BoxedHandler;
 pub(crate) use self::operation::{RespondsWith, TypedResponse};
 use self::route_service::{RouteParts, RouteService};
+use crate::api::oauth2::forward_auth;
 use crate::server::edge::Edge;
 use crate::server::error::ApiError;
 use crate::server::middleware::cors::Cors;
@@ -164,8 +165,13 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
         };
         let mut router = Router::new();
         for (spec, handler) in self.routes {
-            router =
-                router.route(spec.path, on_service(method_filter(spec.verb), serve(Some(spec), handler)));
+            let service = serve(Some(spec), handler);
+            let methods = if forward_auth::is_route(spec.path) {
+                any_service(service)
+            } else {
+                on_service(method_filter(spec.verb), service)
+            };
+            router = router.route(spec.path, methods);
         }
         let wrong_method = serve(None, BoxedHandler::new(async || ApiError::from(Code::MethodNotAllowed)));
         Ok(router

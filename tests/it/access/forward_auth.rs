@@ -14,11 +14,23 @@ use crate::world::{Choice, TestAnswer, World, call};
 
 pub(super) const SITE: &str = "https://site.example";
 const OTHER_SITE: &str = "https://other.example";
+const CHECK: &str = "/t/acme/oauth2/proxy/app";
+const ENDPOINTS: &str = "/t/acme/oauth2/site/app/https/site.example";
 const PAGE_LOAD: (&str, &str) = ("sec-fetch-mode", "navigate");
 
 pub(super) async fn ask_as_proxy(world: &World, uri: &str, headers: &[(&'static str, &str)]) -> TestAnswer {
-    let mut request = call("GET", "/t/acme/oauth2/proxy/app", None, "");
-    for (name, value) in [("x-hellojohn-origin", SITE), ("x-forwarded-uri", uri)].iter().chain(headers) {
+    let headers = [&[("x-hellojohn-origin", SITE), ("x-forwarded-uri", uri)][..], headers].concat();
+    send_check(world, "GET", CHECK, &headers).await
+}
+
+async fn send_check(
+    world: &World,
+    method: &str,
+    target: &str,
+    headers: &[(&'static str, &str)],
+) -> TestAnswer {
+    let mut request = call(method, target, None, "");
+    for (name, value) in headers {
         request.headers_mut().insert(*name, HeaderValue::from_bytes(value.as_bytes()).unwrap());
     }
     Box::pin(world.send(request)).await
@@ -144,7 +156,10 @@ async fn a_cookie_opens_one_site_while_its_browser_session_lasts() {
     }
 
     world.clock.advance(Duration::from_secs(600));
-    for (uri, mode, status) in [("/", "navigate", 303), ("/", "cors", 401), ("", "navigate", 401)] {
+    // A service worker turns `navigate` into `same-origin`.
+    for (uri, mode, status) in
+        [("/", "navigate", 303), ("/", "same-origin", 303), ("/", "cors", 401), ("", "navigate", 401)]
+    {
         let answer = ask_as_proxy(
             &world,
             uri,
@@ -249,5 +264,83 @@ async fn only_the_check_redeems_the_code_of_a_site() {
     let answer = world.redeem(value(&back, "code").unwrap(), &callback).await;
     assert!(answer.text().contains("only forward auth"), "{}", answer.text());
     drop(ada);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_check_treats_every_method_alike_and_a_preflight_needs_the_switch() {
+    let world = World::with_apps().await;
+    let cookie = enter_site(&world, &mut protect_sites(&world).await.1).await;
+    let origin = ("x-hellojohn-origin", SITE);
+    let ext_authz = format!("{ENDPOINTS}/ext-authz?uri=/a?method=OPTIONS");
+    let targets = [CHECK.to_owned(), format!("{CHECK}/"), format!("{CHECK}/a//b?c"), ext_authz.clone()];
+    for target in &targets {
+        for method in ["GET", "HEAD", "POST", "OPTIONS", "PROPFIND"] {
+            assert_eq!(send_check(&world, method, target, &[origin]).await.status, 401, "{method} {target}");
+            let passed = send_check(&world, method, target, &[origin, ("cookie", &cookie)]).await;
+            assert_eq!(passed.header("remote-user"), Some("ada"), "{method} {target}");
+        }
+    }
+    // No header replaces the origin of the URL.
+    let of_other = ext_authz.replace("site.example", "other.example");
+    assert_eq!(send_check(&world, "GET", &of_other, &[origin, ("cookie", &cookie)]).await.status, 401);
+
+    let preflight = [
+        origin,
+        ("origin", OTHER_SITE),
+        ("access-control-request-method", "PUT"),
+        ("x-forwarded-method", "OPTIONS"),
+    ];
+    assert_eq!(send_check(&world, "OPTIONS", &ext_authz, &preflight).await.status, 401);
+    let proxy = json!({"allow_preflight": true, "headers": {"X-Level": "text:high"}});
+    world.put_client("acme", "app", json!({"proxy": proxy})).await;
+    for (method, target, status) in [
+        ("OPTIONS", ext_authz.clone(), 200),
+        ("GET", format!("{ENDPOINTS}/check?method=OPTIONS"), 200),
+        ("GET", format!("{ENDPOINTS}/forwarded"), 200),
+        ("GET", ext_authz.clone(), 401),
+        ("GET", format!("{ENDPOINTS}/check?method=GET"), 401),
+        ("GET", format!("{CHECK}?method=OPTIONS"), 401),
+    ] {
+        let answer = send_check(&world, method, &target, &preflight).await;
+        assert_eq!(answer.status.as_u16(), status, "{method} {target}");
+        let empty = (status == 200).then_some("");
+        assert_eq!((answer.header("remote-user"), answer.header("x-level")), (empty, empty));
+    }
+    assert_eq!(send_check(&world, "OPTIONS", &ext_authz, &preflight[..2]).await.status, 401);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_login_at_a_site_needs_no_forwarded_header_and_keeps_the_fragment() {
+    let world = World::with_apps().await;
+    let (_, mut browser) = protect_sites(&world).await;
+    for (endpoint, status) in [("forwarded", 470), ("check", 401), ("unknown", 404)] {
+        let answer = send_check(&world, "GET", &format!("{ENDPOINTS}/{endpoint}"), &[PAGE_LOAD]).await;
+        assert_eq!(answer.status.as_u16(), status, "{endpoint}");
+    }
+    for (target, uri) in [
+        (format!("{CHECK}/a?b=%2F"), "/other"),
+        (format!("{ENDPOINTS}/check?method=GET"), "/a?b=%2F"),
+        (format!("{ENDPOINTS}/ext-authz?uri=/a?b=%2F"), "/other"),
+        (format!("{ENDPOINTS}/start?rd=https://elsewhere.example%2Fa%3Fb%3D%252F"), "/other"),
+    ] {
+        let headers = [PAGE_LOAD, ("x-hellojohn-origin", SITE), ("x-hellojohn-uri", uri)];
+        let begun = send_check(&world, "GET", &target, &headers).await;
+        let granted = browser.open(begun.header("location").unwrap()).await;
+        let (_, response) = granted.answer.header("location").unwrap().split_once('?').unwrap();
+        let callback = format!("{ENDPOINTS}/callback?{response}");
+        let done = send_check(&world, "GET", &callback, &[("cookie", &cookie_of(&begun))]).await;
+        assert_eq!(done.header("location"), Some("https://site.example/a?b=%2F"), "{target}");
+        assert!(cookie_of(&done).starts_with("__Host-hj_proxy="));
+    }
+
+    let begun = ask_as_proxy(&world, "/", &[PAGE_LOAD]).await;
+    let authorize = begun.header("location").unwrap();
+    let asked = query(authorize.split_once('?').unwrap().1);
+    let kept = format!("{}%23%2Fdash%2F7", value(&asked, "state").unwrap());
+    browser.jar.insert("hj_fragment".to_owned(), kept);
+    assert!(browser.open(authorize).await.answer.header("location").unwrap().ends_with("#/dash/7"));
+    drop(browser);
     world.end().await;
 }

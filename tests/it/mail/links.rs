@@ -354,7 +354,7 @@ async fn looking_at_a_link_changes_nothing_and_the_button_confirms() {
         csp.starts_with("default-src 'none'; style-src 'sha256-") && csp.contains("frame-ancestors 'none'")
     );
     assert!(
-        page.text().contains(&format!("value=\"{token}\"")) && !page.text().contains("http"),
+        page.text().contains(&format!("value=\"{token}\"")) && !page.text().contains("://"),
         "{}",
         page.text()
     );

@@ -77,6 +77,8 @@ object! {
         /// Further headers that the sites receive, each with the source of a claim, such as
         /// `{"X-Department": "custom.department"}`. After a change, print the proxy's configuration again.
         RecentLogin headers: BTreeMap<String, ClaimSource> = BTreeMap::new(), since CLAIMS_FORMAT;
+        /// Lets CORS preflights reach the sites without a login, so that pages of other origins can call them.
+        RecentLogin allow_preflight / "allowPreflight": bool = false, since CLAIMS_FORMAT;
     }
 }
 

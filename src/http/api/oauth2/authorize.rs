@@ -1,7 +1,7 @@
 //! GET and POST /oauth2/authorize.
 
 use axum::extract::{Request, State};
-use axum::http::{HeaderMap, Uri, header};
+use axum::http::{HeaderMap, HeaderValue, Uri, header};
 use axum::response::Response;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::ResponseMode;
@@ -19,7 +19,9 @@ use url::form_urlencoded;
 use super::parameters;
 use super::token::tenant_hint;
 use crate::pages::language::RequestLanguage as _;
-use crate::pages::{ErrorPlace, FormCookie, error_page, is_outage, post_back, tenant_of_error};
+use crate::pages::{
+    ErrorPlace, FormCookie, error_page, is_outage, post_back, tenant_of_error, with_site_fragment,
+};
 use crate::server::bearer::bearer_of;
 use crate::server::cookies::CookieRules;
 use crate::server::error::oauth::{described, error_of};
@@ -93,6 +95,10 @@ async fn answer(
             let mut response = outcome_response(decision, uri.path(), reader).map_err(refused)?;
             if comes_back {
                 response.headers_mut().append(header::SET_COOKIE, bound.header(rules)?);
+            } else if let Some(location) = response.headers_mut().get_mut(header::LOCATION)
+                && let Some(whole) = location.to_str().ok().and_then(|url| with_site_fragment(url, headers))
+            {
+                *location = HeaderValue::try_from(whole).map_err(Error::internal)?;
             }
             Ok(response)
         }

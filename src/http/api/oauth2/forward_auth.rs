@@ -1,20 +1,23 @@
-//! The route at which a reverse proxy asks about each request to a protected site.
+//! The routes at which a reverse proxy asks about each request to a protected site.
 //!
 //! The status 200 lets the request pass, and nothing else here may have it. The proxy hands every other response to the browser,
-//! on the site's origin. The query is not read, because some proxies append that of the site.
+//! on the site's origin.
 
 use axum::extract::{FromRequestParts as _, Request, State};
+use axum::http::header::AsHeaderName;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri, header};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::documents::PROXY_CALLBACK_PATH;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::pkce::new_verifier;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::oauth::{ProtectedSite, ProxiedUser};
-use hellojohn_service::{Error, Result};
+use hellojohn_service::oauth::ProtectedSite;
+use hellojohn_service::{Code, Error, Result};
+use url::{Position, Url, form_urlencoded};
 
 use super::parse_query;
+use super::proxied_request::{OWN_PATHS, ProxiedRequest};
 use crate::pages::{ErrorPlace, error_page, is_outage, outage_page};
 use crate::server::bearer::bearer_of;
 use crate::server::cookies::{header_of, value_of};
@@ -22,24 +25,41 @@ use crate::server::extract::{Extracted, Segment};
 use crate::server::redirect::redirect;
 use crate::{ApiError, ApiResult, AppState};
 
+/// The origin is in a header of our own, because load balancers before the nodes replace `X-Forwarded-Host`.
 pub(crate) const ROUTE: &str = "/t/{slug}/oauth2/proxy/{client_id}";
+/// They respond to every method alike, because some proxies use that of the caller.
+pub(super) const ROUTES: [&str; 4] = [
+    ROUTE,
+    "/t/{slug}/oauth2/proxy/{client_id}/",
+    "/t/{slug}/oauth2/proxy/{client_id}/{*path}",
+    "/t/{slug}/oauth2/site/{client_id}/{scheme}/{host}/{endpoint}",
+];
 
-/// A header of our own, because load balancers before the nodes replace `X-Forwarded-Host`.
-const ORIGIN: HeaderName = HeaderName::from_static("x-hellojohn-origin");
-/// The path and query that the caller asked for. Without it there are no redirects, which nginx's `auth_request` cannot take.
-const FORWARDED_URI: HeaderName = HeaderName::from_static("x-forwarded-uri");
 const FORWARDED_METHOD: HeaderName = HeaderName::from_static("x-forwarded-method");
 const FETCH_MODE: HeaderName = HeaderName::from_static("sec-fetch-mode");
 
-const LOGOUT_PATH: &str = "/_hellojohn/logout";
+/// Tells Traefik to call `start` with the URI. HTTP does not assign this status, so no site responds with it.
+const START_LOGIN: u16 = 470;
+
 const SESSION_COOKIE: &str = "hj_proxy";
 /// Binds a login to the browser that began it.
 const LOGIN_COOKIE: &str = "hj_proxy_login";
 
+/// Whether the responses of this route are for a protected site.
+pub(crate) fn is_route(route: &str) -> bool {
+    ROUTES.contains(&route)
+}
+
 /// Whether this is a check of a site's ordinary request. All those come from the proxy's IP address, and reach the database only
 /// with a cookie or token that we issued. So the rate limit leaves them out.
-pub(crate) fn is_check(route: &str, headers: &HeaderMap) -> bool {
-    route == ROUTE && !text_of(headers, FORWARDED_URI).starts_with(PROXY_CALLBACK_PATH)
+pub(crate) fn is_check(route: &str, request: &Request) -> bool {
+    is_route(route)
+        && read_proxied(request.method(), request.uri(), request.headers())
+            .is_some_and(|proxied| !proxied.uri.starts_with(PROXY_CALLBACK_PATH))
+}
+
+fn read_proxied<'a>(method: &'a Method, uri: &'a Uri, headers: &'a HeaderMap) -> Option<ProxiedRequest<'a>> {
+    ProxiedRequest::read(method.as_str(), uri.path_and_query()?.as_str(), |name| text_of(headers, name))
 }
 
 pub(super) async fn check(
@@ -49,25 +69,40 @@ pub(super) async fn check(
     request: Request,
 ) -> ApiResult<Response> {
     let (parts, _) = request.into_parts();
-    let site = app.oauth.protected_site(tenant, &client_id, text_of(&parts.headers, ORIGIN))?;
-    answer(&app, &site, &parts).await.or_else(|error| match repeatable_page(&parts.headers) {
-        Some(uri) if is_outage(&error) => Ok(outage_page(&uri, &parts.headers, error)),
-        _ => Err(ApiError::from(error).of_client(Some(site.client_name()))),
+    let Some(proxied) = read_proxied(&parts.method, &parts.uri, &parts.headers) else {
+        return Err(ApiError::from(Code::RouteNotFound));
+    };
+    let site = app.oauth.protected_site(tenant, &client_id, &proxied.origin)?;
+    answer(&app, &site, &proxied, &parts).await.or_else(|error| {
+        match repeatable_page(&proxied, &parts.headers) {
+            Some(uri) if is_outage(&error) => Ok(outage_page(&uri, &parts.headers, error)),
+            _ => Err(ApiError::from(error).of_client(Some(site.client_name()))),
+        }
     })
 }
 
 /// The page of the site that the browser is loading, unless it has sent a form.
-fn repeatable_page(headers: &HeaderMap) -> Option<Uri> {
-    let is_get = matches!(text_of(headers, FORWARDED_METHOD), "" | "GET");
-    text_of(headers, FORWARDED_URI).parse().ok().filter(|_| is_get && is_page_load(headers))
+fn repeatable_page(proxied: &ProxiedRequest<'_>, headers: &HeaderMap) -> Option<Uri> {
+    let methods = [proxied.method, text_of(headers, FORWARDED_METHOD)];
+    let is_get = methods.into_iter().all(|method| matches!(method, "" | "GET"));
+    proxied.uri.parse().ok().filter(|_| is_get && is_page_load(headers))
 }
 
-async fn answer(app: &AppState, site: &ProtectedSite<'_>, parts: &Parts) -> Result<Response> {
-    let (headers, installation) = (&parts.headers, app.settings.server.public_url.as_str());
-    let uri = text_of(headers, FORWARDED_URI);
+async fn answer(
+    app: &AppState,
+    site: &ProtectedSite<'_>,
+    proxied: &ProxiedRequest<'_>,
+    parts: &Parts,
+) -> Result<Response> {
+    let (headers, uri) = (&parts.headers, proxied.uri.as_str());
     let (path, query) = uri.split_once('?').unwrap_or((uri, ""));
-    if path == LOGOUT_PATH {
-        return redirect_with_cookie(&site.logout_url(installation), site, SESSION_COOKIE, "");
+    match path.strip_prefix(OWN_PATHS) {
+        Some("logout") => {
+            let url = site.logout_url(app.settings.server.public_url.as_str());
+            return redirect_with_cookie(&url, site, SESSION_COOKIE, "");
+        }
+        Some("start") => return start_login(app, site, headers, &return_path(site, query)),
+        _ => {}
     }
     let user = match value_of(headers, &cookie_name(site, SESSION_COOKIE)) {
         Some(cookie) => site.check_cookie(&cookie).await?,
@@ -78,23 +113,51 @@ async fn answer(app: &AppState, site: &ProtectedSite<'_>, parts: &Parts) -> Resu
     }
     // The cookie comes first, because the site may have bearer tokens of its own.
     if let Some(user) = user {
-        return let_pass(site, &user);
+        return let_pass(site.headers_of(&user)?);
     }
     if let Ok(bearer) = bearer_of(headers) {
-        return let_pass(site, &site.check_bearer(bearer.expose()).await?);
+        return let_pass(site.headers_of(&site.check_bearer(bearer.expose()).await?)?);
     }
+    if is_preflight(proxied.method, headers)
+        && let Some(empty) = site.check_preflight()
+    {
+        return let_pass(empty);
+    }
+    // nginx's `auth_request` cannot take a redirect, so it sends no URI.
+    if uri.is_empty() && is_page_load(headers) {
+        let mut response = unauthorized(
+            "A login needs the header X-Hellojohn-Uri or X-Forwarded-Uri. The proxy must send it, and the load balancer must \
+             keep it.\n",
+        );
+        if proxied.can_start_login {
+            *response.status_mut() = StatusCode::from_u16(START_LOGIN).map_err(Error::internal)?;
+        }
+        return Ok(response);
+    }
+    start_login(app, site, headers, uri)
+}
+
+/// The path and query of the parameter `rd`. Its host is not read, so a login always returns to the site.
+fn return_path(site: &ProtectedSite<'_>, query: &str) -> String {
+    let given = form_urlencoded::parse(query.as_bytes()).find(|(name, _)| name == "rd");
+    let url = given.and_then(|(_, given)| Url::parse(site.origin()).ok()?.join(&given).ok());
+    url.map_or_else(|| "/".to_owned(), |url| url[Position::BeforePath..].to_owned())
+}
+
+fn start_login(
+    app: &AppState,
+    site: &ProtectedSite<'_>,
+    headers: &HeaderMap,
+    path: &str,
+) -> Result<Response> {
     if !is_page_load(headers) {
         return Ok(unauthorized("Log in, or send an access token.\n"));
-    }
-    if uri.is_empty() {
-        return Ok(unauthorized(
-            "A login needs the header X-Forwarded-Uri. The proxy must send it, and the load balancer must keep it.\n",
-        ));
     }
     let browser =
         value_of(headers, &cookie_name(site, LOGIN_COOKIE)).filter(|value| !value.expose().is_empty());
     let browser = browser.unwrap_or_else(|| new_verifier(app.rng.as_ref()));
-    redirect_with_cookie(&site.login_url(installation, &browser, uri)?, site, LOGIN_COOKIE, browser.expose())
+    let url = site.login_url(app.settings.server.public_url.as_str(), &browser, path)?;
+    redirect_with_cookie(&url, site, LOGIN_COOKIE, browser.expose())
 }
 
 async fn finish_login(
@@ -124,9 +187,9 @@ async fn finish_login(
     }
 }
 
-fn let_pass(site: &ProtectedSite<'_>, user: &ProxiedUser) -> Result<Response> {
+fn let_pass(headers: Vec<(&str, String)>) -> Result<Response> {
     let mut response = StatusCode::OK.into_response();
-    for (name, value) in site.headers_of(user)? {
+    for (name, value) in headers {
         let name = HeaderName::from_bytes(name.as_bytes()).map_err(Error::internal)?;
         response
             .headers_mut()
@@ -145,12 +208,19 @@ fn unauthorized(text: &'static str) -> Response {
 fn is_page_load(headers: &HeaderMap) -> bool {
     match text_of(headers, FETCH_MODE) {
         "" => text_of(headers, header::ACCEPT).contains("text/html"),
+        // A service worker has repeated the page load with options of its own.
+        "same-origin" => text_of(headers, header::ACCEPT).starts_with("text/html"),
         mode => mode == "navigate",
     }
 }
 
+fn is_preflight(method: &str, headers: &HeaderMap) -> bool {
+    let has = |name: HeaderName| !text_of(headers, name).is_empty();
+    method == "OPTIONS" && has(header::ORIGIN) && has(header::ACCESS_CONTROL_REQUEST_METHOD)
+}
+
 /// Empty for a header that is missing or repeated.
-fn text_of(headers: &HeaderMap, name: HeaderName) -> &str {
+fn text_of(headers: &HeaderMap, name: impl AsHeaderName) -> &str {
     let mut values = headers.get_all(name).into_iter();
     match (values.next(), values.next()) {
         (Some(value), None) => value.to_str().unwrap_or_default(),

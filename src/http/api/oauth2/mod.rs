@@ -8,6 +8,7 @@ pub(crate) mod forward_auth;
 mod introspect;
 mod keycloak_realm;
 mod parameters;
+mod proxied_request;
 mod refresh_logout;
 mod register;
 mod revoke;
@@ -42,6 +43,10 @@ pub fn surface() -> Surface<AppState> {
     let starts_device = Auth::public(&[ClientProof], &[DeviceCode]);
     let takes_tokens = Auth::public(&[ClientProof, AccessToken, RefreshToken], &[]);
     let opens_site = Auth::public(&[SiteCookie, AccessToken, OneTimeCode], &[SiteCookie]);
+    let for_proxies =
+        forward_auth::ROUTES.into_iter().fold(Surface::new(), |surface: Surface<AppState>, path| {
+            surface.route(Get, path, Plane::User, opens_site, forward_auth::check)
+        });
     Surface::new()
         .public(Get, tenant_paths!("/oauth2/authorize"), authorizes, authorize::get)
         .public(Post, tenant_paths!("/oauth2/authorize"), authorizes, authorize::post)
@@ -50,7 +55,7 @@ pub fn surface() -> Surface<AppState> {
         .public(Post, tenant_paths!("/oauth2/revoke"), takes_tokens, revoke::revoke)
         .public(Post, tenant_paths!("/oauth2/introspect"), takes_tokens, introspect::introspect)
         .public(Post, tenant_paths!("/oauth2/register"), Auth::ANONYMOUS, register::register)
-        .route(Get, forward_auth::ROUTE, Plane::User, opens_site, forward_auth::check)
+        .merge(for_proxies)
         .public(Get, tenant_paths!("/userinfo"), Auth::public(&[AccessToken], &[]), userinfo::get)
         .public(Post, tenant_paths!("/userinfo"), Auth::public(&[AccessToken], &[]), userinfo::post)
         .route(Get, REALM_ROUTE, Plane::Control, Auth::ANONYMOUS, keycloak_realm::describe)

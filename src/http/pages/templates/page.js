@@ -72,6 +72,16 @@ for (const form of all("form[data-retry]")) {
   });
 }
 
+// Keeps the fragment of a protected site's URL for the end of this login.
+if (location.hash) {
+  const login = new URLSearchParams(new URLSearchParams(location.search).get("return_to")?.split("?")[1]);
+  if (login.get("redirect_uri")?.endsWith("/_hellojohn/callback")) {
+    const kept = encodeURIComponent(login.get("state")?.slice(-16) + location.hash);
+    const secure = location.protocol === "https:" ? "; Secure" : "";
+    if (kept.length <= 1536) document.cookie = `hj_fragment=${kept}; Path=/; Max-Age=1800; SameSite=Lax${secure}`;
+  }
+}
+
 // Takes the typed address along to the next page.
 for (const link of all("a[data-hint]")) {
   link.addEventListener("click", () => {

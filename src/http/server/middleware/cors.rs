@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::extract::Request;
+use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use axum::response::Response;
 use futures::FutureExt as _;
@@ -16,6 +16,7 @@ use tower_http::cors::{AllowCredentials, AllowOrigin, CorsLayer};
 
 use super::limit;
 use super::origins::Origins;
+use crate::api::oauth2::forward_auth;
 use crate::server::same_origin::is_same_origin;
 use crate::server::{error::oauth, extract::conditions, request_id};
 
@@ -78,7 +79,8 @@ impl Cors {
     where
         F: Future<Output = Response>,
     {
-        let told = if request.method() == Method::OPTIONS || request.headers().contains_key(header::ORIGIN) {
+        let is_cors = request.method() == Method::OPTIONS || request.headers().contains_key(header::ORIGIN);
+        let told = if is_cors && !is_for_site(&request) {
             let mut head = Request::new(());
             head.method_mut().clone_from(request.method());
             head.uri_mut().clone_from(request.uri());
@@ -104,6 +106,11 @@ impl Cors {
         }
         response
     }
+}
+
+/// A check of forward auth has the method and `Origin` of a request to another site. Our 200 would let that request pass.
+fn is_for_site(request: &Request) -> bool {
+    request.extensions().get::<MatchedPath>().is_some_and(|route| forward_auth::is_route(route.as_str()))
 }
 
 /// The headers that `layer` adds to an empty answer.

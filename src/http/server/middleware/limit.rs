@@ -31,7 +31,7 @@ where
     // The pattern, not the path, so that invented paths make no counters.
     let route = request.extensions().get::<MatchedPath>().cloned();
     let route = route.as_ref().map_or("unmatched", MatchedPath::as_str);
-    if is_counted || is_probe(request.uri().path()) || forward_auth::is_check(route, request.headers()) {
+    if is_counted || is_probe(request.uri().path()) || forward_auth::is_check(route, &request) {
         return next(request).await;
     }
     let ip = ClientInfo::of(request.extensions()).ip;

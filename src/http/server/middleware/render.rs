@@ -113,7 +113,7 @@ where
         pages::keep_language(headers, Some(chosen), edge.settings().public_https);
     }
     // A browser gets these responses from a protected site, and would apply our HSTS to that host and its subdomains.
-    let is_for_site = asker.route.as_ref().is_some_and(|route| route.as_str() == forward_auth::ROUTE);
+    let is_for_site = asker.route.as_ref().is_some_and(|route| forward_auth::is_route(route.as_str()));
     security_headers::add(headers, edge.settings().public_https && !is_for_site);
     if response.extensions().get::<security_headers::Frameable>().is_some() {
         response.headers_mut().remove(header::X_FRAME_OPTIONS);

@@ -12,6 +12,15 @@ const MAX_GROUPS: usize = 8000;
 /// Most bytes in the names and values of `proxy.headers`. With the groups, they must fit into nginx's buffer of 16 KiB.
 const MAX_CONFIGURED: usize = 6000;
 
+const IDENTITY: [&str; 5] = ["Remote-Id", "Remote-User", "Remote-Name", "Remote-Email", "Remote-Groups"];
+
+/// The headers of a request without a user. The proxy replaces the caller's with them.
+pub(super) fn empty_headers(client: &Client) -> Vec<(&str, String)> {
+    let mut names: Vec<&str> = IDENTITY.to_vec();
+    names.extend(client.proxy.iter().flat_map(|proxy| proxy.headers.keys()).map(String::as_str));
+    names.into_iter().map(|name| (name, String::new())).collect()
+}
+
 /// Every header, also an empty one, so that the proxy replaces the caller's.
 ///
 /// # Errors
@@ -37,13 +46,14 @@ pub(crate) fn site_headers<'a>(
         );
         return Err(Error::new(Code::AccessDenied).detail(detail));
     }
-    let mut headers = vec![
-        ("Remote-Id", user.id.to_string()),
-        ("Remote-User", user.username.clone().unwrap_or_else(|| user.id.to_string())),
-        ("Remote-Name", value(&ClaimSource::User(UserField::Name))),
-        ("Remote-Email", value(&ClaimSource::User(UserField::Email))),
-        ("Remote-Groups", groups),
+    let identity = [
+        user.id.to_string(),
+        user.username.clone().unwrap_or_else(|| user.id.to_string()),
+        value(&ClaimSource::User(UserField::Name)),
+        value(&ClaimSource::User(UserField::Email)),
+        groups,
     ];
+    let mut headers: Vec<(&str, String)> = IDENTITY.into_iter().zip(identity).collect();
     headers.extend(configured);
     Ok(headers)
 }

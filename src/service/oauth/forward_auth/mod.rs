@@ -16,6 +16,7 @@ use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use self::headers::empty_headers;
 pub(crate) use self::headers::site_headers;
 use super::{NamedClient, OAuthService, TenantHint};
 use crate::access::{
@@ -60,8 +61,8 @@ impl OAuthService {
         let tenant_client =
             self.find_client(&TenantHint { path: Some(tenant), ..TenantHint::default() }, client_id)?;
         if !tenant_client.client.proxy.as_ref().is_some_and(|proxy| proxy.protects(origin)) {
-            let detail = "X-Hellojohn-Origin is missing, or is not in the client's proxy.origins: set the header in the \
-                proxy, or add the origin to the client";
+            let detail = "the origin in the check's URL or in X-Hellojohn-Origin is missing, or is not in the client's \
+                proxy.origins: correct it in the proxy, or add the origin to the client";
             return Err(Error::bad_input(Code::InvalidHeader, detail));
         }
         Ok(ProtectedSite { oauth: self, tenant_client, origin })
@@ -83,6 +84,13 @@ impl ProtectedSite<'_> {
     /// `access_denied` if they are too long.
     pub fn headers_of(&self, proxied: &ProxiedUser) -> Result<Vec<(&str, String)>> {
         site_headers(&self.tenant_client.client, &proxied.user, &proxied.rights)
+    }
+
+    /// The headers that the site receives with a CORS preflight, if one may pass without a user.
+    pub fn check_preflight(&self) -> Option<Vec<(&str, String)>> {
+        let TenantClient { entry, client, .. } = &self.tenant_client;
+        let is_allowed = client.proxy.as_ref().is_some_and(|proxy| proxy.allow_preflight);
+        (is_allowed && check_client(entry, client).is_ok()).then(|| empty_headers(client))
     }
 
     /// The user of the site's cookie. `None` calls for a login, which also explains a refusal to the user.

@@ -29,6 +29,8 @@ pub(super) enum RouteDriver {
     StartsNoSession,
 }
 
+const SITE_ENDPOINT: &str = "GET /oauth2/site/{client_id}/{scheme}/{host}/{endpoint}";
+
 /// A line also stands for its route below `/t/{slug}`.
 const DRIVERS: &[(&str, &[Credential], RouteDriver)] = &[
     ("POST /login", &[Password, Passkey], Point(AccessPoint::BrowserLogin)),
@@ -50,6 +52,12 @@ const DRIVERS: &[(&str, &[Credential], RouteDriver)] = &[
     ("GET /saml/continue", &[SessionCookie], Point(AccessPoint::Saml)),
     ("GET /oauth2/proxy/{client_id}", &[SiteCookie, AccessToken], Point(AccessPoint::ForwardAuth)),
     ("GET /oauth2/proxy/{client_id}", &[OneTimeCode], Point(AccessPoint::CodeExchange)),
+    ("GET /oauth2/proxy/{client_id}/", &[SiteCookie, AccessToken], Point(AccessPoint::ForwardAuth)),
+    ("GET /oauth2/proxy/{client_id}/", &[OneTimeCode], Point(AccessPoint::CodeExchange)),
+    ("GET /oauth2/proxy/{client_id}/{*path}", &[SiteCookie, AccessToken], Point(AccessPoint::ForwardAuth)),
+    ("GET /oauth2/proxy/{client_id}/{*path}", &[OneTimeCode], Point(AccessPoint::CodeExchange)),
+    (SITE_ENDPOINT, &[SiteCookie, AccessToken], Point(AccessPoint::ForwardAuth)),
+    (SITE_ENDPOINT, &[OneTimeCode], Point(AccessPoint::CodeExchange)),
     ("GET /login/console", &[SessionCookie], Point(AccessPoint::Console)),
     ("console GET /callback", &[OneTimeCode], Point(AccessPoint::Console)),
     ("gRPC /auth.IdentityService/VerifyToken", &[AccessToken], Row(RouteRow::Grpc)),

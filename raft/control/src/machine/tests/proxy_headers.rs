@@ -15,9 +15,11 @@ fn team(user: &str) -> Value {
 }
 
 #[test]
-fn proxy_headers_wait_for_the_format() {
-    let too_early = raised(&[ACCESS_FORMAT]).try_client(WEB, header(), 1);
-    assert!(matches!(too_early, Err(Reject::UpgradePending { .. })));
+fn proxy_headers_and_preflights_wait_for_the_format() {
+    for patch in [header(), json!({"proxy": {"allow_preflight": true}})] {
+        let too_early = raised(&[ACCESS_FORMAT]).try_client(WEB, patch, 1);
+        assert!(matches!(too_early, Err(Reject::UpgradePending { .. })));
+    }
 }
 
 #[test]
