@@ -6,6 +6,7 @@
 mod client_script;
 mod device;
 mod fixture;
+mod forward_auth;
 mod generated_clients;
 mod grpc;
 mod guide;

@@ -1,0 +1,56 @@
+//! Two https sites behind each proxy, which asks a node through each shipped load balancer. The program is in
+//! `tests/interop/forward-auth`.
+
+use tokio::process::Command;
+
+use super::runtimes::ProgramRuntime;
+use crate::harness::install::{run, skip};
+use crate::harness::process::BINARY;
+use crate::harness::programs::{CADDY, TRAEFIK};
+
+const DEPLOYMENTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/deployments");
+const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/interop/forward-auth/python");
+
+async fn check_pairs(options: &[&str]) {
+    let (Some(traefik), Some(caddy)) = (TRAEFIK.find().await, CADDY.find().await) else { return };
+    #[expect(clippy::disallowed_methods, reason = "where the programs of this machine are")]
+    let inherited = std::env::var("PATH").unwrap();
+    let path = format!("{}:{}:{inherited}:/usr/sbin", traefik.display(), caddy.display());
+    for (program, option) in [("nginx", "-v"), ("haproxy", "-v"), ("chromedriver", "--version")] {
+        if let Err(reason) = run(Command::new(program).arg(option).env("PATH", &path)).await {
+            skip("forward auth", &reason);
+            return;
+        }
+    }
+    let Some(python) = ProgramRuntime::python_for("forward-auth").await else { return };
+    let mut matrix = python.program("matrix.py");
+    let output = matrix.args([BINARY, DEPLOYMENTS]).args(options).env("PATH", &path).output().await.unwrap();
+    let report = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(output.status.success(), "{report}");
+}
+
+#[tokio::test]
+async fn each_proxy_and_each_load_balancer_protects_two_sites() {
+    check_pairs(&[]).await;
+}
+
+#[tokio::test]
+#[ignore = "too long for CI"]
+async fn each_proxy_behind_each_load_balancer_protects_two_sites() {
+    check_pairs(&["--all"]).await;
+}
+
+#[tokio::test]
+async fn the_program_passes_its_linters() {
+    let Some(python) = ProgramRuntime::python_for("forward-auth").await else { return };
+    let Some(linters) = ProgramRuntime::python_for("generated-clients").await else { return };
+    let command = python.command(&[]);
+    let interpreter = command.as_std().get_program().to_str().unwrap();
+    for arguments in [
+        &["-m", "ruff", "check", "--no-cache"][..],
+        &["-m", "ruff", "format", "--check", "--no-cache"][..],
+        &["-m", "mypy", "--strict", "--cache-dir=/dev/null", "--python-executable", interpreter, "."][..],
+    ] {
+        run(linters.command(arguments).current_dir(SOURCES)).await.unwrap();
+    }
+}
