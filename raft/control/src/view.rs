@@ -254,7 +254,7 @@ impl View {
     }
 
     /// Keys that do not exist yet although their algorithm was chosen: by the global set, by a tenant with its own
-    /// issuer, or by one of its clients. At most `most`. Scans all tenants, for the leader's job.
+    /// issuer, or by one of its clients or APIs. At most `most`. Scans all tenants, for the leader's job.
     pub fn missing_keys(&self, most: usize) -> Vec<(KeySet, Alg)> {
         let lacks = |ring: &KeyRing, alg: Alg| ring.active(alg).is_none() && ring.next(alg).is_none();
         let global = Alg::ALL.into_iter().filter(|alg| lacks(self.global_keys(), *alg));
@@ -287,7 +287,15 @@ fn chosen_algs(entry: &TenantEntry) -> BTreeSet<Alg> {
                 let for_paseto = (client.resource_token_format == TokenFormat::Paseto).then_some(Alg::EdDsa);
                 [client.id_token_signed_response_alg, client.access_token_signed_response_alg, for_paseto]
             });
-            entry.tenant.settings.signing_algs.iter().copied().chain(of_clients.flatten()).collect()
+            let of_apis = entry.tenant.settings.apis.values().map(|api| api.signing_alg);
+            entry
+                .tenant
+                .settings
+                .signing_algs
+                .iter()
+                .copied()
+                .chain(of_clients.chain(of_apis).flatten())
+                .collect()
         }
     }
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use hellojohn_api::operations::tenants::{GetTenant, PutTenant};
 use hellojohn_client::ApiClient;
-use hellojohn_control::documents::{Tenant, TenantApi};
+use hellojohn_control::documents::{Alg, Tenant, TenantApi};
 use hellojohn_control::{ClientId, ScopeName, Slug, field};
 use hellojohn_domain::role::Role;
 use serde_json::{Value, json};
@@ -15,6 +15,7 @@ use crate::connection::ApiConnection;
 use crate::context::CommandContext;
 use crate::document;
 use crate::error::{CommandError, ExitKind};
+use crate::keys::Algorithm;
 use crate::terminal::{cell, table};
 
 /// The output adds this field to an API. In the tenant, the name is the key of the entry.
@@ -83,6 +84,9 @@ pub struct PutApiArgs {
     /// Confidential client that runs the API, and may introspect its tokens; repeatable
     #[arg(long = "client", value_name = "CLIENT", value_parser = ClientId::parse)]
     clients: Vec<ClientId>,
+    /// Algorithm that signs the API's tokens [default: that of the client]
+    #[arg(long, value_name = "ALG")]
+    signing_alg: Option<Algorithm>,
     /// File with a JSON object to merge into the API, or - for standard input. Other options override it
     #[arg(long, value_name = "JSON")]
     file: Option<PathBuf>,
@@ -152,6 +156,7 @@ impl PutApiArgs {
             (field!(TenantApi.display_name), json!(self.display_name)),
             (field!(TenantApi.clients), json!((!self.clients.is_empty()).then_some(&self.clients))),
             (field!(TenantApi.agents), json!(self.agents)),
+            (field!(TenantApi.signing_alg), json!(self.signing_alg.map(Alg::from))),
             (field!(TenantApi.scopes), json!((!self.scopes.is_empty()).then_some(&self.scopes))),
         ];
         for (field, value) in given.into_iter().filter(|(_, value)| !value.is_null()) {

@@ -29,7 +29,7 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     let name = if is_new { visit.value("name").to_lowercase() } else { visit.id.clone() };
     let editor = Editor::new(&visit, &TENANT_API)
         .at(&field!(Tenant.settings.apis[&name]).dotted())
-        .section("", &["resource", "displayName", "scopes", "clients"])
+        .section("", &["resource", "displayName", "scopes", "clients", "signingAlg"])
         .section("api_access", &["allow", "everybody", "agents"]);
     let mut problem = None;
     if visit.is_post() {

@@ -66,7 +66,7 @@ fn decide(
     // The `allow` of an API is about users.
     let allows = |audience: &DefaultAudience<'_>| match audience {
         DefaultAudience::Client(other) => client_allows(other, &service_roles(&entry.tenant, client)),
-        DefaultAudience::Api(_) | DefaultAudience::Resource => true,
+        DefaultAudience::Resource(_) => true,
     };
     check_client(entry, client)
         .and_then(|()| grant.left_to(entry, client))

@@ -10,9 +10,8 @@ use crate::tokens::resources::find_allowed;
 /// What a name in `default_audiences` stands for.
 pub(super) enum DefaultAudience<'a> {
     Client(&'a Client),
-    Api(&'a TenantApi),
-    /// A resource that the tenant has not declared. It has no rule.
-    Resource,
+    /// A resource, with the APIs whose rules apply to it. One that the tenant has not declared has none.
+    Resource(Vec<&'a TenantApi>),
 }
 
 /// The audiences that exist. The name of a deleted client stands for nothing, so a deletion opens nothing.
@@ -26,16 +25,15 @@ fn find_all<'a>(
             return counts.then(|| (name.as_str(), DefaultAudience::Client(other)));
         }
         let resource = find_allowed(&entry.tenant, client, name)?;
-        let api = entry.tenant.settings.find_api(resource);
-        Some((resource.as_str(), api.map_or(DefaultAudience::Resource, |(_, api)| DefaultAudience::Api(api))))
+        let apis = entry.tenant.settings.apis_among(std::slice::from_ref(resource));
+        Some((resource.as_str(), DefaultAudience::Resource(apis.map(|(_, api)| api).collect())))
     })
 }
 
 pub(super) fn depend_on_roles(entry: &TenantEntry, client: &Client) -> bool {
     find_all(entry, client).any(|(_, audience)| match audience {
         DefaultAudience::Client(other) => other.access.is_some() || !other.two_factor_roles.is_empty(),
-        DefaultAudience::Api(api) => !api.everybody,
-        DefaultAudience::Resource => false,
+        DefaultAudience::Resource(apis) => apis.iter().any(|api| !api.everybody),
     })
 }
 

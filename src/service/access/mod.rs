@@ -174,8 +174,9 @@ impl AccessPolicy {
                     && (user.email_verified || !other.require_verified_email)
                     && (has_both_factors(amr) || !other.two_factor_roles.iter().any(holds))
             }
-            DefaultAudience::Api(api) => api_allows(api, &facts.roles.of_session(tenant, amr)),
-            DefaultAudience::Resource => true,
+            DefaultAudience::Resource(apis) => {
+                apis.iter().all(|api| api_allows(api, &facts.roles.of_session(tenant, amr)))
+            }
         };
         let audiences = client
             .filter(|_| point.uses_client())

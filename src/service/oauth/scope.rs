@@ -132,8 +132,8 @@ pub(super) fn parse_resources(params: &Params, entry: &TenantEntry, client: &Cli
     for resource in params.resources() {
         let Some(resource) = find_allowed(&entry.tenant, client, resource) else {
             return Err(Error::new(Code::InvalidTarget).detail(
-                "the client may not ask for this resource: add it to the client's resources here, or leave it out in \
-                 the application",
+                "the client may not ask for this resource: compare it with the URLs of the tenant's APIs, and add it to \
+                 the client's resources here",
             ));
         };
         if !resources.contains(resource) {

@@ -216,7 +216,7 @@ impl TokenIssuer {
     ///
     /// # Errors
     /// `cluster_not_formed` or `signing_key_pending` while there is no key yet; `internal` if a key cannot be
-    /// opened; `invalid_target` for a PASETO token with several resources.
+    /// opened; `invalid_target` for resources that cannot share a token.
     pub fn issue(
         &self,
         grant: &AuthorizedGrant<'_>,
@@ -266,8 +266,12 @@ impl TokenIssuer {
     ) -> std::result::Result<AccessToken, IssueError> {
         let token = match paseto::choose_format(client, claims).map_err(IssueError::Target)? {
             TokenFormat::Jwt => {
-                let key =
-                    self.signing_key(view, entry, access_alg(entry, client)).map_err(IssueError::Key)?;
+                let is_for_client = claims.aud.contains(&claims.client_id);
+                let requested: &[String] = if is_for_client { &[] } else { &claims.aud };
+                let alg =
+                    resources::find_signing_alg(&entry.tenant, requested).map_err(IssueError::Target)?;
+                let alg = alg.unwrap_or_else(|| access_alg(entry, client));
+                let key = self.signing_key(view, entry, alg).map_err(IssueError::Key)?;
                 let signed = if has_keycloaks_form(client, claims) {
                     claims.mark_as_bearer();
                     key.sign_access_as_plain_jwt(claims)
@@ -409,8 +413,8 @@ fn drop_longest_right(claims: &mut AccessClaims) -> bool {
     claims.rights.remove(&claim).is_some()
 }
 
-/// The algorithm of access tokens: the client's choice, otherwise EdDSA if the tenant has it, otherwise the
-/// tenant's first.
+/// The algorithm of access tokens whose API names none: the client's choice, otherwise EdDSA if the tenant has it,
+/// otherwise the tenant's first.
 pub fn access_alg(entry: &TenantEntry, client: &Client) -> Alg {
     client.access_token_signed_response_alg.unwrap_or_else(|| {
         let of_tenant = &entry.tenant.settings.signing_algs;

@@ -1,6 +1,6 @@
 //! The resource servers that a token is for (RFC 8707). Checked at every grant.
 
-use hellojohn_control::documents::{Client, Tenant, is_same_resource};
+use hellojohn_control::documents::{Alg, Client, Tenant, find_spelling};
 use hellojohn_control::{ScopeName, TenantEntry};
 
 use crate::{Code, Error, Result};
@@ -8,8 +8,11 @@ use crate::{Code, Error, Result};
 /// The resource as it is registered, if the client may ask for it.
 pub(crate) fn find_allowed<'a>(tenant: &'a Tenant, client: &'a Client, resource: &str) -> Option<&'a String> {
     match tenant.settings.find_api(resource) {
-        Some((_, api)) => api.is_open_to(client).then_some(&api.resource),
-        None => client.resources.iter().find(|known| *known == resource),
+        Some((_, api)) => {
+            let mut same = tenant.settings.apis_among(std::slice::from_ref(&api.resource));
+            same.all(|(_, same)| same.is_open_to(client)).then_some(&api.resource)
+        }
+        None => find_spelling(&client.resources, resource),
     }
 }
 
@@ -29,7 +32,7 @@ pub(crate) fn select_requested(left: Vec<String>, wanted: &[String]) -> Result<V
     if wanted.is_empty() {
         return Ok(left);
     }
-    let granted = |wanted: &String| left.iter().find(|granted| is_same_resource(granted, wanted)).cloned();
+    let granted = |wanted: &String| find_spelling(&left, wanted).cloned();
     wanted.iter().map(granted).collect::<Option<Vec<_>>>().ok_or_else(|| {
         Error::new(Code::InvalidTarget).detail("a resource was not granted: ask for it at a new login")
     })
@@ -55,6 +58,20 @@ pub(crate) fn allows_scope_at_all(
     scope: &ScopeName,
 ) -> bool {
     resources.chunks(1).all(|resource| allows_scope_at_any(entry, client, resource, scope))
+}
+
+/// The signing algorithm that the APIs among `resources` name, if one of them does.
+///
+/// # Errors
+/// `invalid_target` if they name different ones.
+pub(super) fn find_signing_alg(tenant: &Tenant, resources: &[String]) -> Result<Option<Alg>> {
+    let mut algs = tenant.settings.apis_among(resources).filter_map(|(_, api)| api.signing_alg);
+    let first = algs.next();
+    if algs.all(|alg| Some(alg) == first) {
+        return Ok(first);
+    }
+    Err(Error::new(Code::InvalidTarget)
+        .detail("these APIs have different signing algorithms: send one resource in the token request"))
 }
 
 /// The name and the URL of each API among `resources`, for a page that asks the user.

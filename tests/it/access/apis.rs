@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::ADA;
 use crate::oauth::{ASK, basic, encoded, oauth_error, sent, value, with};
-use crate::world::{TokenPair, World};
+use crate::world::{TokenPair, World, part, text_of};
 
 pub(super) const WIKI: (&str, &str) = ("resource", "https://wiki.example");
 const MAIL: (&str, &str) = ("resource", "https://mail.example/v1");
@@ -98,6 +98,7 @@ async fn an_api_has_no_reserved_scope_and_no_ambiguous_rule() {
         (json!({"apis": {"wiki": {"everybody": true}}}), "invalid_value"),
         (json!({"apis": {"wiki": {"allow": ["a,b"]}}}), "invalid_name"),
         (json!({"apis": {"twin": {"resource": "https://wiki.example/"}}}), "duplicate"),
+        (json!({"apis": {"twin": {"resource": "https://Mail.example:443/v1/"}}}), "duplicate"),
         (json!({"groups": {"staff": null}}), "group_in_use"),
     ] {
         let answer = world.try_set(settings).await;
@@ -115,5 +116,47 @@ async fn a_client_stays_while_an_api_names_it() {
     assert_eq!(refused.json()["errors"][0]["code"], "client_in_use", "{}", refused.text());
     world.set(json!({"apis": {"wiki": {"clients": []}}})).await;
     assert!(world.ask("DELETE", SERVER, &world.root(), json!(null)).await.status.is_success());
+    world.end().await;
+}
+
+#[tokio::test]
+async fn no_spelling_of_an_api_counts_as_an_open_resource() {
+    let world = world_with_apis().await;
+    world.wait_for_newest_format().await;
+    let cookie = world.log_in_browser(ADA).await;
+    let listed = ["https://WIKI.example", "https://wiki.example:443", "https://Mail.example/v1/"];
+    world.put_client("acme", "app", json!({"resources": listed})).await;
+    for url in [WIKI.1, listed[0], listed[1], "HTTPS://wiki.example/"] {
+        let response = sent(&world.authorize(&cookie, &with(&ASK, &[("resource", url)])).await);
+        assert_eq!(value(&response, "error"), Some("access_denied"), "{url}");
+    }
+    let code = world.auth_code(&cookie, &with(&ASK, &[("resource", "HTTPS://MAIL.example/v1")])).await;
+    let tokens = TokenPair::of(&world.redeem(&code, &[("resource", "https://mail.example:443/v1/")]).await);
+    assert_eq!(tokens.claims().aud, [MAIL.1]);
+    let removed = world.try_set(json!({"apis": {"wiki": null}})).await;
+    assert_eq!(removed.json()["errors"][0]["code"], "api_in_use", "{}", removed.text());
+    world.end().await;
+}
+
+#[tokio::test]
+async fn an_api_names_the_algorithm_of_its_tokens() {
+    let world = world_with_apis().await;
+    world.wait_for_newest_format().await;
+    world.put_client("acme", "server", json!({"resources": [WIKI.1, MAIL.1]})).await;
+    world.set(json!({"issuerMode": "path", "apis": {"wiki": {"signingAlg": "ES256"}}})).await;
+    // The first round publishes the new key, and the second activates it.
+    world.tend_keys().await;
+    world.tend_keys().await;
+    let server = basic("server", &world.secret("acme", "server").await);
+    let grant = async |resources: &[(&str, &str)]| {
+        let params = with(&[("grant_type", "client_credentials")], resources);
+        world.form("/t/acme/oauth2/token", &[("authorization", &server)], &params).await
+    };
+    for (resources, alg) in [(vec![WIKI], "ES256"), (vec![MAIL, WIKI], "ES256"), (vec![MAIL], "EdDSA")] {
+        let token = text_of(&grant(&resources).await.json(), "access_token");
+        assert_eq!(part(&token, 0)["alg"], alg, "{resources:?}");
+    }
+    world.set(json!({"apis": {"mail": {"signingAlg": "EdDSA"}}})).await;
+    assert_eq!(oauth_error(&grant(&[WIKI, MAIL]).await).1, "invalid_target");
     world.end().await;
 }

@@ -418,7 +418,7 @@ impl Matrix {
                     .await;
             }
             AccessRefusal::AudienceRemoved => {
-                let resources = Vec::from_iter((!holds).then_some(super::apis::WIKI.1));
+                let resources = Vec::from_iter((!holds).then_some(agent_rows::LISTED_URL));
                 world.put_client("acme", "agent", json!({"resources": resources})).await;
             }
             AccessRefusal::ApiNotAllowed => {

@@ -23,7 +23,7 @@ impl World {
     }
 
     /// Runs the leader's job for signing keys.
-    pub(super) async fn tend_keys(&self) {
+    pub(crate) async fn tend_keys(&self) {
         let now = hellojohn_domain::clock::Clock::now(&*self.clock);
         self.state.control_plane.tend_keys(now).await.unwrap();
     }

@@ -1,10 +1,11 @@
 //! A tenant's APIs: the resource servers (RFC 8707) that have scopes and an access rule of their own.
 
 use super::declare::object;
+use super::resource::{is_same_resource, is_same_resource_in_format};
 use super::social::check_name;
 use super::value::TextRule;
-use super::{Client, TenantSettings};
-use crate::format::GRANTS_FORMAT;
+use super::{Alg, Client, TenantSettings};
+use crate::format::{ACCESS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT};
 use crate::validate::DocumentErrors;
 use crate::{ClientId, ScopeName};
 
@@ -29,6 +30,9 @@ object! {
         RecentLogin agents: bool = false;
         /// The confidential clients that run the API. They may introspect its access tokens.
         RecentLogin clients: Vec<ClientId> = Vec::new(), since GRANTS_FORMAT;
+        /// The algorithm that signs the JWTs that are requested with the API's URL as `resource`. Default: that of the
+        /// client.
+        RecentLogin signing_alg / "signingAlg": Option<Alg> = None, since CLAIMS_FORMAT;
     }
 }
 
@@ -40,38 +44,50 @@ impl TenantApi {
     }
 }
 
-/// An empty path equals `/` (RFC 3986 §6.2.3), and URL libraries turn the first into the second.
-pub fn is_same_resource(one: &str, other: &str) -> bool {
-    without_root_path(one) == without_root_path(other)
-}
-
-fn without_root_path(url: &str) -> &str {
-    let is_origin = |rest: &&str| rest.split_once("://").is_some_and(|(_, host)| !host.contains(['/', '?']));
-    url.strip_suffix('/').filter(is_origin).unwrap_or(url)
-}
-
 impl TenantSettings {
-    /// The API with this resource indicator, and its name.
+    /// The API with this resource indicator, and its name. Of several, the one with the exact spelling wins.
     pub fn find_api(&self, resource: &str) -> Option<(&String, &TenantApi)> {
-        self.apis.iter().find(|(_, api)| is_same_resource(&api.resource, resource))
+        let same = self.apis.iter().filter(|(_, api)| is_same_resource(&api.resource, resource));
+        same.min_by_key(|(_, api)| api.resource != resource)
     }
 
-    /// The APIs among these resource indicators, with their names.
+    /// The APIs among these resource indicators, with their names. A tenant from before [`GRANTS_FORMAT`] can have several
+    /// for one resource. The rules of all of them then apply.
     pub fn apis_among<'a>(
         &'a self,
         resources: &'a [String],
     ) -> impl Iterator<Item = (&'a String, &'a TenantApi)> {
-        resources.iter().filter_map(move |resource| self.find_api(resource))
+        resources.iter().flat_map(move |resource| {
+            self.apis.iter().filter(move |(_, api)| is_same_resource(&api.resource, resource))
+        })
+    }
+
+    /// Refuses a new URL that is another spelling of an API's URL. Older pairs stay, so that their tenant can be changed.
+    pub(super) fn check_new_api_urls(&self, before: &Self, format: u16, errors: &mut DocumentErrors) {
+        for (name, api) in &self.apis {
+            if before.apis.get(name).is_some_and(|old| old.resource == api.resource) {
+                continue;
+            }
+            // `check_apis` reports those that every format takes for the same.
+            let is_twin = |other: &TenantApi| {
+                is_same_resource_in_format(format, &other.resource, &api.resource)
+                    && !is_same_resource_in_format(ACCESS_FORMAT, &other.resource, &api.resource)
+            };
+            if let Some((other, _)) = self.apis.iter().find(|(_, other)| is_twin(other)) {
+                add_duplicate_url(other, name, errors);
+            }
+        }
     }
 
     pub(super) fn check_apis(&self, errors: &mut DocumentErrors) {
         for (name, api) in &self.apis {
             let field = format!("settings.apis.{name}");
             check_name(name, &field, errors);
-            if let Some((first, _)) = self.find_api(&api.resource).filter(|(first, _)| *first != name) {
-                let message =
-                    format!("the APIs {first} and {name} would have the same URL; keep one of them");
-                errors.add(format!("{field}.resource"), "duplicate", message);
+            let mut apis = self.apis.iter();
+            let first = apis
+                .find(|(_, other)| is_same_resource_in_format(ACCESS_FORMAT, &other.resource, &api.resource));
+            if let Some((first, _)) = first.filter(|(first, _)| *first != name) {
+                add_duplicate_url(first, name, errors);
             }
             if let Some(scope) = api.scopes.iter().find(|scope| RESERVED_SCOPES.contains(&scope.as_str())) {
                 let message = format!("{scope} cannot belong to an API; add it to the scopes of the client");
@@ -89,15 +105,7 @@ impl TenantSettings {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_slash_after_a_host_makes_no_difference() {
-        assert!(is_same_resource("https://a.example:8443", "https://a.example:8443/"));
-        for url in ["https://a.example/", "https://a.example/mcp", "https://a.example?x", "urn:a:b"] {
-            assert!(is_same_resource(url, url) && !is_same_resource(url, &format!("{url}/")), "{url}");
-        }
-    }
+fn add_duplicate_url(other: &str, name: &str, errors: &mut DocumentErrors) {
+    let message = format!("the APIs {other} and {name} would have the same URL; keep one of them");
+    errors.add(format!("settings.apis.{name}.resource"), "duplicate", message);
 }

@@ -20,6 +20,7 @@ pub mod mail;
 pub mod patch;
 mod proxy;
 mod public_url;
+mod resource;
 mod role_references;
 mod saml;
 mod saml_source;
@@ -37,7 +38,7 @@ mod webhooks;
 mod wildcards;
 mod workloads;
 
-pub use apis::{TenantApi, TenantApiPatch, is_same_resource};
+pub use apis::{TenantApi, TenantApiPatch};
 pub use attributes::{
     AttributeAccess, AttributeKind, AttributeMisfit, UserAttribute, UserAttributePatch, is_attribute_name,
     is_identifying_attribute, is_never_writable_attribute,
@@ -59,6 +60,8 @@ pub use logins::{LoginRules, PasskeySettings, PasskeySettingsPatch, SmsKind, Sms
 pub use mail::{SmtpOAuth, SmtpOAuthPatch, SmtpPatch, SmtpTls, TenantSmtp};
 pub use patch::Patch;
 pub use proxy::{ClientProxy, ClientProxyPatch, PROXY_CALLBACK_PATH};
+pub(crate) use resource::is_same_resource_in_format;
+pub use resource::{find_spelling, is_same_resource};
 pub(crate) use role_references::NamesRoles;
 pub use saml::{
     SamlApplication, SamlApplicationPatch, SamlBinding, SamlKey, SamlKeyPatch, SamlProvider,

@@ -254,6 +254,7 @@ impl TenantSettings {
         if let Patch::Set(providers) = &patch.social_providers {
             SocialProvider::check_patches(&before.social_providers, providers, format, errors);
         }
+        self.check_new_api_urls(before, format, errors);
         if self.user_store.as_ref().is_some_and(|store| store.dsn.is_none()) {
             self.user_store = None;
         }

@@ -60,7 +60,7 @@ impl Machine {
             check_deleted_groups(entry, &tenant)?;
         }
         if let Some(entry) = &existing {
-            check_removed_apis(entry, &tenant)?;
+            check_removed_apis(entry, &tenant, self.state.format())?;
             check_removed_issuers(entry, &tenant)?;
             check_writable_attributes(entry, &tenant)?;
         }

@@ -6,17 +6,18 @@ use serde_json::json;
 
 use super::{GATEWAY_PASSWORD, Matrix, Reason, is_open};
 use crate::access::agents::{authorization_path, redeem, refresh};
-use crate::access::apis::WIKI;
 use crate::oauth::{CALLBACK, basic};
 use crate::world::TokenPair;
 use crate::world::page_browser::PageBrowser;
 
 /// It is never fetched, because the client has the redirect URI.
 pub(super) const AGENT: &str = "https://agent.example/client.json";
+/// How the agent's `resources` spell the URL of the API. The API's rule must apply all the same.
+pub(super) const LISTED_URL: &str = "https://WIKI.example:443/";
 
 impl Matrix {
     pub(super) async fn add_agent(&self) {
-        let agent = json!({"metadata_url": AGENT, "redirect_uris": [CALLBACK], "resources": [WIKI.1],
+        let agent = json!({"metadata_url": AGENT, "redirect_uris": [CALLBACK], "resources": [LISTED_URL],
             "scopes": ["openid"], "providers": ["password", "corp"], "require_verified_email": true});
         self.mailing.world.put_client("acme", "agent", agent).await;
         self.set(&FirstFactor::Password, AccessRefusal::ApiNotAllowed, false).await;

@@ -2,9 +2,9 @@
 
 use serde_json::json;
 
-use super::support::{ACME, raised, slug};
+use super::support::{ACME, finding, findings, raised, slug};
 use crate::documents::SourceKind::Scim;
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, GRANTS_FORMAT};
 use crate::{Command, Issuer, Machine, Reject};
 
 #[test]
@@ -110,4 +110,30 @@ fn a_chain_of_groups_may_be_as_long_as_their_limit() {
     let chain = (0..most).map(|n| (format!("g{n}"), json!({"roles": [format!("g{}", n + 1)]}))).collect();
     assert_eq!(machine.tenant(ACME, groups(&chain)).0.with_included_roles(["g0"]).len(), most + 1);
     assert!(machine.try_tenant(ACME, groups(&json!({"more": {}}))).is_err());
+}
+
+#[test]
+fn commands_compare_spellings_of_an_api_from_the_next_format_on() {
+    let api = |name: &str, api: serde_json::Value| json!({"settings": {"apis": {name: api}}});
+    let mut machine = raised(&[ACCESS_FORMAT]);
+    for (name, url) in [
+        ("a", "https://a.example/x"),
+        ("b", "https://a.example/x/"),
+        ("c", "https://c.example"),
+        ("d", "https://d.example"),
+    ] {
+        machine.tenant(ACME, api(name, json!({"resource": url})));
+    }
+    machine.client("web", json!({"resources": ["https://C.example", "https://d.example:443"]}), 1);
+    machine.tenant(ACME, api("c", json!(null)));
+    let too_early = machine.try_tenant(ACME, api("a", json!({"signingAlg": "RS256"})));
+    assert!(matches!(too_early, Err(Reject::UpgradePending { .. })));
+
+    machine.run(Command::RaiseFormat { to: GRANTS_FORMAT, seen: [1].into(), issuer: None }).unwrap();
+    let (tenant, _) = machine.tenant(ACME, api("b", json!({"everybody": true})));
+    assert_eq!(tenant.settings.apis_among(&["https://a.example/x/".to_owned()]).count(), 2);
+    let twin = machine.try_tenant(ACME, api("c", json!({"resource": "https://D.example"})));
+    assert_eq!(findings(twin), finding("settings.apis.c.resource", "duplicate"));
+    let removed = machine.try_tenant(ACME, api("d", json!(null)));
+    assert_eq!(findings(removed), finding("settings.apis.d.resource", "api_in_use"));
 }
