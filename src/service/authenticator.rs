@@ -210,7 +210,12 @@ impl Authenticator {
     pub(super) async fn find_owner(&self, bearer: &str, point: AccessPoint) -> Result<TokenOwner> {
         let view = self.plane.view();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
-        let mut verified = verify_for_us(&view, token, self.clock.now())?;
+        let mut verified = verify_for_any_audience(&view, token, self.clock.now())?;
+        // MCP makes an agent name a resource in every request, so it has no other token for userinfo.
+        let client = verified.entry.clients.get(verified.claims.client_id.as_str());
+        if !(point == AccessPoint::Userinfo && client.is_some_and(|client| client.is_agent())) {
+            check_is_for_us(&verified.claims)?;
+        }
         let LiveToken { user, delegated, .. } =
             self.check_live(&mut verified, point, client_ip::current()).await?;
         let VerifiedToken { mut claims, entry, .. } = verified;
@@ -334,11 +339,17 @@ impl Authorizer for Authenticator {
 /// global keys while these are published.
 fn verify_for_us(view: &View, token: UnverifiedToken<'_>, now: Timestamp) -> Result<VerifiedToken> {
     let verified = verify_for_any_audience(view, token, now)?;
-    // Our routes take only tokens that are for the client they were issued to.
-    if !verified.claims.aud.contains(&verified.claims.client_id) {
-        return Err(token_refused(TokenError::WrongAudience));
-    }
+    check_is_for_us(&verified.claims)?;
     Ok(verified)
+}
+
+/// Our routes take only tokens that are for the client they were issued to.
+fn check_is_for_us(claims: &AccessClaims) -> Result<()> {
+    if claims.aud.contains(&claims.client_id) {
+        Ok(())
+    } else {
+        Err(token_refused(TokenError::WrongAudience))
+    }
 }
 
 /// As [`verify_for_us`], for any audience.

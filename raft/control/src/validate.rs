@@ -6,8 +6,8 @@ mod uri;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::redirect::is_on_loopback_origin;
 pub use self::redirect::{is_below_localhost, redirect_uri_matches};
+pub(crate) use self::redirect::{is_loopback_redirect, is_on_loopback_origin};
 use self::redirect_pattern::check_redirect_pattern;
 pub(crate) use self::redirect_pattern::matches_redirect_pattern;
 use self::uri::Uri;

@@ -10,6 +10,7 @@ use super::Step;
 /// In alphabetical order, first those that were tested.
 pub(super) const OIDC_FILES: &[&str] = &[
     include_str!("oidc/actual.md"),
+    include_str!("oidc/codex.md"),
     include_str!("oidc/gitea.md"),
     include_str!("oidc/kubernetes.md"),
     include_str!("oidc/mcp-local.md"),
@@ -27,7 +28,6 @@ pub(super) const OIDC_FILES: &[&str] = &[
     include_str!("oidc/chatgpt.md"),
     include_str!("oidc/claude.md"),
     include_str!("oidc/claude-code.md"),
-    include_str!("oidc/codex.md"),
     include_str!("oidc/cursor.md"),
     include_str!("oidc/gitlab.md"),
     include_str!("oidc/grafana.md"),

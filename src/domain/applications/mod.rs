@@ -48,6 +48,8 @@ pub struct Application {
     pub public: bool,
     /// Set for an MCP agent. Its redirect URIs are listed too, so that a login needs no fetch of a document.
     pub agent: Option<AgentIdentity>,
+    /// The grants that it uses, if they are not the default ones.
+    pub grant_types: Vec<&'static str>,
     /// Where it wants authorization responses.
     pub redirect_uris: Vec<&'static str>,
     /// Where it wants users after a logout.
@@ -205,6 +207,9 @@ impl Application {
                 AgentIdentity::MetadataUrl(url) => client["metadata_url"] = json!(url),
                 AgentIdentity::Registration => client["open_registration"] = json!(true),
             }
+        }
+        if !self.grant_types.is_empty() {
+            client["grant_types"] = json!(self.grant_types);
         }
         if !self.logout_uris.is_empty() {
             client["post_logout_redirect_uris"] = json!(fill(&self.logout_uris));

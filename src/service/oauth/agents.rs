@@ -2,9 +2,13 @@
 //!
 //! The URL stands for the client that has it as `metadata_url`. So strangers cannot make a node fetch anything, and codes,
 //! sessions and consents belong to an ordinary client. Only the authorization endpoint reads the document.
+//!
+//! Any other URL stands for the tenant's open client for local agents, which gives no more than a registration. Such a URL is
+//! never fetched. It appears in no token: an ID token with an API's URL in `aud` could pass at that API.
 
 use std::sync::Arc;
 
+use hellojohn_control::documents::Client;
 use hellojohn_domain::audit::truncate_visible;
 
 use super::client_authentication::{check_enabled, invalid_client};
@@ -17,16 +21,25 @@ pub(super) fn is_metadata_url(client_id: &str) -> bool {
     client_id.starts_with("https://") || client_id.starts_with("http://")
 }
 
+fn unlisted_agent(url: &str) -> Error {
+    Error::new(Code::ClientNotFound)
+        .detail("this agent is not allowed here: an administrator adds a client with the agent's client_id as metadata_url")
+        .context(format!("it sent {}", truncate_visible(url, 256)))
+}
+
+/// The error for a refused redirect URI. An agent with an unlisted document needs a client of its own, not another URI at
+/// the client of all local agents.
+pub(super) fn explain_refused_redirect(client: &Client, client_id: Option<&str>, error: Error) -> Error {
+    client_id.filter(|id| is_metadata_url(id) && client.metadata_url.is_none()).map_or(error, unlisted_agent)
+}
+
 impl OAuthService {
     /// # Errors
     /// `tenant_not_found`, `client_not_found`; `invalid_parameter` if the tenant is ambiguous.
     pub(super) fn find_agent(&self, whereabouts: &TenantHint, url: &str) -> Result<TenantClient> {
         let entry = self.find_page_tenant(whereabouts, None)?.entry;
-        let client = entry.client_with_metadata_url(url).cloned().ok_or_else(|| {
-            Error::new(Code::ClientNotFound)
-                .detail("this agent is not allowed here: an administrator adds a client with the agent's client_id as metadata_url")
-                .context(format!("it sent {}", truncate_visible(url, 256)))
-        })?;
+        let client = entry.client_with_metadata_url(url).or_else(|| entry.client_of_local_agents());
+        let client = client.cloned().ok_or_else(|| unlisted_agent(url))?;
         Ok(TenantClient { view: self.0.plane.view(), entry, client })
     }
 

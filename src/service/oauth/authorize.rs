@@ -19,6 +19,7 @@ use hellojohn_domain::return_to::{MAX_RETURN_TO, ReturnTo};
 use hellojohn_domain::user::User;
 use url::form_urlencoded;
 
+use super::agents::explain_refused_redirect;
 use super::authorization_request::{
     AuthorizationRequest, TwoFactors, another_user_expected, invalid_parameter, missing_parameter,
 };
@@ -156,7 +157,9 @@ impl OAuthService {
             Err(_) if self.is_trial(&tenant_client, address, challenge, state) => {
                 (address.to_owned(), [ResponseMode::Query].as_slice())
             }
-            Err(error) => return Err(error),
+            Err(error) => {
+                return Err(explain_refused_redirect(&tenant_client.client, params.get("client_id"), error));
+            }
         };
         let mode =
             params.get("response_mode").and_then(parse_response_mode).filter(|mode| modes.contains(mode));

@@ -2,9 +2,11 @@
 
 use std::cmp::Reverse;
 
+use hellojohn_control::documents::client::DEVICE_GRANT;
 use hellojohn_control::documents::{AuthMethod, Client, GrantType};
 use hellojohn_domain::audit::truncate_visible;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::{OAuthService, TenantHint};
 use crate::access::check_client;
@@ -27,18 +29,22 @@ pub struct AgentRegistration {
     client_name: String,
     /// Those of the request that the client allows.
     redirect_uris: Vec<String>,
-    grant_types: Vec<GrantType>,
+    /// As the token endpoint names them (RFC 7591 §2).
+    grant_types: Vec<Value>,
     response_types: [&'static str; 1],
     token_endpoint_auth_method: AuthMethod,
 }
 
 impl AgentRegistration {
     fn of(client: &Client, wanted: &[String]) -> Self {
+        let name = |grant: &GrantType| {
+            if *grant == GrantType::DeviceCode { json!(DEVICE_GRANT) } else { json!(grant) }
+        };
         Self {
             client_id: client.public_id().to_owned(),
             client_name: client.name.clone(),
             redirect_uris: wanted.iter().filter(|uri| client.allows_redirect_uri(uri)).cloned().collect(),
-            grant_types: client.grant_types.clone(),
+            grant_types: client.grant_types.iter().map(name).collect(),
             response_types: ["code"],
             token_endpoint_auth_method: AuthMethod::None,
         }

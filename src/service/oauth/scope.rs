@@ -41,7 +41,9 @@ pub(crate) fn parse_known_scope(
     let Some(text) = text else { return Ok(None) };
     let names = split_names(text)?;
     let is_known = |scope: &ScopeName| {
-        entry.scopes.contains(scope) && (scope.as_str() != OFFLINE_SCOPE || client.scopes.contains(scope))
+        // An agent's scopes are narrowed later, and may then be empty.
+        entry.scopes.contains(scope)
+            && (scope.as_str() != OFFLINE_SCOPE || client.scopes.contains(scope) || client.is_agent())
     };
     let known: Vec<ScopeName> =
         names.iter().filter_map(|name| ScopeName::parse(name).ok()).filter(is_known).collect();
@@ -77,6 +79,8 @@ fn split_names(text: &str) -> Result<Vec<&str>> {
 /// the client is registered for (RFC 6749 §3.3), but `offline_access` only if somebody chose its scopes. The scopes
 /// of the APIs among `resources` count as the client's. The client's `default_scopes` are always added.
 ///
+/// An agent cannot be configured, and asks for all scopes of discovery or for none. It gets those that it may have.
+///
 /// # Errors
 /// `invalid_scope`.
 pub(crate) fn check_scope(
@@ -100,8 +104,9 @@ fn check_requested(
 ) -> Result<Vec<ScopeName>> {
     let Some(wanted) = wanted else {
         let mut registered = allowed_scopes(entry, client, &client.scopes);
-        // Nobody chose the usual scopes, so nobody asked for access that outlives the session.
-        if has_usual_scopes(client, entry) {
+        // Nobody chose the usual scopes, so nobody asked for access that outlives the session. An agent's user is
+        // always asked.
+        if has_usual_scopes(client, entry) && !client.is_agent() {
             registered.retain(|scope| scope.as_str() != OFFLINE_SCOPE);
         }
         for scope in entry.tenant.settings.apis_among(resources).flat_map(|(_, api)| &api.scopes) {
@@ -111,6 +116,12 @@ fn check_requested(
         }
         return Ok(registered);
     };
+    if client.is_agent() {
+        return Ok(wanted
+            .into_iter()
+            .filter(|scope| allows_scope_at_any(entry, client, resources, scope))
+            .collect());
+    }
     match wanted.iter().find(|scope| !allows_scope_at_any(entry, client, resources, scope)) {
         None => Ok(wanted),
         Some(more) => Err(refusal(format!(

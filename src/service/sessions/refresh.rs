@@ -173,7 +173,7 @@ impl Sessions {
         };
         let redemption = exchange.at_token_endpoint.as_ref();
         let wanted = redemption.and_then(|redemption| redemption.scope.as_deref());
-        narrow_scope(&mut grant, wanted)?;
+        narrow_scope(&mut grant, client, wanted)?;
         let wanted = redemption.map(|redemption| redemption.resources.as_slice()).unwrap_or_default();
         let allowed = &grant.for_token(entry, client, wanted)?;
         let rights = RightsClaims::of(entry, client, allowed.scope());
@@ -308,10 +308,12 @@ fn check_client_authentication(
     }
 }
 
-/// Narrows the scope to the requested one (RFC 6749 §6).
-fn narrow_scope(grant: &mut AllowedGrant, wanted: Option<&[ScopeName]>) -> Result<()> {
+/// Narrows the scope to the requested one (RFC 6749 §6). An agent may repeat its first request, of which it got a part.
+fn narrow_scope(grant: &mut AllowedGrant, client: &Client, wanted: Option<&[ScopeName]>) -> Result<()> {
     let Some(wanted) = wanted else { return Ok(()) };
-    if let Some(more) = wanted.iter().find(|wanted| !grant.scope().contains(wanted)) {
+    if !client.is_agent()
+        && let Some(more) = wanted.iter().find(|wanted| !grant.scope().contains(wanted))
+    {
         return Err(Error::new(Code::InvalidScope)
             .detail(format!("{more} is not in the granted scope: ask for it at a new login")));
     }

@@ -5,12 +5,15 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use serde_json::json;
+use hellojohn_control::documents::client::DEVICE_GRANT;
+use hellojohn_domain::applications::APPLICATIONS;
+use serde_json::{Value, json};
 
 use super::apis::WIKI;
 use super::{ACME, ADA};
 use crate::harness::sms_gateway::FakeSmsGateway as FakeHost;
-use crate::oauth::{ASK, CALLBACK, encoded, oauth_error, with};
+use crate::oauth::{ASK, CALLBACK, encoded, oauth_error, query, value, with};
+use crate::world::page_browser::PageBrowser;
 use crate::world::{Choice, ISSUER, TestAnswer, TokenPair, World, part, text_of};
 
 const BEYOND_THE_CACHE: Duration = Duration::from_secs(3601);
@@ -157,5 +160,118 @@ async fn a_registration_returns_a_prepared_client_and_stores_nothing() {
     }
     let of_no_agent = world.visitor().open(&authorization_path("app", &[])).await;
     assert_eq!(of_no_agent.sent("error").as_deref(), Some("invalid_target"));
+    world.end().await;
+}
+
+fn preset_client(name: &str) -> Value {
+    let mut client = Value::from(APPLICATIONS.iter().find(|known| known.name == name).unwrap().client(""));
+    // The tenant has no RSA key.
+    client["id_token_signed_response_alg"] = json!("EdDSA");
+    client["access_token_signed_response_alg"] = json!("EdDSA");
+    client
+}
+
+/// The token response after the user has consented.
+async fn connect(world: &World, user: &mut PageBrowser<'_>, client_id: &str, scope: &str) -> TestAnswer {
+    let back = ("redirect_uri", "http://127.0.0.1:4711/callback");
+    let asked = user.open(&authorization_path(client_id, &[back, ("scope", scope)])).await;
+    let consent = user.follow(&asked).await;
+    let returned = user.submit(&consent, &[("answer", "allow")]).await.goes_to();
+    let params = query(returned.strip_prefix(back.1).unwrap().trim_start_matches('?'));
+    let code = value(&params, "code").unwrap();
+    world.redeem(code, &[("client_id", client_id), ("tenant_id", "acme"), back]).await
+}
+
+/// `acme` also has the client `local` for any local agent.
+async fn world_with_local_agents() -> (World, FakeHost) {
+    let (world, host) = world_with_agent().await;
+    world.furnish_apps("acme").await;
+    world.add_scopes("acme", json!([{"name": "offline_access"}, {"name": "payroll"}])).await;
+    world.put_client("acme", "local", preset_client("mcp-local")).await;
+    world.make_user(ADA, true).await;
+    (world, host)
+}
+
+#[tokio::test]
+async fn an_agent_gets_the_scopes_that_it_may_have_and_reads_userinfo() {
+    const WANTED: &str = "openid payroll email";
+    let (world, _host) = world_with_local_agents().await;
+    let mut ada = world.visitor();
+    ada.sit(ADA).await;
+    let first = TokenPair::of(&connect(&world, &mut ada, "local", WANTED).await);
+    assert_eq!(first.claims().scope, "openid email");
+    let grant = [
+        ("grant_type", "refresh_token"),
+        ("client_id", "local"),
+        ("refresh_token", first.refresh.as_str()),
+        ("scope", WANTED),
+    ];
+    let tokens = TokenPair::of(&world.form("/t/acme/oauth2/token", &[], &grant).await);
+    assert_eq!(tokens.claims().scope, "openid email");
+    assert_eq!(world.get("/t/acme/userinfo", &tokens.access).await.json()["email"], ADA);
+    for path in ["/v1/me", ACME] {
+        assert_eq!(world.get(path, &tokens.access).await.status, 401, "{path}");
+    }
+
+    let without_scope = TokenPair::of(&connect(&world, &mut ada, "local", "payroll").await);
+    assert_eq!(without_scope.claims().scope, "");
+    assert_eq!(world.get("/t/acme/userinfo", &without_scope.access).await.status, 403);
+    world.set(json!({"clientDefaults": "compatible"})).await;
+    let by_default = TokenPair::of(&connect(&world, &mut ada, "local", "").await);
+    assert_eq!(by_default.claims().scope, "openid profile email offline_access");
+    drop(ada);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn an_unlisted_document_gets_the_client_of_local_agents_without_a_fetch() {
+    let (world, host) = world_with_local_agents().await;
+    world.put_client("acme", "cursor", preset_client("cursor")).await;
+    let (unlisted, mut ada) = (format!("{}/other", host.url), world.visitor());
+    ada.sit(ADA).await;
+    let response = connect(&world, &mut ada, &unlisted, "openid").await;
+    assert_eq!(part(&text_of(&response.json(), "id_token"), 1)["aud"], "local");
+    let tokens = TokenPair::of(&refresh(&world, &unlisted, &TokenPair::of(&response).refresh).await);
+    assert_eq!(tokens.claims().client_id, "local");
+
+    let status = async |client_id: &str, redirect_uri: &str| {
+        let path = authorization_path(client_id, &[("redirect_uri", redirect_uri)]);
+        world.visitor().open(&path).await.answer.status
+    };
+    let local = "http://localhost:8787/callback";
+    assert_eq!(status(&unlisted, CALLBACK).await, 404);
+    world.put_client("acme", "agent", json!({"enabled": false})).await;
+    assert!(status(&host.url, local).await.is_client_error(), "a listed URL stays with its client");
+    world.put_client("acme", "local", json!({"enabled": false})).await;
+    assert_eq!(status(&unlisted, local).await, 404, "it does not get the name of a product");
+    assert_eq!(oauth_error(&refresh(&world, &unlisted, &tokens.refresh).await).1, "invalid_client");
+    assert!(host.posted().is_empty());
+    drop(ada);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn editors_get_the_device_grant_and_their_own_scheme() {
+    const OF_CURSOR: &str = "cursor://anysphere.cursor-mcp/oauth/callback";
+    let (world, _host) = world_with_local_agents().await;
+    let vscode = preset_client("vscode");
+    let url = text_of(&vscode, "metadata_url");
+    world.put_client("acme", "vscode", vscode).await;
+    let device =
+        world.form("/t/acme/oauth2/device_authorization", &[], &[("client_id", url.as_str()), WIKI]).await;
+    assert_eq!(device.status, 200, "{}", device.text());
+
+    let mut cursor = preset_client("cursor");
+    cursor["exceptions"] = json!({"redirect_uris": [OF_CURSOR]});
+    cursor["grant_types"] = json!(["authorization_code", DEVICE_GRANT]);
+    world.put_client("acme", "cursor", cursor).await;
+    let stored = world.get(&format!("{ACME}/clients/cursor"), &world.root()).await.json();
+    assert_eq!(stored["grant_types"][1], "device_code");
+    let registered =
+        world.post("/t/acme/oauth2/register", &json!({"redirect_uris": [OF_CURSOR]})).await.json();
+    assert_eq!(registered["client_id"], "cursor");
+    assert_eq!(registered["grant_types"][1], DEVICE_GRANT);
+    let asked = world.visitor().open(&authorization_path("cursor", &[("redirect_uri", OF_CURSOR)])).await;
+    assert!(asked.answer.header("location").is_some_and(|to| to.contains("login?")));
     world.end().await;
 }

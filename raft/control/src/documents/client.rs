@@ -44,6 +44,7 @@ pub enum GrantType {
     /// RFC 6749 §4.4; confidential clients only.
     ClientCredentials,
     /// RFC 8628.
+    #[serde(alias = "urn:ietf:params:oauth:grant-type:device_code")]
     DeviceCode,
 }
 
@@ -167,7 +168,8 @@ document! {
             /// The scopes that the client may request. OpenID Connect needs `openid`.
             RecentLogin scopes: Vec<ScopeName> = Vec::new();
             /// The grants that the client may use. Only a confidential client may use `client_credentials`.
-            /// `device_code` is the device grant (RFC 8628). Default: `[authorization_code, refresh_token]`.
+            /// `device_code` is the device grant (RFC 8628), whose URN is accepted too.
+            /// Default: `[authorization_code, refresh_token]`.
             RecentLogin grant_types / "grantTypes": Vec<GrantType>
                 = vec![GrantType::AuthorizationCode, GrantType::RefreshToken];
             /// How the client authenticates at the token endpoint. A public client must use `none`. A confidential

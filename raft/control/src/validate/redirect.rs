@@ -21,6 +21,11 @@ pub(crate) fn is_on_loopback_origin(registered: &str, presented: &str) -> bool {
     loopback(presented).is_some_and(|(origin, _)| origin == registered)
 }
 
+/// Whether the redirect URI leads to a port of the user's device.
+pub(crate) fn is_loopback_redirect(uri: &str) -> bool {
+    loopback(uri).is_some()
+}
+
 /// Whether this is an `http` URL with a host such as `app.localhost`, which is loopback (RFC 6761 §6.3). It can be a redirect
 /// URI from [`crate::format::ACCESS_FORMAT`] on. URLs that a node calls cannot have it: its resolver may ask DNS.
 pub fn is_below_localhost(text: &str) -> bool {

@@ -2,8 +2,11 @@
 
 use std::sync::LazyLock;
 
-use clap::builder::{BoolValueParser, PossibleValuesParser, TypedValueParser as _, ValueParser};
+use clap::builder::{
+    BoolValueParser, PossibleValue, PossibleValuesParser, TypedValueParser as _, ValueParser,
+};
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use hellojohn_control::documents::client::DEVICE_GRANT;
 use hellojohn_control::documents::{Client, SchemaSide, Schemas};
 use hellojohn_control::field;
 use serde_json::{Map, Value, json};
@@ -75,7 +78,9 @@ impl MemberOption {
         let parser = match &self.kind {
             OptionKind::YesOrNo => ValueParser::new(BoolValueParser::new().map(Value::from)),
             OptionKind::Choice(values) => {
-                let values = PossibleValuesParser::new(values.iter().map(String::as_str));
+                let values = PossibleValuesParser::new(values.iter().map(|name| {
+                    PossibleValue::new(name.as_str()).aliases((name == "device_code").then_some(DEVICE_GRANT))
+                }));
                 ValueParser::new(values.map(Value::from))
             }
             OptionKind::Number => ValueParser::new(|text: &str| text.parse::<u32>().map(Value::from)),
@@ -172,6 +177,12 @@ mod tests {
 
     fn patch(args: &[&str]) -> Value {
         Value::Object(MemberLine::try_parse_from([&["put"], args].concat()).unwrap().members.0)
+    }
+
+    #[test]
+    fn the_urn_of_the_device_grant_is_taken_for_its_name() {
+        let parse = |name| serde_json::from_value::<ClientPatch>(patch(&["--grant-type", name])).unwrap();
+        assert_eq!(parse(DEVICE_GRANT).grant_types, parse("device_code").grant_types);
     }
 
     /// Each option makes a patch that the API takes, so a member of a kind that no option can express fails here.

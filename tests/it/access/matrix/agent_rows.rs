@@ -25,11 +25,14 @@ impl Matrix {
 
     pub(super) async fn agent_credentials(&self, browser: &PageBrowser<'_>) -> (String, TokenPair) {
         let mut browser = browser.clone();
-        let asked = browser.open(&authorization_path(AGENT, &[])).await;
+        // The agent may have only the first of these scopes.
+        let asked = browser.open(&authorization_path(AGENT, &[("scope", "openid email")])).await;
         let consent = browser.follow(&asked).await;
         let kept = browser.submit(&consent, &[("answer", "allow")]).await.sent("code").unwrap();
         let used = browser.submit(&consent, &[("answer", "allow")]).await.sent("code").unwrap();
-        (kept, TokenPair::of(&redeem(&self.mailing.world, AGENT, &used).await))
+        let tokens = TokenPair::of(&redeem(&self.mailing.world, AGENT, &used).await);
+        assert_eq!(tokens.claims().scope, "openid");
+        (kept, tokens)
     }
 
     pub(super) async fn wrong_agent_cells(
@@ -53,6 +56,7 @@ impl Matrix {
                 asked.answer.header("location").is_some_and(|to| to.contains("consent?")),
             ),
             (AccessPoint::CodeExchange, redeem(world, AGENT, code).await.status == 200),
+            (AccessPoint::Userinfo, world.get("/userinfo", &tokens.access).await.status == 200),
             (AccessPoint::Introspection, is_active(&tokens.access).await),
             (AccessPoint::Introspection, is_active(&tokens.refresh).await),
             (AccessPoint::Refresh, refresh(world, AGENT, &tokens.refresh).await.status == 200),
