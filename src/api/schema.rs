@@ -1,6 +1,6 @@
 //! Schemas that several areas share. A field takes one with `#[schemars(with = "…")]`.
 
-use hellojohn_control::documents::{ClientJwks, MemberSchemas, SchemaSide, Schemas};
+use hellojohn_control::documents::{ClientJwks, MemberSchemas, SchemaSide, Schemas, WorkloadJwks};
 use hellojohn_control::{ClientId, ScopeName, Timestamp, named_schema};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::user::UserId;
@@ -25,7 +25,7 @@ pub(crate) fn with_document_fields(
     describe(side, &mut named).extend(&mut schema);
     generator.definitions_mut().extend(named.0);
     // Documents refer to these by name only.
-    schema_of::<(ClientId, ClientJwks, IgnoredSchema, ScopeName)>(generator);
+    schema_of::<(ClientId, ClientJwks, IgnoredSchema, ScopeName, WorkloadJwks)>(generator);
     schema.try_into().unwrap_or_default()
 }
 

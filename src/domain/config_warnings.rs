@@ -26,6 +26,8 @@ pub enum ConfigWarning<'a> {
     OpenGroup { value: &'a str },
     /// Users can change this attribute, and it fills a claim or a SAML attribute of the client.
     WritableAttribute { value: &'a str },
+    /// This workload issuer has pasted keys, although it publishes keys. Only a node can find that out.
+    PastedKeys { value: &'a str },
 }
 
 impl fmt::Display for ConfigWarning<'_> {
@@ -35,6 +37,7 @@ impl fmt::Display for ConfigWarning<'_> {
             Self::NoProvider { value } => write!(f, "'{value}' in providers is no login method of this tenant"),
             Self::OpenGroup { value } => write!(f, "anybody can register and so join the default group '{value}'; set the tenant's selfRegistration or registrationDomains"),
             Self::WritableAttribute { value } => write!(f, "users can change the attribute '{value}', which this application receives; base no identity or right on it, or set its user to read"),
+            Self::PastedKeys { value } => write!(f, "the pasted keys of the issuer '{value}' stop working when it changes its key; its URL publishes keys, so set jwks to null unless other clusters share that URL"),
             Self::OpenToStrangers => f.write_str(
                 "anybody can register and then use this application; allow only groups that new users do not join, \
                  or set the tenant's selfRegistration or registrationDomains",

@@ -89,6 +89,17 @@ operations! {
         codes: [TenantNotFound, PreconditionFailed, UpgradePending],
     }
 
+    /// List the workload issuers that need no pasted keys
+    ///
+    /// The node tries to fetch the keys of each issuer that has `jwks`. It waits at most three seconds.
+    ListDiscoverableIssuers(slug: SLUG) = Get "/v1/admin/tenants/{slug}/discoverable-issuers" {
+        tag: "tenants", plane: Control, guard: Auth::READ,
+        parameters: [CONSISTENCY, MIN_INDEX],
+        response: DiscoverableIssuers,
+        statuses: [200: body("The issuers that publish keys.").headers(&[APPLIED_INDEX])],
+        codes: [TenantNotFound],
+    }
+
     /// Test the tenant's own database
     ///
     /// The node that gets the request makes the test.
@@ -120,6 +131,12 @@ pub struct Pong {
     /// The caller's roles in `tenant`. Absent for an administrator of the installation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tenant_roles: Vec<TenantRole>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct DiscoverableIssuers {
+    /// Their names in `workloadIssuers`.
+    pub issuers: Vec<String>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]

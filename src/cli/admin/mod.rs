@@ -21,9 +21,11 @@ use clap::Subcommand;
 pub use clients::ClientsCommand;
 pub use groups::GroupsCommand;
 use hellojohn_api::json::from_value;
-use hellojohn_api::operations::tenants::CleanupPending;
+use hellojohn_api::operations::tenants::{CleanupPending, ListDiscoverableIssuers};
+use hellojohn_client::ApiClient;
+use hellojohn_control::Slug;
 use hellojohn_control::documents::{FieldPath, Scope};
-use hellojohn_domain::config_warnings::find_warnings;
+use hellojohn_domain::config_warnings::{ConfigWarning, find_warnings};
 pub use links::LinksCommand;
 pub use ping::PingArgs;
 pub use roles::ListRolesArgs;
@@ -105,6 +107,14 @@ fn document_table(items: &Value, columns: &[(&str, FieldPath)], none: &str) -> S
 fn report_warnings(tenant: &Value, client: Option<(&Value, &[Scope])>, context: &mut CommandContext<'_>) {
     for warning in find_warnings(tenant, client) {
         context.terminal.note(&format!("warning: {warning}"));
+    }
+}
+
+/// Warns of pasted keys whose issuer publishes its keys. The change is saved, so a failure here is not reported.
+pub(crate) async fn report_pasted_keys(api: &ApiClient, tenant: &Slug, context: &mut CommandContext<'_>) {
+    let Ok(found) = api.read(ListDiscoverableIssuers::call(tenant)).await else { return };
+    for value in &found.issuers {
+        context.terminal.note(&format!("warning: {}", ConfigWarning::PastedKeys { value }));
     }
 }
 

@@ -246,6 +246,9 @@ impl PutTenantArgs {
                 CommandError::from(error).while_doing(format!("cannot put the tenant {}", self.slug))
             })?;
         super::report_warnings(&answer.json, None, context);
+        if self.file.is_some() && field!(Tenant.settings.workload_issuers).of(&answer.json).is_object() {
+            super::report_pasted_keys(&api, &self.slug, context).await;
+        }
         show(&answer, context)
     }
 }

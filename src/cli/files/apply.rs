@@ -7,7 +7,8 @@ use clap::Args;
 use hellojohn_api::operations::files::{ApplyRequest, ApplyTenantFiles, TenantPlans};
 use hellojohn_client::ApiClient;
 use hellojohn_config::text_file::MIB;
-use hellojohn_control::{Slug, limits};
+use hellojohn_control::documents::Tenant;
+use hellojohn_control::{Slug, field, limits};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::tenant_files::{TenantFiles, TenantPlan};
 use serde_json::json;
@@ -15,6 +16,7 @@ use serde_json::json;
 use super::plan::plan_directory;
 use super::plan_text::plan_text;
 use super::{FileSelection, call_patiently};
+use crate::admin::report_pasted_keys;
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;
 use crate::document;
@@ -78,6 +80,11 @@ impl ApplyFiles {
             }
             let choices = ApplyChoices { prune: self.prune, message: self.message.as_deref(), mark: true };
             choices.apply(context, &api, &plans, &files).await?;
+            for plan in &plans {
+                if changes_workload_issuers(plan) {
+                    report_pasted_keys(&api, &plan.tenant_id, context).await;
+                }
+            }
             context.terminal.show(&json!({"items": plans}), || plan_text(&plans, "changed"))?;
             Ok(ExitKind::Ok)
         })
@@ -129,6 +136,12 @@ impl ApplyChoices<'_> {
         }
         Ok(())
     }
+}
+
+fn changes_workload_issuers(plan: &TenantPlan) -> bool {
+    let issuers = field!(Tenant.settings.workload_issuers);
+    let mut fields = plan.changes.iter().flat_map(|change| &change.fields);
+    fields.any(|field| field.path.iter().any(|part| part == issuers.name()))
 }
 
 /// A tenant without changes passes, so that an interrupted apply can be repeated with the same plan.

@@ -7,6 +7,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use hellojohn_control::documents::WorkloadIssuer;
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::jwt::IssuerKeys;
 use hellojohn_domain::clock::Clock;
@@ -19,6 +20,8 @@ use super::{Provider, ProviderClient, ProviderError, ProviderResult};
 
 /// How long a document is used.
 const LIFE: Duration = Duration::from_secs(60 * 60);
+/// How long after their fetch the keys of a workload issuer serve while it fails.
+const WORKLOAD_KEYS_IN_OUTAGE: Duration = Duration::from_secs(24 * 60 * 60);
 /// Least time between two fetches of keys that are not old yet.
 const PAUSE: Duration = Duration::from_secs(10);
 /// How long a provider is not asked again after a failure.
@@ -91,6 +94,7 @@ pub(super) struct IssuerDocuments {
     metadata: DocumentCache<IssuerMetadata>,
     keys: DocumentCache<IssuerKeys>,
     workload_keys: DocumentCache<IssuerKeys>,
+    spiffe_bundles: DocumentCache<IssuerKeys>,
 }
 
 /// One kind of document, by where it is.
@@ -145,6 +149,11 @@ impl<T> CachedIssuer<T> {
     pub(super) fn fetched_within(&self, age: Duration, now: Timestamp) -> Option<Arc<T>> {
         let (since, document) = self.known().document.clone()?;
         (now < since.plus(age)).then_some(document)
+    }
+
+    /// Whether the last fetch has failed, and another one is under way.
+    fn is_retrying(&self) -> bool {
+        self.known().failure.is_some() && self.turn.available_permits() == 0
     }
 
     pub(super) fn forget(&self) {
@@ -263,28 +272,55 @@ impl ProviderClient {
     pub async fn workload_keys(
         &self,
         tenant: &Slug,
-        issuer: &str,
+        issuer: &WorkloadIssuer,
         useless: Option<&Arc<IssuerKeys>>,
     ) -> ProviderResult<Arc<IssuerKeys>> {
+        let place = self.place_of_workload_keys(tenant, issuer);
+        // In an outage, only the caller that fetches waits for the issuer.
+        if useless.is_none()
+            && place.is_retrying()
+            && let Some(keys) = self.last_workload_keys(tenant, issuer)
+        {
+            return Ok(keys);
+        }
         let fetch = async {
-            let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
-            let metadata =
-                serde_json::from_slice::<PlatformMetadata>(&self.fetch("discovery", &url).await?).ok();
-            let is_sound = |metadata: &PlatformMetadata| {
-                metadata.issuer == issuer
-                    && (metadata.jwks_uri.starts_with("https:") || issuer.starts_with("http:"))
+            let keys = match &issuer.bundle_url {
+                Some(url) => IssuerKeys::parse_bundle(&self.fetch("keys", url).await?),
+                None => IssuerKeys::parse(&self.discover_key_set(&issuer.url).await?),
             };
-            let why = "the document must name the same issuer, and a jwks_uri with https";
-            let metadata =
-                metadata.filter(is_sound).ok_or_else(|| ProviderError::invalid_answer("discovery", why))?;
-            // Kubernetes answers 406 to plain JSON.
-            let set = self
-                .fetch_as("keys", &metadata.jwks_uri, "application/jwk-set+json, application/json")
-                .await?;
-            IssuerKeys::parse(&set).ok_or_else(|| ProviderError::invalid_answer("keys", "no JWK set"))
+            keys.ok_or_else(|| ProviderError::invalid_answer("keys", "no JWK set"))
         };
-        let place = self.documents.workload_keys.place(Some(tenant), issuer);
         place.get("keys", self.clock.as_ref(), useless, fetch).await
+    }
+
+    /// What serves in place of [`Self::workload_keys`] during an outage.
+    pub fn last_workload_keys(&self, tenant: &Slug, issuer: &WorkloadIssuer) -> Option<Arc<IssuerKeys>> {
+        self.place_of_workload_keys(tenant, issuer).fetched_within(WORKLOAD_KEYS_IN_OUTAGE, self.clock.now())
+    }
+
+    fn place_of_workload_keys(
+        &self,
+        tenant: &Slug,
+        issuer: &WorkloadIssuer,
+    ) -> Arc<CachedIssuer<IssuerKeys>> {
+        match &issuer.bundle_url {
+            Some(url) => self.documents.spiffe_bundles.place(Some(tenant), url),
+            None => self.documents.workload_keys.place(Some(tenant), &issuer.url),
+        }
+    }
+
+    async fn discover_key_set(&self, issuer: &str) -> ProviderResult<Vec<u8>> {
+        let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
+        let metadata = serde_json::from_slice::<PlatformMetadata>(&self.fetch("discovery", &url).await?).ok();
+        let is_sound = |metadata: &PlatformMetadata| {
+            metadata.issuer == issuer
+                && (metadata.jwks_uri.starts_with("https:") || issuer.starts_with("http:"))
+        };
+        let why = "the document must name the same issuer, and a jwks_uri with https";
+        let metadata =
+            metadata.filter(is_sound).ok_or_else(|| ProviderError::invalid_answer("discovery", why))?;
+        // Kubernetes answers 406 to plain JSON.
+        self.fetch_as("keys", &metadata.jwks_uri, "application/jwk-set+json, application/json").await
     }
 
     async fn fetch(&self, what: &'static str, url: &str) -> ProviderResult<Vec<u8>> {

@@ -1,21 +1,20 @@
 //! ID tokens of other issuers, whose accounts users log in with (OpenID Connect Core §3.1.3.7).
 //!
-//! Unknown header members are ignored. The key must be one that the issuer publishes, and the kind of key
-//! determines the algorithm. `none` and HMAC are not supported.
+//! Unknown header members are ignored. The key must be one that the issuer publishes, and of the kind that
+//! the algorithm needs. `none` and HMAC are not supported.
 
 use std::fmt;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::Timestamp;
-use hellojohn_control::documents::{Alg, ClientJwks, PublicJwk};
+use hellojohn_control::documents::{JWT_SVID, PublicJwk, WorkloadJwks};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use subtle::ConstantTimeEq as _;
 
-use super::assertion::names_algorithm;
+use super::external_alg::ExternalAlg;
 use super::{SKEW_SECS, strict_json};
-use crate::keys::{jwk_members, verify_signature};
 
 /// Longest accepted token, in bytes. Some issuers put a user's groups into it.
 const MAX_ID_TOKEN_BYTES: usize = 32 * 1024;
@@ -53,7 +52,6 @@ pub struct IssuerKeys(Vec<IssuerKey>);
 #[derive(Debug, Clone)]
 struct IssuerKey {
     kid: Option<String>,
-    alg: Alg,
     jwk: PublicJwk,
     /// A key from a PEM file has no `kid`, although the tokens name one.
     fits_any_kid: bool,
@@ -77,47 +75,73 @@ struct PublishedJwk {
 impl IssuerKeys {
     /// Parses a key set (RFC 7517 §5). Skips keys of other kinds and encryption keys.
     pub fn parse(json: &[u8]) -> Option<Self> {
-        #[derive(Deserialize)]
-        struct Set {
-            keys: Vec<Value>,
+        let set: Value = serde_json::from_slice(json).ok()?;
+        Some(Self::read(set.get("keys")?.as_array()?, PublishedJwk::is_common))
+    }
+
+    /// Parses a SPIFFE bundle (JWT-SVID §6.2). Skips its certificate authorities.
+    pub fn parse_bundle(json: &[u8]) -> Option<Self> {
+        match serde_json::from_slice::<Value>(json).ok()?.get("keys")? {
+            Value::Array(keys) => Some(Self::read(keys, PublishedJwk::is_for_svids)),
+            // SPIRE's form of a bundle without keys. It withdraws the former ones.
+            Value::Null => Some(Self(Vec::new())),
+            _ => None,
         }
-        let set: Set = serde_json::from_slice(json).ok()?;
-        let keys = set.keys.into_iter().take(MAX_KEYS);
-        Some(Self(keys.filter_map(|key| IssuerKey::read(serde_json::from_value(key).ok()?)).collect()))
+    }
+
+    fn read(keys: &[Value], is_usable: fn(&PublishedJwk) -> bool) -> Self {
+        let keys = keys.iter().take(MAX_KEYS).filter_map(|key| PublishedJwk::deserialize(key).ok());
+        let usable = keys.filter(is_usable);
+        Self(
+            usable
+                .filter_map(|key| Some(IssuerKey { jwk: key.public()?, kid: key.kid, fits_any_kid: false }))
+                .collect(),
+        )
     }
 
     /// Keys that an administrator has pasted.
-    pub fn pasted(set: &ClientJwks) -> Self {
+    pub fn pasted(set: &WorkloadJwks) -> Self {
         let keys = set.keys.iter().map(|key| IssuerKey {
-            kid: None,
-            alg: key.fitting_alg(),
-            jwk: key.public.clone(),
+            kid: key.kid().map(str::to_owned),
+            jwk: key.public().clone(),
             fits_any_kid: true,
         });
         Self(keys.collect())
     }
 
     /// The keys that may have signed a token; all of its algorithm if it has no `kid`.
-    fn candidates(&self, alg: Alg, kid: Option<&str>) -> impl Iterator<Item = &IssuerKey> {
-        self.0.iter().filter(move |key| {
-            key.alg == alg && (kid.is_none() || key.fits_any_kid || key.kid.as_deref() == kid)
-        })
+    fn candidates(&self, alg: ExternalAlg, kid: Option<&str>) -> impl Iterator<Item = &IssuerKey> {
+        self.0.iter().filter(move |key| alg.fits(&key.jwk) && (key.fits_any_kid || key.fits_kid(kid)))
     }
 }
 
 impl IssuerKey {
-    fn read(key: PublishedJwk) -> Option<Self> {
-        let PublishedJwk { kty, kid, purpose, alg: named, crv, x, y, n, e } = key;
-        let (alg, jwk) = match kty.as_str() {
-            "OKP" => (Alg::EdDsa, PublicJwk::Okp { crv: crv?, x: x? }),
-            "EC" => (Alg::Es256, PublicJwk::Ec { crv: crv?, x: x?, y: y? }),
-            "RSA" => (Alg::Rs256, PublicJwk::Rsa { n: n?, e: e? }),
-            _ => return None,
+    fn fits_kid(&self, kid: Option<&str>) -> bool {
+        kid.is_none() || self.kid.as_deref() == kid
+    }
+}
+
+impl PublishedJwk {
+    fn public(&self) -> Option<PublicJwk> {
+        match self.kty.as_str() {
+            "OKP" => Some(PublicJwk::Okp { crv: self.crv.clone()?, x: self.x.clone()? }),
+            "EC" => Some(PublicJwk::Ec { crv: self.crv.clone()?, x: self.x.clone()?, y: self.y.clone()? }),
+            "RSA" => Some(PublicJwk::Rsa { n: self.n.clone()?, e: self.e.clone()? }),
+            _ => None,
+        }
+    }
+
+    /// Whether it signs with one of the algorithms that every issuer may use.
+    fn is_common(&self) -> bool {
+        let fits = |name: &str| {
+            ExternalAlg::common(name).zip(self.public()).is_some_and(|(alg, key)| alg.fits(&key))
         };
-        let fits = jwk_members(alg, &jwk).is_some()
-            && purpose.is_none_or(|purpose| purpose == "sig")
-            && named.is_none_or(|named| names_algorithm(&named, alg));
-        fits.then_some(Self { kid, alg, jwk, fits_any_kid: false })
+        self.purpose.as_deref().is_none_or(|purpose| purpose == "sig") && self.alg.as_deref().is_none_or(fits)
+    }
+
+    /// SPIRE's OIDC Discovery Provider publishes the same keys as an ordinary set.
+    fn is_for_svids(&self) -> bool {
+        matches!(self.purpose.as_deref(), None | Some("sig" | JWT_SVID))
     }
 }
 
@@ -156,15 +180,24 @@ pub fn verify_external_id_token(
     expect: &ExpectedIdToken<'_>,
     now: Timestamp,
 ) -> Result<Map<String, Value>, ExternalTokenError> {
-    let claims = signed_claims(token, keys)?;
+    let claims = signed_claims(token, keys, TokenProfile::Common)?;
     check_claims(&claims, expect, now)?;
     Ok(claims)
+}
+
+/// Which headers and algorithms an issuer may use.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum TokenProfile {
+    Common,
+    /// Those of SPIFFE (JWT-SVID §2).
+    Svid,
 }
 
 /// Verifies the signature. The caller must check the claims.
 pub(super) fn signed_claims(
     token: &str,
     keys: &IssuerKeys,
+    profile: TokenProfile,
 ) -> Result<Map<String, Value>, ExternalTokenError> {
     if token.len() > MAX_ID_TOKEN_BYTES {
         return Err(ExternalTokenError::Malformed);
@@ -175,16 +208,20 @@ pub(super) fn signed_claims(
     let header: ExternalHeader =
         strict_json::parse(&decode(header)?).map_err(|_| ExternalTokenError::Malformed)?;
     // Unsupported critical members (RFC 7515 §4.1.11), and tokens of another type (RFC 8725 §3.11).
-    if header.crit.is_some() || header.typ.is_some_and(|typ| !typ.eq_ignore_ascii_case("JWT")) {
+    let is_known = |typ: &str| {
+        typ.eq_ignore_ascii_case("JWT") || (profile == TokenProfile::Svid && typ.eq_ignore_ascii_case("JOSE"))
+    };
+    if header.crit.is_some() || !header.typ.as_deref().is_none_or(is_known) {
         return Err(ExternalTokenError::Malformed);
     }
-    let alg = [Alg::EdDsa, Alg::Es256, Alg::Rs256].into_iter().find(|alg| names_algorithm(&header.alg, *alg));
-    let alg = alg.ok_or(ExternalTokenError::Algorithm)?;
-    let mut keys =
-        keys.candidates(alg, header.kid.as_deref()).filter_map(|key| jwk_members(alg, &key.jwk)).peekable();
-    keys.peek().ok_or(ExternalTokenError::UnknownKey)?;
-    if !keys.any(|members| verify_signature(alg, members, message, signature)) {
-        return Err(ExternalTokenError::Signature);
+    let alg = match profile {
+        TokenProfile::Common => ExternalAlg::common(&header.alg),
+        TokenProfile::Svid => ExternalAlg::of_svid(&header.alg),
+    };
+    let (alg, kid) = (alg.ok_or(ExternalTokenError::Algorithm)?, header.kid.as_deref());
+    if !keys.candidates(alg, kid).any(|key| alg.verifies(&key.jwk, message, signature)) {
+        let has_key = keys.candidates(alg, kid).any(|key| key.fits_kid(kid));
+        return Err(if has_key { ExternalTokenError::Signature } else { ExternalTokenError::UnknownKey });
     }
     strict_json::parse(&decode(payload)?).map_err(|_| ExternalTokenError::Malformed)
 }

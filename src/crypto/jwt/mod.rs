@@ -5,6 +5,7 @@
 mod apple_secret;
 mod assertion;
 mod claims;
+mod external_alg;
 mod external_id_token;
 mod id_claims;
 mod id_token_hint;

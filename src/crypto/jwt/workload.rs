@@ -1,10 +1,10 @@
 //! The tokens that platforms give to their pods and pipelines, as client assertions (RFC 7523 §3).
 
 use hellojohn_control::Timestamp;
-use hellojohn_control::documents::{Workload, WorkloadIssuer};
+use hellojohn_control::documents::{SPIFFE_SCHEME, Workload, WorkloadIssuer};
 use serde_json::{Map, Value};
 
-use super::external_id_token::{ExternalTokenError, IssuerKeys, signed_claims};
+use super::external_id_token::{ExternalTokenError, IssuerKeys, TokenProfile, signed_claims};
 use super::jws::CompactJws;
 use super::{SKEW_SECS, strict_json};
 
@@ -43,10 +43,20 @@ pub fn is_workload_token(token: &str) -> bool {
 impl ExpectedWorkload<'_> {
     /// A pod uses one token many times, so `jti` is not checked.
     pub fn verify(&self, token: &str, keys: &IssuerKeys, now: Timestamp) -> Result<(), WorkloadError> {
-        let claims = Value::Object(signed_claims(token, keys)?);
+        let is_svid = self.issuer.is_spiffe();
+        let profile = if is_svid { TokenProfile::Svid } else { TokenProfile::Common };
+        let claims = Value::Object(signed_claims(token, keys, profile)?);
+        if is_svid && !claims["sub"].as_str().is_some_and(|sub| self.is_in_trust_domain(sub)) {
+            return Err(WorkloadError::Claim("sub".to_owned()));
+        }
+        // A JWT-SVID needs neither `iss` nor `iat`. Its bundle and its subject name the trust domain.
+        let binds_iss = !is_svid || (self.issuer.trust_domain().is_none() && claims.get("iss").is_some());
+        let issued =
+            if is_svid && claims.get("iat").is_none() { Some(now.secs()) } else { claims["iat"].as_i64() };
         let subject = self.workload.subject.iter().map(|subject| ("sub", subject));
         let others = self.workload.claims.iter().map(|(name, value)| (name.as_str(), value));
-        let mut bound = [("iss", &self.issuer.url)].into_iter().chain(subject).chain(others);
+        let mut bound =
+            binds_iss.then_some(("iss", &self.issuer.url)).into_iter().chain(subject).chain(others);
         if let Some((name, _)) = bound.find(|(name, value)| as_text(&claims[*name]).as_ref() != Some(*value))
         {
             return Err(WorkloadError::Claim(name.to_owned()));
@@ -59,8 +69,7 @@ impl ExpectedWorkload<'_> {
         if audience.as_str() != Some(self.audience) {
             return Err(WorkloadError::Audience(self.audience.to_owned()));
         }
-        let (issued, expires) =
-            claims["iat"].as_i64().zip(claims["exp"].as_i64()).ok_or(WorkloadError::Time)?;
+        let (issued, expires) = issued.zip(claims["exp"].as_i64()).ok_or(WorkloadError::Time)?;
         let not_before = claims.get("nbf").map_or(Some(issued), Value::as_i64).ok_or(WorkloadError::Time)?;
         if now.secs() >= expires || issued.max(not_before) > now.secs() + SKEW_SECS {
             return Err(WorkloadError::Time);
@@ -69,6 +78,12 @@ impl ExpectedWorkload<'_> {
             return Err(WorkloadError::TooLong);
         }
         Ok(())
+    }
+
+    /// Whether it is a SPIFFE ID, and of the issuer's trust domain if its `url` names one.
+    fn is_in_trust_domain(&self, subject: &str) -> bool {
+        let domain = subject.strip_prefix(SPIFFE_SCHEME).and_then(|rest| rest.split('/').next());
+        domain.is_some_and(|domain| self.issuer.trust_domain().is_none_or(|own| own == domain))
     }
 }
 

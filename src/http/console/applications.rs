@@ -116,8 +116,10 @@ impl OpenApplication {
         let (tenant, client) = (shown_tenant(&self.entry), json!(ShownClient::from(&self.client)));
         values["tab"] = json!(tab);
         values["application"] = json!(ApplicationSummary::of(visit, &self.client));
-        values["warnings"] =
-            json!(find_warnings(&tenant, Some((&client, self.entry.scopes.scopes.as_slice()))));
+        let mut warnings = values["warnings"].as_array().cloned().unwrap_or_default();
+        let found = find_warnings(&tenant, Some((&client, self.entry.scopes.scopes.as_slice())));
+        warnings.extend(found.iter().map(|warning| json!(warning)));
+        values["warnings"] = Value::Array(warnings);
         visit.show_again(&format!("application_{tab}"), values, problem)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hellojohn_control::documents::ClientJwk;
+use hellojohn_control::documents::{ClientJwk, JWT_SVID};
 use hellojohn_texts::{self as texts, Language};
 use serde::Serialize;
 use serde_json::Value;
@@ -245,8 +245,12 @@ fn duration(language: Language, stored_unit: u64, values: ControlValues<'_>, bar
 
 fn key_boxes(set: &Value) -> Vec<FieldOption> {
     let key_box = |key: &Value| {
-        let read: ClientJwk = serde_json::from_value(key.clone()).ok()?;
-        let label = format!("{} {}", read.fitting_alg().as_str(), read.kid.as_deref().unwrap_or_default());
+        let kind = if key["use"] == JWT_SVID {
+            "JWT-SVID"
+        } else {
+            serde_json::from_value::<ClientJwk>(key.clone()).ok()?.fitting_alg().as_str()
+        };
+        let label = format!("{kind} {}", key["kid"].as_str().unwrap_or_default());
         Some(FieldOption { value: key.to_string(), label, is_chosen: true })
     };
     set["keys"].as_array().into_iter().flatten().filter_map(key_box).collect()

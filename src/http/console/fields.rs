@@ -187,7 +187,7 @@ fn field_of(name: &str, id: String, declared: &Value, schemas: &Schemas) -> Form
     let is = |kind: &str| schema["type"] == kind || schema["type"][0] == kind;
     let part = |name: &str, schema: &Value| Box::new(field_of(name, format!("{id}.{name}"), schema, schemas));
     let control = match () {
-        () if type_name == "ClientJwks" => FormControl::PublicKeys,
+        () if ["ClientJwks", "WorkloadJwks"].contains(&type_name) => FormControl::PublicKeys,
         () if schema["properties"].is_object() => FormControl::Object(fields_of(schema, &id, schemas)),
         () if schema["additionalProperties"].is_object() => FormControl::Map {
             key: part("key", &Value::Null),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use hellojohn_control::documents::ClientJwks;
+use hellojohn_control::documents::WorkloadJwks;
 use hellojohn_crypto::public_key_pem::read_public_key;
 use serde_json::{Map, Value, json};
 
@@ -65,7 +65,8 @@ impl PostedForm {
     fn read_keys(&self, name: &str) -> Value {
         let mut keys: Vec<Value> = self.all(name).iter().filter_map(|key| key.parse().ok()).collect();
         let (pem, kid) = (self.text(&format!("{name}.pem")), self.text(&format!("{name}.kid")));
-        if let Ok(set) = serde_json::from_str::<ClientJwks>(pem) {
+        // The wider of the two kinds of sets. The API refuses a SPIFFE bundle as the keys of a client.
+        if let Ok(set) = serde_json::from_str::<WorkloadJwks>(pem) {
             let pasted: Vec<Value> = set.keys.iter().map(|key| json!(key)).collect();
             keys.retain(|key| !pasted.contains(key));
             keys.extend(pasted);

@@ -14,6 +14,7 @@ use serde_json::json;
 use super::Shown;
 use super::api::ApiProblem;
 use super::applications::{OpenApplication, shown_tenant};
+use super::issuer_warnings::read_issuer_warnings;
 use super::visit::Visit;
 use super::workload_steps::workload_steps;
 
@@ -84,6 +85,10 @@ impl SetupInstructions {
 pub(super) async fn show(visit: Visit) -> Shown {
     let open = OpenApplication::read(&visit).await?;
     let provider = read_metadata(&visit, &open.entry).await?;
+    let warnings = match &open.client.workload {
+        Some(workload) => read_issuer_warnings(&visit, Some(&workload.issuer)).await,
+        None => Vec::new(),
+    };
     let instructions = if open.client.saml.is_some() {
         SetupInstructions::for_saml(&visit, &open, &provider)
     } else {
@@ -118,7 +123,8 @@ pub(super) async fn show(visit: Visit) -> Shown {
             .map(|preset| (preset.title, preset.steps(origin, &visit.id, &headers, &provider)));
         sites.push((origin, proxies.collect::<Vec<_>>()));
     }
-    open.show_tab(&visit, "setup", json!({"instructions": instructions, "sites": sites}), None)
+    let values = json!({"instructions": instructions, "sites": sites, "warnings": warnings});
+    open.show_tab(&visit, "setup", values, None)
 }
 
 pub(super) async fn read_metadata(

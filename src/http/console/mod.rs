@@ -35,6 +35,7 @@ mod icons;
 mod import;
 mod instructions;
 mod invite;
+mod issuer_warnings;
 mod keys;
 mod login;
 mod logins;

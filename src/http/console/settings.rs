@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::Shown;
 use super::editor::{Editor, FormView};
 use super::fields::TENANT;
+use super::issuer_warnings::read_issuer_warnings;
 use super::visit::{Visit, VisitParts, go_to};
 
 const ON_OTHER_PAGES: &[&str] = &[
@@ -46,6 +47,7 @@ struct SettingsPage {
     has_database: bool,
     /// The posted form changes the issuer, which needs a confirmation.
     changes_issuer: bool,
+    warnings: Vec<Value>,
 }
 
 fn editor_of(visit: &Visit) -> Editor<'_> {
@@ -100,7 +102,12 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     }
     let has_database = visit.read_tenant().await?.tenant.settings.user_store.is_some();
     let form = editor.view_in_tenant(problem.as_ref()).await?;
-    visit.show_again("settings", SettingsPage { form, has_database, changes_issuer }, problem.as_ref())
+    let warnings = read_issuer_warnings(&visit, None).await;
+    visit.show_again(
+        "settings",
+        SettingsPage { form, has_database, changes_issuer, warnings },
+        problem.as_ref(),
+    )
 }
 
 /// Whether a field of the patch needs a recent login.

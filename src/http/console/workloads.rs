@@ -1,7 +1,7 @@
 //! Connects a pod or a pipeline: trusts its issuer, and makes a client that is bound to it.
 
 use hellojohn_api::operations::tenants::PutTenant;
-use hellojohn_control::documents::{Client, ClientJwks, Tenant, Workload};
+use hellojohn_control::documents::{Client, Tenant, Workload, WorkloadJwks};
 use hellojohn_control::{TenantEntry, field};
 use hellojohn_service::{AdminTask, Error, WriteCondition};
 use serde_json::{Value, json};
@@ -99,7 +99,9 @@ async fn trust_issuer(visit: &Visit, tenant: &Tenant) -> Result<String, ApiProbl
         _ => required(visit, "issuer_url")?,
     };
     let jwks = pasted_keys(visit)?;
-    if let Some((name, _)) = issuers.iter().find(|(_, known)| known.url == url && known.jwks == jwks) {
+    if let Some((name, _)) =
+        issuers.iter().find(|(_, known)| known.url == url && known.jwks == jwks && known.bundle_url.is_none())
+    {
         return Ok(name.clone());
     }
     let (mut name, mut number) = (platform.to_owned(), 1);
@@ -115,9 +117,9 @@ async fn trust_issuer(visit: &Visit, tenant: &Tenant) -> Result<String, ApiProbl
     Ok(name)
 }
 
-fn pasted_keys(visit: &Visit) -> Result<Option<ClientJwks>, Error> {
+fn pasted_keys(visit: &Visit) -> Result<Option<WorkloadJwks>, Error> {
     let pasted = Some(visit.value("keys")).filter(|text| !text.is_empty());
-    pasted.map(serde_json::from_str::<ClientJwks>).transpose().map_err(|_| {
+    pasted.map(serde_json::from_str::<WorkloadJwks>).transpose().map_err(|_| {
         Error::invalid_field(
             "keys",
             "invalid_value",

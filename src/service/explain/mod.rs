@@ -147,9 +147,15 @@ fn request_id(rights: &AdminRights, language: Language, by_node: RefusalsByNode)
         return Explanation { remedy: Some(text(language, "remedy_not_remembered").to_owned()), ..told };
     };
     let of_token = refused.cause.as_deref().filter(|_| refused.code == Code::InvalidToken.as_str());
+    // The response gives every client the same advice, whatever the cause.
+    let of_client = refused.cause.as_deref().filter(|_| refused.code == Code::InvalidClient.as_str());
+    let reason = match of_client {
+        Some(cause) => format!("the client is refused: {cause}"),
+        None => of_token.unwrap_or(&refused.detail).to_owned(),
+    };
     Explanation {
         verdict: ExplainedState::Refused,
-        reason: Some(of_token.unwrap_or(&refused.detail).to_owned()),
+        reason: Some(reason),
         remedy: of_token.map(|why| tokens::remedy(language, why).to_owned()),
         ..told
     }

@@ -1,9 +1,12 @@
 //! Workloads and their issuers.
 
+use std::sync::{Arc, Mutex};
+
 use serde_json::{Value, json};
 
 use super::ROOT;
 use super::connections::stored;
+use crate::oauth::workload::publish;
 use crate::world::World;
 
 /// The public key of RFC 8037, appendix A.
@@ -64,5 +67,32 @@ async fn a_workload_is_connected_and_leaves_the_issuers_of_others_alone() {
     root.fill_in(CONNECT, &fields[..4]).await.says(422, "already in use");
     let claims = json!({"repository_id": "7", "ref": "refs/heads/main", "event_name": "push"});
     assert_eq!(stored(&world, "/clients/deploy").await["workload"]["claims"], claims);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn pasted_keys_of_a_public_issuer_get_a_warning_and_a_spiffe_bundle_can_be_pasted() {
+    const WARNING: &str = "The pasted keys of the issuer “kubernetes” stop working";
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let url = publish(Arc::new(Mutex::new(public_key("a")))).await;
+    let keys = json!({"keys": [public_key("a")]}).to_string();
+    let fields = [
+        ("client_id", "orders"),
+        ("platform", "kubernetes"),
+        ("namespace", "shop"),
+        ("service_account", "orders"),
+        ("issuer_url", url.as_str()),
+        ("keys", keys.as_str()),
+    ];
+    root.fill_in("/tenants/acme/connect/workload", &fields).await.says(200, WARNING);
+
+    let number = "A".repeat(64);
+    let key = json!({"use": "jwt-svid", "kty": "EC", "crv": "P-384", "kid": "b", "x": number, "y": number});
+    let bundle = json!({"keys": [key], "spiffe_sequence": 1}).to_string();
+    let fields = [("settings.workloadIssuers.0.value.jwks.pem", bundle.as_str())];
+    let saved = root.fill_in("/tenants/acme", &fields).await;
+    saved.says(200, WARNING);
+    saved.says(200, "JWT-SVID b");
     world.end().await;
 }

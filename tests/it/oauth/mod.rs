@@ -29,6 +29,7 @@ mod revoke;
 mod rotation;
 pub(crate) mod sign_on_races;
 mod spare_keys;
+mod spiffe;
 mod token;
 mod unsupported;
 pub(crate) mod used_uris;

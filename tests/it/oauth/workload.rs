@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, StatusCode};
 use axum::routing::get;
 use axum::{Json, Router};
 use hellojohn_control::documents::Alg;
@@ -17,9 +17,9 @@ use crate::api::tenant_roles::{ADMIN, AUDITOR, SUPPORT};
 use crate::cli::import::{ran_with, serve};
 use crate::world::{Choice, ISSUER, TestAnswer, World, call, send, text_of};
 
-const TOKEN: &str = "/t/acme/oauth2/token";
+pub(super) const TOKEN: &str = "/t/acme/oauth2/token";
 const ACME: &str = "/v1/admin/tenants/acme";
-const ROBOT: &str = "/v1/admin/tenants/acme/clients/robot";
+pub(super) const ROBOT: &str = "/v1/admin/tenants/acme/clients/robot";
 const PLATFORM: &str = "https://ci.example";
 
 /// A pipeline that administers `acme` as the client `robot`.
@@ -49,12 +49,35 @@ impl TestPipeline {
     }
 }
 
-fn parameters(token: &str) -> [(&str, &str); 4] {
+pub(super) fn parameters(token: &str) -> [(&str, &str); 4] {
     [KIND, OWN, ("client_id", "robot"), ("client_assertion", token)]
 }
 
-fn issuer(patch: &Value) -> Value {
+pub(super) fn issuer(patch: &Value) -> Value {
     json!({"settings": {"workloadIssuers": {"ci": patch}}})
+}
+
+pub(super) async fn world_with_loopback() -> World {
+    let env = vec![("SERVER_OUTBOUND_NETWORKS", "127.0.0.0/8".to_owned())];
+    let world = World::with(Choice { env, ..Choice::default() }).await;
+    world.wait_for_newest_format().await;
+    world
+}
+
+/// Serves a platform that publishes this key, and returns its URL. It throttles all callers while the key is `null`.
+pub(crate) async fn publish(key: Arc<Mutex<Value>>) -> String {
+    let keys = move || {
+        let key = key.lock().unwrap().clone();
+        let status = if key.is_null() { StatusCode::TOO_MANY_REQUESTS } else { StatusCode::OK };
+        std::future::ready((status, Json(json!({"keys": [key]}))))
+    };
+    let discovery = |headers: HeaderMap| async move {
+        let url = format!("http://{}", headers["host"].to_str().unwrap());
+        Json(json!({"issuer": url, "jwks_uri": format!("{url}/keys")}))
+    };
+    let platform =
+        Router::new().route("/.well-known/openid-configuration", get(discovery)).route("/keys", get(keys));
+    serve(platform, &[]).await.0
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -140,21 +163,11 @@ async fn nobody_gains_a_clients_role_through_issuers_or_bindings() {
 
 #[tokio::test]
 async fn the_keys_of_a_platform_are_discovered_and_follow_its_rotation() {
-    let env = vec![("SERVER_OUTBOUND_NETWORKS", "127.0.0.0/8".to_owned())];
-    let world = World::with(Choice { env, ..Choice::default() }).await;
-    world.wait_for_newest_format().await;
+    let world = world_with_loopback().await;
     let (old, new) =
         (TestPipeline::bind(&world).await, TestPipeline(AssertionSigner::new(&world, Alg::Es256)));
     let key = Arc::new(Mutex::new(old.0.public.clone()));
-    let published = Arc::clone(&key);
-    let keys = move || std::future::ready(Json(json!({"keys": [*published.lock().unwrap()]})));
-    let discovery = |headers: HeaderMap| async move {
-        let url = format!("http://{}", headers["host"].to_str().unwrap());
-        Json(json!({"issuer": url, "jwks_uri": format!("{url}/keys")}))
-    };
-    let platform =
-        Router::new().route("/.well-known/openid-configuration", get(discovery)).route("/keys", get(keys));
-    let (url, _) = serve(platform, &[]).await;
+    let url = publish(Arc::clone(&key)).await;
     let claims = json!({"iss": url});
 
     world.put_tenant("acme", issuer(&json!({"url": format!("{url}/"), "jwks": null}))).await;
@@ -164,5 +177,37 @@ async fn the_keys_of_a_platform_are_discovered_and_follow_its_rotation() {
     key.lock().unwrap().clone_from(&new.0.public);
     assert_eq!(new.grant(&world, &claims).await.status, 200);
     assert_eq!(old.grant(&world, &claims).await.status, 401);
+
+    // The last keys serve for a day of outage. A key that they lack may be a new one, so its token can be tried again.
+    *key.lock().unwrap() = Value::Null;
+    world.clock.advance(Duration::from_secs(24 * 60 * 60 - 60));
+    assert_eq!(new.grant(&world, &claims).await.status, 200);
+    assert_eq!(old.grant(&world, &claims).await.status, 502);
+    world.clock.advance(Duration::from_secs(60));
+    assert_eq!(new.grant(&world, &claims).await.status, 502);
+    key.lock().unwrap().clone_from(&old.0.public);
+    world.clock.advance(Duration::from_secs(10));
+    assert_eq!(old.grant(&world, &claims).await.status, 200);
+    assert_eq!(new.grant(&world, &claims).await.status, 401);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn pasted_keys_win_and_only_the_administrator_learns_of_a_new_key() {
+    let world = world_with_loopback().await;
+    let (old, new) =
+        (TestPipeline::bind(&world).await, TestPipeline(AssertionSigner::new(&world, Alg::Es256)));
+    let url = publish(Arc::new(Mutex::new(new.0.public.clone()))).await;
+    let (claims, discoverable) = (json!({"iss": url}), format!("{ACME}/discoverable-issuers"));
+    for (url, expected) in [(format!("{url}/private"), json!([])), (url, json!(["ci"]))] {
+        world.put_tenant("acme", issuer(&json!({"url": url}))).await;
+        assert_eq!(world.get(&discoverable, &world.root()).await.json()["issuers"], expected);
+    }
+    assert_eq!(old.grant(&world, &claims).await.status, 200);
+    let refused = new.grant(&world, &claims).await;
+    assert!(refused.status == 401 && !refused.text().contains("new key"), "{}", refused.text());
+    let request = json!({"text": refused.header("x-request-id").unwrap()});
+    let explained = world.ask("POST", "/v1/admin/explain", &world.root(), request).await.json();
+    assert!(text_of(&explained, "reason").contains("the cluster has a new key"), "{explained}");
     world.end().await;
 }

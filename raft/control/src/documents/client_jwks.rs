@@ -27,10 +27,10 @@ const KEPT: [&str; 8] = ["kty", "kid", "alg", "crv", "x", "y", "n", "e"];
 const DROPPED: [&str; 7] = ["use", "key_ops", "ext", "x5u", "x5c", "x5t", "x5t#S256"];
 
 /// The public key of RFC 8037 §A.2.
-const EXAMPLE_X: &str = "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo";
+pub(super) const EXAMPLE_X: &str = "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo";
 
-/// Public keys (RFC 7517) of a client that authenticates with `private_key_jwt`, or of a workload issuer. A client with
-/// that method requires them. Other methods do not allow them.
+/// Public keys (RFC 7517) of a client that authenticates with `private_key_jwt`. A client with that method requires
+/// them. Other methods do not allow them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(extend("example" = {"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "key-1", "x": EXAMPLE_X}]}))]
@@ -63,47 +63,14 @@ impl ClientJwk {
         }
     }
 
-    fn read(members: &Map<String, Value>) -> Result<Self, String> {
-        if let Some(name) = PRIVATE.into_iter().find(|name| members.contains_key(*name)) {
-            return Err(format!("{name} is a private member; send public keys alone, and make a new key"));
-        }
-        let known = |name: &str| KEPT.contains(&name) || DROPPED.contains(&name);
-        if let Some(name) = members.keys().find(|name| !known(name)) {
-            let name: String = name.chars().take(64).collect();
-            return Err(format!("unknown field `{name}`, there is no such member of a public key"));
-        }
-        let text = |name: &str| match members.get(name) {
-            None => Ok(None),
-            Some(Value::String(text)) => Ok(Some(text.as_str())),
-            Some(_) => Err(format!("{name} must be a string")),
-        };
-        let needed = |name: &str| text(name)?.ok_or_else(|| format!("{name} is required"));
-        if text("use")?.is_some_and(|usage| usage != "sig") {
+    pub(super) fn read(members: &Map<String, Value>) -> Result<Self, String> {
+        check_members(members)?;
+        if text_member(members, "use")?.is_some_and(|usage| usage != "sig") {
             return Err("use must be sig".to_owned());
         }
-        let kid = text("kid")?;
-        if kid.is_some_and(|kid| {
-            kid.is_empty() || kid.chars().count() > limits::TEXT || kid.chars().any(char::is_control)
-        }) {
-            return Err(format!("kid must have 1 to {} characters and no control characters", limits::TEXT));
-        }
-        let of_32_bytes = |name: &str| match decoded(needed(name)?) {
-            Some(bytes) if bytes.len() == 32 => Ok(needed(name)?.to_owned()),
-            _ => Err(format!("{name} must be 32 bytes in base64url without padding")),
-        };
-        let public = match (needed("kty")?, text("crv")?) {
-            ("OKP", Some("Ed25519")) => PublicJwk::Okp { crv: "Ed25519".to_owned(), x: of_32_bytes("x")? },
-            ("EC", Some("P-256")) => {
-                PublicJwk::Ec { crv: "P-256".to_owned(), x: of_32_bytes("x")?, y: of_32_bytes("y")? }
-            }
-            ("RSA", _) => {
-                check_rsa(needed("n")?, needed("e")?)?;
-                PublicJwk::Rsa { n: needed("n")?.to_owned(), e: needed("e")?.to_owned() }
-            }
-            _ => return Err("kty must be RSA, EC with crv P-256, or OKP with crv Ed25519".to_owned()),
-        };
-        let mut key = Self { kid: kid.map(str::to_owned), alg: None, public };
-        if let Some(alg) = text("alg")? {
+        let (kid, public) = read_public_members(members, &[("P-256", 32)])?;
+        let mut key = Self { kid, alg: None, public };
+        if let Some(alg) = text_member(members, "alg")? {
             let fitting = key.fitting_alg();
             // Ed25519 has two names (RFC 9864 §2.2); the older one is stored.
             if alg != fitting.as_str() && !(fitting == Alg::EdDsa && alg == "Ed25519") {
@@ -154,21 +121,83 @@ impl MemberValue for ClientJwks {
     replaced_as_a_whole!();
 
     fn check(&self, (): (), field: &str, errors: &mut DocumentErrors) {
-        if self.keys.is_empty() || self.keys.len() > limits::CLIENT_KEYS {
-            let message = format!("must have 1 to {} keys", limits::CLIENT_KEYS);
-            errors.add(format!("{field}.keys"), "out_of_range", message);
-            return;
-        }
-        for (i, key) in self.keys.iter().enumerate() {
-            if key.kid.is_some() && self.keys.iter().take(i).any(|earlier| earlier.kid == key.kid) {
-                errors.add(format!("{field}.keys[{i}].kid"), "duplicate", "appears twice");
-            }
-        }
+        check_key_ids(&Vec::from_iter(self.keys.iter().map(|key| key.kid.as_deref())), field, errors);
     }
 
     fn schema((): (), _: SchemaSide, _: &mut Schemas) -> Value {
         json!({"$ref": "#/components/schemas/ClientJwks"})
     }
+}
+
+/// Checks the number of keys in a set, and that no two have the same `kid`.
+pub(super) fn check_key_ids(kids: &[Option<&str>], field: &str, errors: &mut DocumentErrors) {
+    if kids.is_empty() || kids.len() > limits::CLIENT_KEYS {
+        let message = format!("must have 1 to {} keys", limits::CLIENT_KEYS);
+        errors.add(format!("{field}.keys"), "out_of_range", message);
+        return;
+    }
+    for (i, kid) in kids.iter().enumerate() {
+        if kid.is_some() && kids.iter().take(i).any(|earlier| earlier == kid) {
+            errors.add(format!("{field}.keys[{i}].kid"), "duplicate", "appears twice");
+        }
+    }
+}
+
+/// Refuses private and unknown members.
+pub(super) fn check_members(members: &Map<String, Value>) -> Result<(), String> {
+    if let Some(name) = PRIVATE.into_iter().find(|name| members.contains_key(*name)) {
+        return Err(format!("{name} is a private member; send public keys alone, and make a new key"));
+    }
+    let known = |name: &str| KEPT.contains(&name) || DROPPED.contains(&name);
+    if let Some(name) = members.keys().find(|name| !known(name)) {
+        let name: String = name.chars().take(64).collect();
+        return Err(format!("unknown field `{name}`, there is no such member of a public key"));
+    }
+    Ok(())
+}
+
+fn text_member<'a>(members: &'a Map<String, Value>, name: &str) -> Result<Option<&'a str>, String> {
+    match members.get(name) {
+        None => Ok(None),
+        Some(Value::String(text)) => Ok(Some(text.as_str())),
+        Some(_) => Err(format!("{name} must be a string")),
+    }
+}
+
+/// Reads the `kid` and the key. `curves` are the allowed curves of EC keys, each with the bytes of a coordinate.
+pub(super) fn read_public_members(
+    members: &Map<String, Value>,
+    curves: &[(&str, usize)],
+) -> Result<(Option<String>, PublicJwk), String> {
+    let needed = |name: &str| text_member(members, name)?.ok_or_else(|| format!("{name} is required"));
+    let kid = text_member(members, "kid")?;
+    if kid.is_some_and(|kid| {
+        kid.is_empty() || kid.chars().count() > limits::TEXT || kid.chars().any(char::is_control)
+    }) {
+        return Err(format!("kid must have 1 to {} characters and no control characters", limits::TEXT));
+    }
+    let of_length = |name: &str, length: usize| match decoded(needed(name)?) {
+        Some(bytes) if bytes.len() == length => Ok(needed(name)?.to_owned()),
+        _ => Err(format!("{name} must be {length} bytes in base64url without padding")),
+    };
+    let (kty, crv) = (needed("kty")?, text_member(members, "crv")?);
+    let public = match (kty, curves.iter().find(|(name, _)| Some(*name) == crv)) {
+        ("OKP", _) if crv == Some("Ed25519") => {
+            PublicJwk::Okp { crv: "Ed25519".to_owned(), x: of_length("x", 32)? }
+        }
+        ("EC", Some(&(name, length))) => {
+            PublicJwk::Ec { crv: name.to_owned(), x: of_length("x", length)?, y: of_length("y", length)? }
+        }
+        ("RSA", _) => {
+            check_rsa(needed("n")?, needed("e")?)?;
+            PublicJwk::Rsa { n: needed("n")?.to_owned(), e: needed("e")?.to_owned() }
+        }
+        _ => {
+            let names = Vec::from_iter(curves.iter().map(|(name, _)| *name)).join(" or ");
+            return Err(format!("kty must be RSA, EC with crv {names}, or OKP with crv Ed25519"));
+        }
+    };
+    Ok((kid.map(str::to_owned), public))
 }
 
 /// Checks for a modulus of 2048 to 4096 bits and an odd exponent from 3 that fits four bytes, which common verifiers

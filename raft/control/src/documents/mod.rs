@@ -36,6 +36,7 @@ mod tenant_role;
 mod value;
 mod webhooks;
 mod wildcards;
+mod workload_jwks;
 mod workloads;
 
 pub use apis::{TenantApi, TenantApiPatch};
@@ -83,4 +84,5 @@ pub use tenant_role::TenantRole;
 pub use value::{MemberValue, ShowMembers, ShownObject, TextRule};
 pub use webhooks::{Webhook, WebhookKind};
 pub use wildcards::{RedirectKind, WildcardUse};
-pub use workloads::{Workload, WorkloadIssuer, WorkloadIssuerPatch, WorkloadPatch};
+pub use workload_jwks::{JWT_SVID, WorkloadJwk, WorkloadJwks};
+pub use workloads::{SPIFFE_SCHEME, Workload, WorkloadIssuer, WorkloadIssuerPatch, WorkloadPatch};

@@ -304,8 +304,9 @@ impl TenantSettings {
         for name in self.scim_sources.keys() {
             check_name(name, &format!("settings.scimSources.{name}"), errors);
         }
-        for name in self.workload_issuers.keys() {
+        for (name, issuer) in &self.workload_issuers {
             check_name(name, &format!("settings.workloadIssuers.{name}"), errors);
+            issuer.check_rules(name, errors);
         }
         for (name, link) in &self.setup_links {
             let field = format!("settings.setupLinks.{name}");

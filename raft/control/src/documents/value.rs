@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 
 use super::field_class::{FieldClass, sys_admin_paths_below};
 use super::schema::{SchemaSide, Schemas, nullable};
-use super::{Patch, SecretField};
+use super::{Patch, SPIFFE_SCHEME, SecretField};
 use crate::format::FIRST_FORMAT;
 use crate::validate::DocumentErrors;
 use crate::{ClientId, ScopeName, Sealed, limits};
@@ -139,6 +139,8 @@ pub enum TextRule {
     File(&'static str),
     /// An `https` URL, or `http` on a loopback address.
     WebUrl(&'static str),
+    /// The same, or a SPIFFE trust domain, which the rules of its workload issuer check.
+    IssuerUrl(&'static str),
     /// A redirect URI (RFC 9700 §2.1).
     RedirectUri(&'static str),
     /// A redirect URI that may end in a wildcard, or have any scheme of an application.
@@ -162,7 +164,8 @@ impl MemberValue for String {
             TextRule::Short(_) => errors.text(field, self),
             TextRule::Long(_) => errors.long_text(field, self),
             TextRule::File(_) => errors.add(field, "invalid_value", "is never stored"),
-            TextRule::WebUrl(_) => errors.web_url(field, self),
+            TextRule::IssuerUrl(_) if self.starts_with(SPIFFE_SCHEME) => {}
+            TextRule::WebUrl(_) | TextRule::IssuerUrl(_) => errors.web_url(field, self),
             TextRule::RedirectUri(_) => errors.redirect_uri(field, self),
             TextRule::RedirectPattern(_) => errors.redirect_pattern(field, self),
             TextRule::Origin(_) => errors.origin(field, self),
@@ -184,6 +187,7 @@ impl MemberValue for String {
                 json!({"type": "string", "writeOnly": true, "maxLength": limits::FILE, "example": example})
             }
             TextRule::WebUrl(example)
+            | TextRule::IssuerUrl(example)
             | TextRule::RedirectUri(example)
             | TextRule::RedirectPattern(example)
             | TextRule::Origin(example)

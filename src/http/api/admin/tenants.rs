@@ -5,11 +5,13 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use hellojohn_api::operations::tenants::{
-    DeleteTenant, GetTenant, ListTenants, PutTenant, PutTenantQuery, ShownTenant, TenantFilter,
+    DeleteTenant, DiscoverableIssuers, GetTenant, ListDiscoverableIssuers, ListTenants, PutTenant,
+    PutTenantQuery, ShownTenant, TenantFilter,
 };
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_service::WriteContext;
 use hellojohn_service::control_plane::ControlPlaneService;
+use hellojohn_service::oauth::OAuthService;
 use hellojohn_service::user_store::UserStores;
 
 use super::answer::{AdminAnswer, deletion_answer};
@@ -24,6 +26,7 @@ pub(super) fn surface() -> Surface<AppState> {
     Surface::new()
         .serve(ListTenants, list)
         .serve(GetTenant, get)
+        .serve(ListDiscoverableIssuers, list_discoverable_issuers)
         .serve(PutTenant, put)
         .serve(DeleteTenant, delete)
 }
@@ -53,6 +56,17 @@ async fn get(
     let entry = caller.rights.tenant(&view, &slug)?;
     let tenant = Arc::clone(&entry.tenant);
     Ok(AdminAnswer::at(view.applied_index(), tenant.revision, ShownTenant(tenant)))
+}
+
+async fn list_discoverable_issuers(
+    State(oauth): State<OAuthService>,
+    ReadView(view): ReadView,
+    Caller(caller): Caller,
+    Segment(slug): Segment<Slug>,
+) -> ApiResult<AdminAnswer<DiscoverableIssuers>> {
+    let tenant = Arc::clone(&caller.rights.tenant(&view, &slug)?.tenant);
+    let issuers = oauth.find_discoverable_issuers(&tenant).await;
+    Ok(AdminAnswer::list(view.applied_index(), DiscoverableIssuers { issuers }))
 }
 
 async fn put(

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::support::{ACME, finding, findings, raised, slug};
 use crate::documents::SourceKind::Scim;
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, GRANTS_FORMAT};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT};
 use crate::{Command, Issuer, Machine, Reject};
 
 #[test]
@@ -72,6 +72,33 @@ fn groups_and_access_wait_for_the_format() {
         json!({"claim_sources": {"profile": {"teams": "groups"}}}),
     ] {
         assert!(matches!(machine.try_client("web", patch, 1), Err(Reject::UpgradePending { .. })));
+    }
+}
+
+#[test]
+fn a_spiffe_issuer_waits_for_its_format_and_needs_a_bundle() {
+    let issuer = |patch: &serde_json::Value| json!({"settings": {"workloadIssuers": {"spire": patch}}});
+    let number = "A".repeat(43);
+    let keys = |purpose: &str| json!({"keys": [{"use": purpose, "kty": "EC", "crv": "P-256", "x": number, "y": number}]});
+    let (mut old, mut new) = (raised(&[ACCESS_FORMAT]), raised(&[CLAIMS_FORMAT]));
+    old.tenant(ACME, issuer(&json!({"url": "https://spire.example", "jwks": keys("sig")})));
+    for patch in [
+        json!({"url": "spiffe://example.org"}),
+        json!({"url": "spiffe://example.org", "jwks": keys("sig")}),
+        json!({"url": "spiffe://example.org/orders", "bundleUrl": "https://spire.example"}),
+        json!({"url": "spiffe://", "bundleUrl": "https://spire.example"}),
+    ] {
+        assert!(new.try_tenant(ACME, issuer(&patch)).is_err(), "{patch}");
+    }
+    for patch in [
+        json!({"url": "spiffe://example.org", "jwks": keys("jwt-svid")}),
+        json!({"url": "spiffe://example.org", "bundleUrl": "https://spire.example"}),
+    ] {
+        assert!(
+            matches!(old.try_tenant(ACME, issuer(&patch)), Err(Reject::UpgradePending { .. })),
+            "{patch}"
+        );
+        new.tenant(ACME, issuer(&patch));
     }
 }
 
