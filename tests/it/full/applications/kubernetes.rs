@@ -1,5 +1,7 @@
 //! kube-apiserver: people by their address, and groups that role bindings name. Its service accounts as our workloads.
 
+use std::path::Path;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_crypto::public_key_pem::read_public_key;
@@ -9,7 +11,7 @@ use sha2::{Digest as _, Sha256};
 use url::Url;
 
 use super::provider::{EMAIL, ProviderNode};
-use crate::harness::process::free_port;
+use crate::harness::process::{BINARY, free_port};
 use crate::harness::programs::{ETCD, KUBE_APISERVER};
 
 /// Where a program such as kubelogin listens.
@@ -84,6 +86,26 @@ async fn kubernetes_knows_people_and_their_groups() {
     assert_eq!(node.ask(Method::POST, &bindings, Some("root"), Some(&binding)).await.0, 201);
     node.answers(&secrets, Some(&token)).await;
     Box::pin(check_service_accounts(&node, &url)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_kube_apiserver_changes_its_key_and_its_pod_goes_on() {
+    const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/interop/kubernetes/key-rotation.sh");
+    let Some(etcd) = ETCD.find().await else { return };
+    let Some(place) = KUBE_APISERVER.find().await else { return };
+    let settings = [("SERVER_OUTBOUND_NETWORKS", "127.0.0.0/8,::1/128")];
+    let node = Box::pin(ProviderNode::start_with(&["admins"], &settings)).await;
+    let line = format!(
+        "PATH=\"{}:{}:$PATH\" '{SCRIPT}' {} {} {} {} {}",
+        Path::new(BINARY).parent().unwrap().display(),
+        etcd.display(),
+        node.issuer,
+        node.file("certs").display(),
+        free_port(),
+        free_port(),
+        free_port()
+    );
+    node.shell(&place, &line, &node.administrator_variables());
 }
 
 /// The token of a service account gets an access token. One of another account, audience or cluster does not.

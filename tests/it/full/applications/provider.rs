@@ -31,13 +31,18 @@ pub(super) struct ProviderNode {
 impl ProviderNode {
     /// A node with the tenant `acme` and Ann, who has these roles.
     pub(super) async fn start(roles: &[&str]) -> Self {
+        Self::start_with(roles, &[]).await
+    }
+
+    /// The same with further settings.
+    pub(super) async fn start_with(roles: &[&str], settings: &[(&str, &str)]) -> Self {
         let (directory, db, port) = (short_directory(), TestDb::new().await, free_port());
         let file = |name: &str| directory.path().join(name).display().to_string();
         let made =
             run(&["cluster", "certs", "--out", &file("certs"), "--node", "localhost"], &BTreeMap::new());
         assert!(made.status.success(), "{made:?}");
         let url = format!("https://localhost:{port}");
-        let environment: BTreeMap<String, String> = [
+        let mut environment: BTreeMap<String, String> = [
             ("CLUSTER_MODE", "off".to_owned()),
             ("CLUSTER_WRITE_TIMEOUT_MS", WRITE_TIMEOUT_MS.to_owned()),
             ("CONTROL_PLANE_FS_ROOT", file("node")),
@@ -55,6 +60,7 @@ impl ProviderNode {
         ]
         .map(|(name, value)| (name.to_owned(), value))
         .into();
+        environment.extend(settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
         let authority = Certificate::from_pem(&std::fs::read(file("certs/ca.pem")).unwrap()).unwrap();
         let client =
             Client::builder().tls_certs_merge([authority.clone()]).timeout(PATIENCE).build().unwrap();
@@ -92,6 +98,12 @@ impl ProviderNode {
     /// Runs `hellojohn` as the administrator, with JSON output.
     pub(super) fn command(&self, args: &[&str]) -> std::process::Output {
         run(&[&["--env", "--output", "json"], args].concat(), &self.environment)
+    }
+
+    /// The variables with which a script runs `hellojohn` as the administrator.
+    pub(super) fn administrator_variables(&self) -> [(&str, &str); 3] {
+        ["DISABLE_DOTENV", "HELLOJOHN_ADMIN_URL", "HELLOJOHN_BEARER"]
+            .map(|name| (name, self.environment[name].as_str()))
     }
 
     /// Runs `hellojohn admin` with these arguments.
