@@ -222,6 +222,7 @@ pub(crate) fn purpose_and_field(which: SecretField<'_>) -> (Purpose, &str) {
         SecretField::ScimToken(name) => (Purpose::ScimToken, name),
         SecretField::WebhookSecret(name) => (Purpose::WebhookSecret, name),
         SecretField::WebhookAuthorization(name) => (Purpose::WebhookAuthorization, name),
+        SecretField::WebhookHeaders(name) => (Purpose::WebhookHeaders, name),
         SecretField::SamlKey(name) => (Purpose::SamlKey, name),
         SecretField::SetupToken(name) => (Purpose::SetupToken, name),
     }

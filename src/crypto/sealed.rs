@@ -69,6 +69,8 @@ pub enum Purpose {
     WebhookSecret,
     /// `Authorization` header of a webhook; the field is its name.
     WebhookAuthorization,
+    /// Further headers of a webhook; the field is its name.
+    WebhookHeaders,
     /// Private half of a SAML key; the field is its name.
     SamlKey,
     /// Token of a setup link; the field is its name.
@@ -94,6 +96,7 @@ impl Purpose {
             Purpose::ScimToken => "scim-token",
             Purpose::WebhookSecret => "webhook-secret",
             Purpose::WebhookAuthorization => "webhook-authorization",
+            Purpose::WebhookHeaders => "webhook-headers",
             Purpose::SamlKey => "saml-key",
             Purpose::SetupToken => "setup-token",
             Purpose::Mail => "mail",

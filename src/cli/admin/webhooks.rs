@@ -9,7 +9,7 @@ use hellojohn_api::operations::webhooks::{
     WebhookMessageQuery, WebhookQueued, WebhookResend, WebhookStatus, complete_secret,
 };
 use hellojohn_api::{ApiCall, Operation};
-use hellojohn_control::documents::{Tenant, Webhook};
+use hellojohn_control::documents::{Tenant, Webhook, WebhookKind};
 use hellojohn_control::{Slug, field};
 use hellojohn_domain::webhook::WebhookDelivery;
 use serde_json::{Value, json};
@@ -33,6 +33,7 @@ pub enum WebhooksCommand {
     /// A webhook for events gets a new secret if it has none. The command shows that secret once.
     #[command(after_long_help = "Examples:
   hellojohn admin webhooks put --tenant acme crm --to https://crm.example/hooks --event 'user.*'
+  hellojohn admin webhooks put --tenant acme siem --format loki --to https://loki.example
   hellojohn admin webhooks put --tenant acme siem --file collector.json")]
     Put(PutWebhookArgs),
     /// Delete a webhook and its backlog
@@ -95,6 +96,12 @@ pub struct PutWebhookArgs {
     /// Type of event, or a pattern that ends in an asterisk; repeatable
     #[arg(long = "event", value_name = "TYPE")]
     events: Vec<String>,
+    /// Send the audit to a log collector in this format
+    #[arg(long, value_name = "FORMAT", value_parser = ["json_lines", "splunk", "datadog", "elasticsearch", "loki"])]
+    format: Option<String>,
+    /// File with the collector's key or the value of the Authorization header, or - for standard input
+    #[arg(long, value_name = "FILE")]
+    authorization_file: Option<PathBuf>,
     /// File with a JSON object to merge into the webhook, or - for standard input. Other options override it
     #[arg(long, value_name = "JSON")]
     file: Option<PathBuf>,
@@ -174,10 +181,20 @@ impl PutWebhookArgs {
         if !self.events.is_empty() {
             field!(Webhook.events).set(&mut patch, json!(self.events));
         }
+        if let Some(file) = &self.authorization_file {
+            field!(Webhook.authorization).set(&mut patch, json!(document::text(file)?));
+        }
         let (api, entry) =
             (owner.connection.authorised(context).await?, field!(Tenant.settings.webhooks[name]));
         // This also keeps a mistyped slug from creating a tenant.
         let tenant = api.send(GetTenant::call(&owner.tenant).linearizable()).await?.json;
+        if let Some(format) = &self.format {
+            field!(Webhook.format).set(&mut patch, json!(format));
+            // A stored kind stays, because a change would discard the backlog.
+            if entry.of(&tenant).is_null() && field!(Webhook.kind).of(&patch).is_null() {
+                field!(Webhook.kind).set(&mut patch, json!(WebhookKind::Audit));
+            }
+        }
         let secret = complete_secret(&mut patch, entry.of(&tenant), context.rng.as_ref());
         let answer = api.send(PutTenant::call(&owner.tenant).patch(entry.patch(patch))).await?;
         let mut webhook = entry.of(&answer.json).clone();
@@ -188,6 +205,7 @@ impl PutWebhookArgs {
         let fields = [
             ("url", field!(Webhook.url)),
             ("kind", field!(Webhook.kind)),
+            ("format", field!(Webhook.format)),
             ("events", field!(Webhook.events)),
             ("secret", field!(Webhook.secret)),
         ];

@@ -6,14 +6,16 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_control::Timestamp;
 use hellojohn_crypto::secret::SecretString;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderValue, LOCATION};
+use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderValue, LOCATION, RETRY_AFTER};
 use reqwest::redirect::Policy;
 use reqwest::{Client, RequestBuilder};
 use url::form_urlencoded::byte_serialize;
 use url::{Host, Url};
 
+use super::retry_after::requested_pause;
 use super::{AllowedAddresses, ForbiddenAddress};
 
 /// Limit for connecting.
@@ -191,19 +193,19 @@ impl OutboundCall {
         Self(self.0.basic_auth(name, Some(password.expose())))
     }
 
-    /// Adds a header. An invalid value fails the call.
+    /// Adds a header. An invalid name or value fails the call.
     #[must_use]
-    pub fn with_header(self, name: &'static str, value: &str) -> Self {
+    pub fn with_header(self, name: &str, value: &str) -> Self {
         Self(self.0.header(name, value))
     }
 
-    /// Makes the call once, and reads only the status of the answer.
+    /// Makes the call once, and reads only the status and the headers. `limit` includes a later read of the body.
     ///
     /// # Errors
     /// As [`Self::send`].
-    pub async fn send_for_status(self, limit: Duration) -> Result<u16, OutboundError> {
+    pub async fn send_for_head(self, limit: Duration) -> Result<OutboundHead, OutboundError> {
         match self.0.timeout(limit).send().await {
-            Ok(response) => Ok(response.status().as_u16()),
+            Ok(response) => Ok(OutboundHead(response)),
             Err(error) if error.is_timeout() => {
                 Err(OutboundError::Unreachable("no answer in time".to_owned()))
             }
@@ -217,6 +219,32 @@ impl OutboundCall {
     /// [`OutboundError`]. Any status counts as an answer.
     pub async fn send(self) -> Result<OutboundResponse, OutboundError> {
         read_response(self.0.send().await.map_err(|error| judged(&error))?).await
+    }
+}
+
+/// A response whose body is not read yet.
+pub struct OutboundHead(reqwest::Response);
+
+impl fmt::Debug for OutboundHead {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("OutboundHead").finish_non_exhaustive()
+    }
+}
+
+impl OutboundHead {
+    pub fn status(&self) -> u16 {
+        self.0.status().as_u16()
+    }
+
+    /// See [`requested_pause`].
+    pub fn retry_after(&self, now: Timestamp) -> Option<Duration> {
+        requested_pause(self.0.headers().get(RETRY_AFTER)?.to_str().ok()?, now)
+    }
+
+    /// # Errors
+    /// `TooLong`, or `Unreachable` if the body breaks off.
+    pub async fn read_body(self) -> Result<Vec<u8>, OutboundError> {
+        Ok(read_response(self.0).await?.body)
     }
 }
 

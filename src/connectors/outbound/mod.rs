@@ -8,11 +8,12 @@
 mod allowed_addresses;
 mod call;
 pub mod oauth_error;
+pub mod retry_after;
 mod s3;
 pub mod sms_gateway;
 
 pub use allowed_addresses::{AllowedAddresses, ForbiddenAddress};
-pub use call::{OutboundCall, OutboundClient, OutboundError, OutboundResponse};
+pub use call::{OutboundCall, OutboundClient, OutboundError, OutboundHead, OutboundResponse};
 pub use s3::{BucketUpload, S3Bucket, S3Error};
 
 #[cfg(test)]

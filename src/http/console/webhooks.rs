@@ -90,9 +90,10 @@ pub(super) async fn edit(visit: Visit) -> Shown {
     let name = if is_new { visit.value("name").to_lowercase() } else { visit.id.clone() };
     let mut editor = Editor::new(&visit, &WEBHOOK)
         .at(&field!(Tenant.settings.webhooks[&name]).dotted())
-        .section("", &["url", "kind", "events", "authorization"])
+        .section("", &["url", "kind", "format", "events", "authorization", "headers"])
         .choices("events", EventType::ALL.iter().map(|of| choice(language, "EventType", of.as_str())))
         .only_if(&["events"], "kind", &["events"])
+        .only_if(&["format"], "kind", &["audit", "installation_audit"])
         .fold("webhook_signatures", &["secret", "nextSecret"])
         .rest();
     if visit.rights().check_installation().is_err() {

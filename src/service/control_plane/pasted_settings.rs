@@ -26,9 +26,14 @@ pub(super) fn cleaned(mut input: TenantInput) -> TenantInput {
         for webhook in webhooks.values_mut() {
             if let Patch::Set(webhook) = webhook {
                 text(&mut webhook.url);
-                [&mut webhook.secret, &mut webhook.next_secret, &mut webhook.authorization]
-                    .into_iter()
-                    .for_each(secret);
+                [
+                    &mut webhook.secret,
+                    &mut webhook.next_secret,
+                    &mut webhook.authorization,
+                    &mut webhook.headers,
+                ]
+                .into_iter()
+                .for_each(secret);
             }
         }
     }

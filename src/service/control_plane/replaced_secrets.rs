@@ -210,7 +210,9 @@ fn holder_of(field: SecretField<'_>) -> Option<Vec<&str>> {
         SecretField::SocialClientSecret(name) => vec!["settings", "socialProviders", name],
         SecretField::DirectoryPassword(name) => vec!["settings", "directories", name],
         SecretField::ScimToken(name) => vec!["settings", "scimSources", name],
-        SecretField::WebhookSecret(name) | SecretField::WebhookAuthorization(name) => {
+        SecretField::WebhookSecret(name)
+        | SecretField::WebhookAuthorization(name)
+        | SecretField::WebhookHeaders(name) => {
             vec!["settings", "webhooks", name]
         }
         SecretField::SetupToken(name) => vec!["settings", "setupLinks", name],

@@ -4,6 +4,7 @@ use hellojohn_control::documents::{SettingsPatch, TenantSettings, Webhook, Webho
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::webhook_signature::WebhookSigner;
 use hellojohn_domain::event::EventType;
+use hellojohn_domain::webhook_headers::parse_headers;
 
 use super::login_settings::changed;
 use crate::{Error, Result};
@@ -32,6 +33,9 @@ pub(super) fn check_webhooks(settings: &SettingsPatch<SecretString>, is_admin_te
         let is_header = |text: &str| !text.is_empty() && text.bytes().all(|byte| matches!(byte, b' '..=b'~'));
         if patch.authorization.as_set().is_some_and(|value| !is_header(value.expose())) {
             return Err(refused("authorization", "must be one line of ASCII, such as `Bearer TOKEN`"));
+        }
+        if let Some(headers) = patch.headers.as_set() {
+            parse_headers(headers.expose()).map_err(|why| refused("headers", why))?;
         }
         let is_known =
             |pattern: &str| EventType::ALL.iter().any(|known| Webhook::matches(pattern, known.as_str()));

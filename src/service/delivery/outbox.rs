@@ -149,13 +149,15 @@ pub enum Failure {
     Unreachable(String),
     /// It cannot be sent now, for a reason that has nothing to do with the receiver.
     Unusable(String),
+    /// The sender has replaced it by its parts, and counted them. Those that wait are due at once.
+    Divided,
 }
 
 impl Failure {
     /// What is wrong with the lane, if anything is.
     fn problem(&self) -> Option<&str> {
         match self {
-            Self::Obsolete(_) => None,
+            Self::Obsolete(_) | Self::Divided => None,
             Self::Rejected(_, why) | Self::Refused(why) | Self::Unreachable(why) | Self::Unusable(why) => {
                 Some(why)
             }
@@ -406,7 +408,7 @@ impl<S: MessageSender> Outbox<S> {
                     self.0.sender.send(&self.0.stores, view, &lane.receiver, &message).await
                 };
                 match &sent {
-                    Ok(()) => accepted.store(true, Ordering::Relaxed),
+                    Ok(()) | Err(Failure::Divided) => accepted.store(true, Ordering::Relaxed),
                     Err(failure) => {
                         if matches!(failure, Failure::Unreachable(_)) {
                             away.store(true, Ordering::Relaxed);
@@ -449,6 +451,7 @@ impl<S: MessageSender> Outbox<S> {
             Ok(()) => (database.delete_message(message).await?, accepted),
             Err(failure) => {
                 let given_up = match &failure {
+                    Failure::Divided => return Ok(()),
                     Failure::Obsolete(reason) | Failure::Rejected(reason, _) => Some(*reason),
                     _ if expires_at <= now => Some("expired"),
                     Failure::Refused(_) if message.refusals + 1 >= S::PACE.max_refusals => Some(refused),

@@ -5,6 +5,7 @@
 
 mod administration;
 mod collecting;
+mod posting;
 mod sender;
 
 use std::collections::HashMap;
@@ -213,6 +214,8 @@ async fn queue_messages(
     messages: &[NewWebhookMessage],
     now: Timestamp,
 ) -> Result<()> {
+    // An alert sees the first refusal only as a rise from zero.
+    count_messages("refused", 0);
     count_messages("dropped", work.webhooks().queue(id, messages, webhook.max_backlog, now).await?);
     Ok(())
 }

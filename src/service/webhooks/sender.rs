@@ -1,19 +1,20 @@
-//! Posts messages as Standard Webhooks 1.0.0 describes it. Each attempt is signed anew, with the present secrets.
+//! Decides when the messages of webhooks are sent, and what follows from each response.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_cluster::Sealing;
-use hellojohn_connectors::outbound::{OutboundCall, OutboundClient, OutboundError};
-use hellojohn_control::documents::{SecretField, Webhook, source_name};
-use hellojohn_control::{Sealed, Timestamp, View};
-use hellojohn_crypto::webhook_signature::WebhookSigner;
+use hellojohn_connectors::outbound::{OutboundClient, OutboundError};
+use hellojohn_control::documents::{Webhook, source_name};
+use hellojohn_control::{Timestamp, View};
+use hellojohn_domain::collector::{BatchVerdict, RowFate, batch_rows};
 use hellojohn_domain::webhook::WebhookAttempt;
 use hellojohn_store::Database;
 use hellojohn_store::pg::outbox::Taken;
 use hellojohn_store::pg::webhook_outbox::{WebhookMessage, WebhookQueue};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use super::posting::{WebhookPost, WebhookResponse};
 use super::{count_messages, find_webhook, queue_of};
 use crate::Result;
 use crate::delivery::outbox::{Failure, Lane, MessageSender, OutboxSignal, Pace};
@@ -31,12 +32,12 @@ const SCHEDULE: [Duration; 9] = [
     Duration::from_hours(20),
     Duration::from_hours(24),
 ];
-const TIMEOUT: Duration = Duration::from_secs(15);
-/// How long a receiver that did not answer gets no message.
+/// How long a receiver gets no message if it did not answer, or is overloaded.
 const REST: Duration = Duration::from_secs(5);
+const OVERLOADED: [u16; 4] = [429, 502, 503, 504];
 /// How long all attempts must fail before a webhook is switched off.
 const PATIENCE: Duration = Duration::from_hours(3 * 24);
-/// The lanes that receivers can hold which did not answer last time. The others stay free for those that did.
+/// The lanes that receivers can hold which needed a rest last time. The others stay free for the healthy ones.
 const SILENT_LANES: usize = 32;
 
 #[derive(Debug)]
@@ -58,43 +59,6 @@ impl WebhookSender {
     pub(super) fn new(sealing: Sealing, outbound: OutboundClient) -> Self {
         Self { sealing, outbound, silent_lanes: Arc::new(Semaphore::new(SILENT_LANES)) }
     }
-
-    fn build_call(
-        &self,
-        to: &WebhookReceiver,
-        message: &WebhookMessage,
-        now: Timestamp,
-    ) -> std::result::Result<OutboundCall, OutboundError> {
-        let (webhook, name) = (&to.webhook, source_name(&to.queue.webhook));
-        let unusable =
-            || OutboundError::Unusable("its secrets cannot be decrypted; set them again".to_owned());
-        let open = |field: SecretField<'_>, sealed: &Sealed| {
-            self.sealing.open_setting(&to.queue.tenant, field, sealed).map_err(|_| unusable())
-        };
-        let (id, timestamp) = (message.id.to_string(), now.secs().to_string());
-        let media_type = if message.is_batch { "application/x-ndjson" } else { "application/json" };
-        let call = self.outbound.post_text(&webhook.url, media_type, message.body.clone())?;
-        let mut call = call.with_header("webhook-id", &id).with_header("webhook-timestamp", &timestamp);
-        let mut signatures = Vec::new();
-        for sealed in webhook.secret.iter().chain(&webhook.next_secret) {
-            let signer =
-                WebhookSigner::new(&open(SecretField::WebhookSecret(name), sealed)?).ok_or_else(unusable)?;
-            signatures.push(signer.sign(&id, &timestamp, &message.body));
-        }
-        if !signatures.is_empty() {
-            call = call.with_header("webhook-signature", &signatures.join(" "));
-        }
-        if let Some(sealed) = &webhook.authorization {
-            call = call.with_header(
-                "authorization",
-                open(SecretField::WebhookAuthorization(name), sealed)?.expose(),
-            );
-        }
-        if let Some(correlation_id) = &message.correlation_id {
-            call = call.with_header("x-correlation-id", correlation_id);
-        }
-        Ok(call)
-    }
 }
 
 impl WebhookReceiver {
@@ -103,11 +67,15 @@ impl WebhookReceiver {
         &self,
         message: &WebhookMessage,
         attempt: &WebhookAttempt,
+        has_failed: bool,
+        rest: Option<Duration>,
         now: Timestamp,
     ) -> Result<()> {
-        let rests_until = attempt.status.is_none().then(|| now.plus(REST));
-        let failing_since =
-            self.database.note_webhook_attempt(&self.queue, message.id, attempt, rests_until).await?;
+        let rests_until = rest.map(|rest| now.plus(rest));
+        let failing_since = self
+            .database
+            .note_webhook_attempt(&self.queue, message.id, attempt, has_failed, rests_until)
+            .await?;
         let reason = match failing_since {
             _ if attempt.status == Some(410) => "gone",
             Some(since) if now.since(since) >= PATIENCE => "failing",
@@ -125,6 +93,68 @@ impl WebhookReceiver {
             );
         }
         Ok(())
+    }
+
+    /// Replaces a batch by parts of these sizes. If that fails, the whole batch is sent again.
+    async fn divide(
+        &self,
+        taken: &Taken<WebhookMessage>,
+        sizes: &[(RowFate, usize)],
+        why: String,
+        now: Timestamp,
+    ) -> Failure {
+        let rows = batch_rows(&taken.message.body);
+        let (mut parts, mut rest) = (Vec::new(), rows.as_slice());
+        for &(fate, size) in sizes {
+            let (part, later) = rest.split_at(size.min(rest.len()));
+            parts.push((fate, part));
+            rest = later;
+        }
+        match self.database.divide_webhook_batch(taken, &parts, now).await {
+            Ok(true) => {}
+            Ok(false) => return Failure::Refused(why),
+            Err(error) => {
+                tracing::warn!(?error, "the parts of a batch were not stored");
+                return Failure::Refused(why);
+            }
+        }
+        let (tenant, webhook) = (self.queue.tenant.as_str(), source_name(&self.queue.webhook));
+        let mut refused = 0;
+        for &(fate, size) in sizes {
+            match fate {
+                RowFate::Delivered => count_messages("delivered", 1),
+                RowFate::Waiting => {}
+                RowFate::Failed => refused += size as u64,
+            }
+        }
+        if refused > 0 {
+            count_messages("refused", refused);
+            tracing::warn!(
+                tenant,
+                webhook,
+                rows = refused,
+                problem = why.as_str(),
+                "a collector has refused audit rows; repair it, then run `hellojohn admin webhooks resend`"
+            );
+        }
+        Failure::Divided
+    }
+}
+
+/// How long a receiver gets no message at all after this response.
+fn rest_after(response: &WebhookResponse) -> Option<Duration> {
+    let least = OVERLOADED.contains(&response.status).then_some(REST);
+    response.pause.filter(|_| response.verdict != BatchVerdict::Accepted).max(least)
+}
+
+fn describe_failure(error: &OutboundError) -> String {
+    match error {
+        // A tenant's administrators read this, and must not learn the IP addresses of internal names.
+        OutboundError::Forbidden(_) => {
+            "its host has no public IP address; the operator can allow it in SERVER_OUTBOUND_NETWORKS"
+                .to_owned()
+        }
+        _ => error.to_string(),
     }
 }
 
@@ -182,27 +212,37 @@ impl MessageSender for WebhookSender {
         to: &WebhookReceiver,
         taken: &Taken<WebhookMessage>,
     ) -> std::result::Result<(), Failure> {
-        let at = stores.now();
-        let answer = match self.build_call(to, &taken.message, at) {
-            Ok(call) => call.send_for_status(TIMEOUT).await,
-            Err(error) => Err(error),
+        let (at, message) = (stores.now(), &taken.message);
+        let post = WebhookPost {
+            sealing: &self.sealing,
+            outbound: &self.outbound,
+            queue: &to.queue,
+            webhook: &to.webhook,
+            message,
+            now: at,
         };
-        let error = match &answer {
-            Ok(200..=299) => None,
-            Ok(status) => Some(format!("it answered {status}")),
-            // A tenant's administrators read this, and must not learn the IP addresses of internal names.
-            Err(OutboundError::Forbidden(_)) => Some(
-                "its host has no public IP address; the operator can allow it in SERVER_OUTBOUND_NETWORKS"
-                    .to_owned(),
-            ),
-            Err(error) => Some(error.to_string()),
+        let (status, rest, verdict) = match Box::pin(post.send()).await {
+            Ok(response) => (Some(response.status), rest_after(&response), response.verdict),
+            Err(error) => (None, Some(REST), BatchVerdict::Retry(describe_failure(&error))),
         };
-        let attempt = WebhookAttempt { at, status: answer.ok(), error };
-        if let Err(error) = to.note_attempt(&taken.message, &attempt, stores.now()).await {
+        let (error, parts) = match verdict {
+            BatchVerdict::Accepted => (None, Vec::new()),
+            BatchVerdict::Retry(why) => (Some(why), Vec::new()),
+            BatchVerdict::Divide(parts, why) => (Some(why), parts),
+            BatchVerdict::Late => {
+                (Some("it refuses the present time; check its clock".to_owned()), Vec::new())
+            }
+        };
+        let has_failed = error.is_some() && parts.iter().all(|(fate, _)| *fate != RowFate::Delivered);
+        let attempt = WebhookAttempt { at, status, error };
+        if let Err(error) = to.note_attempt(message, &attempt, has_failed, rest, stores.now()).await {
             tracing::warn!(?error, "the attempt of a webhook was not stored");
         }
         match attempt.error {
             None => Ok(()),
+            Some(why) if !parts.is_empty() => {
+                Err(Box::pin(to.divide(taken, &parts, why, stores.now())).await)
+            }
             Some(why) if !taken.message.is_batch && Self::scheduled_pause(taken).is_none() => {
                 Err(Failure::Rejected("failed", why))
             }

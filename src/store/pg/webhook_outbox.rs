@@ -1,7 +1,9 @@
 //! The messages of webhooks, as their sender sees them. See `outbox` for how they are taken.
 
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::collector::{BatchRow, RowFate};
 use hellojohn_domain::webhook::WebhookAttempt;
+use serde_json::{Value, json};
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
@@ -40,7 +42,7 @@ pub struct WebhookMessage {
 pub struct StoredWebhook {
     pub tenant: String,
     pub webhook: String,
-    /// Its last attempt had no answer.
+    /// Its last attempt had no answer, or one that asked for a pause.
     pub is_silent: bool,
     pub is_disabled: bool,
 }
@@ -77,13 +79,31 @@ macro_rules! change_taken {
 
 const GIVE_UP: &str = change_taken!("state = 'failed'");
 
+// The rows of a batch's lines still exist, so each part moves into the row of its first line and keeps its place in the
+// order. Every release can send such a part. All parts are stored, or none.
+const DIVIDE: &str = "WITH whole AS (SELECT webhook, seq, history FROM webhook_outbox \
+        WHERE tenant = $1 AND id = ($2::uuid[])[1] AND md5(webhook)::uuid = ($2::uuid[])[2] AND attempts = $3 \
+        AND state = 'waiting' AND size = $5 FOR UPDATE), \
+    parts AS (SELECT line.seq, part.body, part.size, part.state, \
+            CASE WHEN line.seq = whole.seq OR part.state = 'failed' THEN whole.history ELSE '[]' END AS history \
+        FROM whole, jsonb_to_recordset($4) AS part (id uuid, body text, size integer, state text), \
+        LATERAL (SELECT seq FROM webhook_outbox o WHERE o.id = part.id AND o.tenant = $1 AND o.webhook = whole.webhook \
+            AND (o.seq = whole.seq OR o.state = 'batched') FOR UPDATE) line) \
+    UPDATE webhook_outbox o SET body = parts.body, size = parts.size, state = parts.state, history = parts.history, \
+        attempts = 0, next_attempt_at = $6 \
+    FROM parts WHERE o.tenant = $1 AND o.webhook = (SELECT webhook FROM whole) AND o.seq = parts.seq \
+        AND o.seq = ANY(ARRAY(SELECT seq FROM parts)) AND (SELECT sum(size) FROM parts) = $5";
+
 const NOTE_ATTEMPT: &str = "UPDATE webhook_outbox SET history = (jsonb_build_array($4) || history) - 20 \
     WHERE tenant = $1 AND webhook = $2 AND id = $3";
 
 // A healthy webhook's row is not written, so its deliveries do not wait for each other.
-const NOTE_HEALTH: &str = "UPDATE webhook_states SET rests_until = $5, \
+// A rest outlasts the responses to requests that were under way when it began.
+const NOTE_HEALTH: &str = "UPDATE webhook_states SET \
+        rests_until = GREATEST($5, CASE WHEN rests_until > $4 THEN rests_until END), \
         failing_since = CASE WHEN $3 THEN COALESCE(failing_since, $4) END \
-    WHERE tenant = $1 AND webhook = $2 AND ($3 OR failing_since IS NOT NULL) RETURNING failing_since";
+    WHERE tenant = $1 AND webhook = $2 AND ($3 OR failing_since IS NOT NULL OR rests_until IS NOT NULL) \
+    RETURNING failing_since";
 
 const DISABLE: &str = "UPDATE webhook_states SET disabled_reason = $3 WHERE tenant = $1 AND webhook = $2 AND disabled_reason IS NULL";
 
@@ -151,18 +171,18 @@ impl Database {
         self.run("webhooks.due", async |connection| query.fetch_all(connection).await).await
     }
 
-    /// Stores an attempt. Returns since when all attempts of the webhook have failed.
+    /// Stores an attempt, which `has_failed` if it delivered nothing. Returns since when all attempts have failed.
     pub async fn note_webhook_attempt(
         &self,
         queue: &WebhookQueue,
         message: Uuid,
         attempt: &WebhookAttempt,
+        has_failed: bool,
         rests_until: Option<Timestamp>,
     ) -> Result<Option<Timestamp>, StoreError> {
         let history = queue.bind(NOTE_ATTEMPT).bind(message).bind(Json(attempt));
         let health = query_scalar(NOTE_HEALTH).bind(queue.tenant.as_str()).bind(&queue.webhook);
-        let health =
-            health.bind(attempt.error.is_some()).bind(to_db(attempt.at)).bind(rests_until.map(to_db));
+        let health = health.bind(has_failed).bind(to_db(attempt.at)).bind(rests_until.map(to_db));
         let since: Option<Option<OffsetDateTime>> = self
             .run("webhooks.note_attempt", async |connection| {
                 history.execute(&mut *connection).await?;
@@ -170,6 +190,20 @@ impl Database {
             })
             .await?;
         Ok(since.flatten().map(from_db))
+    }
+
+    /// Replaces a batch by its parts. False if another sender has taken it meanwhile, or some of its rows have expired.
+    pub async fn divide_webhook_batch(
+        &self,
+        batch: &Taken<WebhookMessage>,
+        parts: &[(RowFate, &[BatchRow<'_>])],
+        now: Timestamp,
+    ) -> Result<bool, StoreError> {
+        let size = i64::try_from(parts.iter().map(|(_, rows)| rows.len()).sum::<usize>()).unwrap_or(i64::MAX);
+        let parts: Value = parts.iter().map(|(fate, rows)| stored_part(*fate, rows)).collect();
+        let query = batch.bind(DIVIDE).persistent(false).bind(Json(parts)).bind(size).bind(to_db(now));
+        let done = self.run("webhooks.divide", async |connection| query.execute(connection).await).await?;
+        Ok(done.rows_affected() > 0)
     }
 
     /// Marks a message as failed. False as for [`Self::delete_message`].
@@ -187,4 +221,14 @@ impl Database {
         let query = query(FORGET).bind(&stored.tenant).bind(&stored.webhook);
         self.run("webhooks.forget", async |connection| query.execute(connection).await).await.map(drop)
     }
+}
+
+fn stored_part(fate: RowFate, rows: &[BatchRow<'_>]) -> Value {
+    let state = match fate {
+        RowFate::Delivered => "delivered",
+        RowFate::Waiting => "waiting",
+        RowFate::Failed => "failed",
+    };
+    let body: String = rows.iter().flat_map(|row| [row.text, "\n"]).collect();
+    json!({"id": rows.first().map(|row| row.id), "body": body, "size": rows.len(), "state": state})
 }

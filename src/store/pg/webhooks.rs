@@ -58,7 +58,8 @@ const HEALTH: &str = "SELECT backlog, oldest_waiting_at, dropped, failing_since,
     WHERE tenant = $1 AND webhook = $2";
 
 const DELIVERIES: &str = "SELECT seq::text AS place, id, type, COALESCE(size, 1) AS size, state, created_at, history, \
-        CASE WHEN state = 'waiting' THEN next_attempt_at END AS next_attempt_at FROM webhook_outbox \
+        CASE WHEN state = 'waiting' THEN GREATEST(next_attempt_at, \
+            (SELECT rests_until FROM webhook_states WHERE tenant = $1 AND webhook = $2)) END AS next_attempt_at FROM webhook_outbox \
     WHERE tenant = $1 AND webhook = $2 AND seq < $3 AND state <> 'batched' \
     AND (NOT $4 OR (state <> 'delivered' AND history <> '[]')) ORDER BY seq DESC LIMIT $5";
 
@@ -67,6 +68,8 @@ const RESEND: &str = "UPDATE webhook_outbox SET state = 'waiting', attempts = 0,
         WHERE tenant = $1 AND webhook = $2 AND state <> 'batched' \
         AND (id = $3 OR ($3 IS NULL AND (state = 'failed' OR (state = 'waiting' AND next_attempt_at > $4)))) \
         ORDER BY seq LIMIT 10000 FOR UPDATE))";
+
+const END_REST: &str = "UPDATE webhook_states SET rests_until = NULL WHERE tenant = $1 AND webhook = $2";
 
 const ENABLE: &str = "UPDATE webhook_states SET disabled_reason = NULL, failing_since = NULL, rests_until = NULL \
     WHERE tenant = $1 AND webhook = $2";
@@ -118,7 +121,8 @@ impl WebhookRows<'_> {
         Ok(rows.into_iter().map(|row| row.0).collect())
     }
 
-    /// Makes a message due, or else those that have failed or wait for a retry. Returns their number.
+    /// Makes a message due, or else those that have failed or wait for a retry, and ends the webhook's rest. Returns their
+    /// number.
     pub async fn resend(
         &mut self,
         webhook: &str,
@@ -132,6 +136,7 @@ impl WebhookRows<'_> {
             [webhook, id, to_db(now)],
             execute
         )?;
+        statement!(self.0, "webhooks.end_rest", query(END_REST), [webhook], execute)?;
         Ok(done.rows_affected())
     }
 

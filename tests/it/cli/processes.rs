@@ -218,8 +218,11 @@ fn webhooks_are_managed_by_commands() {
         assert!(Instant::now() < deadline, "{}", dev.process.log_text());
         pause();
     }
+    let collector = put.replace("crm", "siem").replace("--event user.*", "--format loki");
     for (line, expected) in [
         (put.as_str(), "user.*"),
+        (collector.as_str(), "audit"),
+        ("put siem --format splunk", "splunk"),
         ("test crm", "queued: 1"),
         ("messages crm", "webhook.test"),
         ("resend crm", "queued"),

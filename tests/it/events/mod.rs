@@ -5,6 +5,7 @@
 pub(crate) mod audit;
 mod audit_read;
 mod audit_rows;
+pub(crate) mod collectors;
 mod control_audit;
 mod feed;
 mod webhooks;

@@ -1,13 +1,16 @@
 //! Webhooks and log collectors.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
+use hellojohn_control::documents::CollectorFormat;
 use hellojohn_service::control_plane::AuditCopy;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::api::tenant_roles::ADMIN;
+use crate::harness::log_collector::FakeCollector;
 use crate::harness::postgres::TestDb;
 use crate::harness::silent_server::SilentServer;
 use crate::harness::sms_gateway::FakeSmsGateway as FakeReceiver;
@@ -31,7 +34,7 @@ fn received(receiver: &FakeReceiver) -> Vec<Value> {
 }
 
 impl World {
-    async fn set_webhooks(&self, tenant: &str, webhooks: Value) {
+    pub(super) async fn set_webhooks(&self, tenant: &str, webhooks: Value) {
         self.wait_for_newest_format().await;
         self.put_tenant(tenant, json!({"settings": {"webhooks": webhooks}})).await;
     }
@@ -155,6 +158,33 @@ async fn a_failing_webhook_is_retried_and_switched_off_and_on_without_a_leader()
 }
 
 #[tokio::test]
+async fn an_overloaded_receiver_gets_no_event_until_its_pause_is_over() {
+    const REFUSALS: &str = "SELECT COALESCE(sum(refusals), 0) FROM webhook_outbox";
+    let world = World::new().await;
+    let receiver = FakeCollector::start(CollectorFormat::JsonLines, Arc::clone(&world.clock)).await;
+    let mut webhook = receiver.webhook();
+    (webhook["kind"], webhook["secret"], webhook["events"]) =
+        (json!("events"), json!(SECRET), json!(["user.*"]));
+    world.set_webhooks("acme", json!({"app": webhook})).await;
+    // The stand-in's 429 has `Retry-After: 60`.
+    for (refusals, (status, pause)) in (1..).zip([(502, 5), (429, 60)]) {
+        receiver.state().outage = Some(status);
+        world.act_on_webhook("test", "").await;
+        world.send_webhooks_until_count(REFUSALS, refusals).await;
+        world.act_on_webhook("test", "").await;
+        world.clock.advance(Duration::from_secs(pause - 1));
+        world.state.webhooks.send_due().await.unwrap();
+        assert_eq!(world.count("SELECT sum(attempts) FROM webhook_outbox").await, refusals);
+        world.clock.advance(Duration::from_secs(1));
+        world.sql("UPDATE webhook_outbox SET state = 'delivered'").await;
+    }
+    receiver.state().outage = None;
+    world.act_on_webhook("test", "").await;
+    world.send_webhooks_until_count("SELECT count(*) FROM webhook_states WHERE rests_until IS NULL", 1).await;
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_collector_gets_the_same_batch_again_before_any_later_row() {
     let (world, receiver) = (World::new().await, FakeReceiver::start().await);
     let collector = json!({"url": receiver.url, "kind": "audit", "authorization": "Splunk abc"});
@@ -224,17 +254,26 @@ async fn the_installations_collector_covers_every_database_and_takes_no_forged_r
 #[tokio::test]
 async fn a_tenants_admin_moves_no_secret_and_collects_no_other_tenant() {
     let world = World::new().await;
+    world.wait_for_newest_format().await;
     let admin = world.holder_of(ADMIN).await.access;
     let put = async |webhook: Value| {
         world.ask("PUT", ACME, &admin, json!({"settings": {"webhooks": {"app": webhook}}})).await
     };
     let stored =
-        put(json!({"url": "https://one.example ", "secret": format!("\u{feff}{SECRET}\r\n"), "authorization": "Bearer abc\n"})).await;
+        put(json!({"url": "https://one.example ", "secret": format!("\u{feff}{SECRET}\r\n"), "authorization": "Bearer abc\n",
+            "headers": "X-Key: hidden"})).await;
     assert!(stored.status == 200 && !stored.text().contains("whsec_"), "{}", stored.text());
+    assert!(
+        stored.json()["settings"]["webhooks"]["app"]["headersSet"] == true
+            && !stored.text().contains("X-Key")
+    );
     assert_eq!(put(stored.json()["settings"]["webhooks"]["app"].clone()).await.status, 200);
     for (patch, error) in [
         (json!({"url": "https://two.example"}), "secret: required"),
         (for_users("https://two.example"), "authorization: required"),
+        (json!({"url": "https://two.example", "secret": SECRET, "authorization": null}), "headers: required"),
+        (json!({"headers": "Host: two.example"}), "headers: invalid_value"),
+        (json!({"format": "loki"}), "format: invalid_value"),
         (json!({"kind": "installation_audit"}), "kind: invalid_value"),
         (json!({"events": ["user.*", "users.*"]}), "events[1]: invalid_value"),
         (json!({"nextSecret": "whsec_c2hvcnQ="}), "nextSecret: invalid_value"),

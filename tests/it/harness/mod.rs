@@ -8,6 +8,7 @@ pub(crate) mod database_link;
 pub(crate) mod directory;
 pub(crate) mod identity_provider;
 pub(crate) mod install;
+pub(crate) mod log_collector;
 pub(crate) mod logs;
 pub(crate) mod markup;
 pub(crate) mod minio;

@@ -222,6 +222,10 @@ HellojohnWebhookDropped:
   series: hellojohn_webhook_messages_total{outcome="dropped"}
   quiet: '1x60'
   firing: '1x30 2x30'
+HellojohnAuditRowsRefused:
+  series: hellojohn_webhook_messages_total{outcome="refused"}
+  quiet: '1x60'
+  firing: '1x30 2x30'
 HellojohnTokenReused:
   series: hellojohn_auth_events_total{action="token.reuse"}
   quiet: '1x60'

@@ -246,6 +246,10 @@ groups:
         expr: sum(increase(hellojohn_webhook_messages_total{outcome="dropped"}[1h])) > 0
         labels: { severity: warning }
         annotations: { summary: "A webhook's backlog is full, and messages are lost" }
+      - alert: HellojohnAuditRowsRefused
+        expr: sum(increase(hellojohn_webhook_messages_total{outcome="refused"}[1h])) > 0
+        labels: { severity: warning }
+        annotations: { summary: "A log collector has refused audit rows" }
       - alert: HellojohnTokenReused
         expr: sum(increase(hellojohn_auth_events_total{action="token.reuse"}[1h])) > 0
         labels: { severity: warning }

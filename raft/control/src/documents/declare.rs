@@ -162,8 +162,8 @@ macro_rules! document {
                 let mut members = $crate::documents::schema::MemberSchemas::new(side);
                 $( $(
                     let name = $crate::documents::declare::document!(@name $case $field $($camel)?);
-                    let shown = $crate::documents::declare::document!(@option $($shown)?);
-                    let since = $crate::documents::declare::document!(@option $($since)?);
+                    let shown: Option<&str> = $crate::documents::declare::document!(@option $($shown)?);
+                    let since: Option<u16> = $crate::documents::declare::document!(@option $($since)?);
                     let default: $ty = $default;
                     let schema = <$ty as MemberValue>::schema(
                         $crate::documents::declare::document!(@or_unit $($rule)?),
@@ -171,7 +171,9 @@ macro_rules! document {
                         schemas,
                     );
                     let schema = schemas.add_default(schema, &default);
-                    let may_be_absent = is_left_out(&default, || -> $ty { $default }, since);
+                    // Whether a secret is set is always shown, unless it came with a later format.
+                    let may_be_absent = is_left_out(&default, || -> $ty { $default }, since)
+                        && (shown.is_none() || since.is_some());
                     members.add(name, shown, concat!($($doc),+), may_be_absent, schema);
                 )* )+
                 members

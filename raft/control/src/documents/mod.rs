@@ -82,7 +82,7 @@ pub use sources::{SourceKind, source_name};
 pub use tenant::{SecretField, Tenant, TenantPatch, TenantStatus};
 pub use tenant_role::TenantRole;
 pub use value::{MemberValue, ShowMembers, ShownObject, TextRule};
-pub use webhooks::{Webhook, WebhookKind};
+pub use webhooks::{CollectorFormat, Webhook, WebhookKind};
 pub use wildcards::{RedirectKind, WildcardUse};
 pub use workload_jwks::{JWT_SVID, WorkloadJwk, WorkloadJwks};
 pub use workloads::{SPIFFE_SCHEME, Workload, WorkloadIssuer, WorkloadIssuerPatch, WorkloadPatch};

@@ -92,7 +92,7 @@ impl MemberSchemas {
         }
         self.properties.insert(name.to_owned(), schema);
         match (self.side, shown) {
-            (SchemaSide::Answer, shown) if shown.is_some() || !may_be_absent => {
+            (SchemaSide::Answer, _) if !may_be_absent => {
                 self.required.push(json!(name));
             }
             (SchemaSide::Patch, Some(shown)) => {

@@ -47,6 +47,8 @@ pub enum SecretField<'a> {
     WebhookSecret(&'a str),
     /// `settings.webhooks.{name}.authorization`.
     WebhookAuthorization(&'a str),
+    /// `settings.webhooks.{name}.headers`.
+    WebhookHeaders(&'a str),
     /// `settings.saml.keys.{name}.privateKey`.
     SamlKey(&'a str),
     /// `settings.setupLinks.{name}.token`.

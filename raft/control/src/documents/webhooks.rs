@@ -7,6 +7,7 @@ use super::social::check_name;
 use super::value::{TextRule, choices};
 use super::{SecretField, Tenant};
 use crate::Sealed;
+use crate::format::CLAIMS_FORMAT;
 use crate::validate::DocumentErrors;
 
 /// No pattern includes this type, because it makes every refresh slower.
@@ -26,16 +27,38 @@ pub enum WebhookKind {
     InstallationAudit,
 }
 
-choices! { WebhookKind { Events, Audit, InstallationAudit } }
+/// The protocol in which a log collector receives the audit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CollectorFormat {
+    /// One row in each line.
+    JsonLines,
+    /// Splunk's HTTP Event Collector.
+    Splunk,
+    /// Datadog's logs API.
+    Datadog,
+    /// The bulk API of Elasticsearch and OpenSearch.
+    Elasticsearch,
+    /// Loki's push API.
+    Loki,
+}
+
+choices! {
+    WebhookKind { Events, Audit, InstallationAudit }
+    CollectorFormat { JsonLines, Splunk, Datadog, Elasticsearch, Loki }
+}
 
 object! {
     /// A receiver of events, or a log collector.
     pub struct Webhook in "camelCase", patch WebhookPatch<S> {
         /// The https URL to which messages are posted.
         RecentLogin url: String [TextRule::WebUrl("https://app.acme.example/hooks")] = String::new();
-        /// What is sent. `audit` sends the tenant's audit as JSON Lines. `installation_audit` sends that of all
+        /// What is sent. `audit` sends the tenant's audit in batches. `installation_audit` sends that of all
         /// tenants, and needs a tenant of `ADMIN_TENANTS`. A change discards the backlog. Default: `events`.
         RecentLogin kind: WebhookKind = WebhookKind::Events;
+        /// For the audit: the collector's protocol. It also gives a `url` without a path the product's usual one.
+        /// Default: `json_lines`.
+        RecentLogin format: CollectorFormat = CollectorFormat::JsonLines, since CLAIMS_FORMAT;
         /// For the kind `events`: the types of events, or patterns. Default: all but `token.refreshed`, which must be
         /// named.
         RecentLogin events: Vec<String> [TextRule::Short("user.*")] = Vec::new();
@@ -45,9 +68,14 @@ object! {
         /// A second key for a rotation. Every message has a signature of each key.
         RecentLogin next_secret / "nextSecret": Option<Sealed>
             [(|name| SecretField::WebhookSecret(name), EXAMPLE_SECRET)] = None, shown "nextSecretSet";
-        /// The value of the `Authorization` header, with its scheme.
+        /// The value of the `Authorization` header, with its scheme. With a product's `format`, its key alone or
+        /// `user:password` is enough.
         RecentLogin authorization: Option<Sealed>
             [(|name| SecretField::WebhookAuthorization(name), "Bearer secret")] = None, shown "authorizationSet";
+        /// Further headers, each as `Name: value`, with commas or line breaks between them.
+        RecentLogin headers: Option<Sealed>
+            [(|name| SecretField::WebhookHeaders(name), "X-Scope-OrgID: acme")]
+            = None, since CLAIMS_FORMAT, shown "headersSet";
         /// How many of the newest events or audit rows are kept for this webhook. Default: 100,000.
         RecentLogin max_backlog / "maxBacklog": u32 [1_000..=1_000_000] = 100_000;
     }
@@ -77,9 +105,14 @@ impl Webhook {
 
     /// Its secrets, with the names of their fields.
     pub fn secrets(&self) -> impl Iterator<Item = (&'static str, &Sealed)> {
-        [("secret", &self.secret), ("nextSecret", &self.next_secret), ("authorization", &self.authorization)]
-            .into_iter()
-            .filter_map(|(field, secret)| Some((field, secret.as_ref()?)))
+        [
+            ("secret", &self.secret),
+            ("nextSecret", &self.next_secret),
+            ("authorization", &self.authorization),
+            ("headers", &self.headers),
+        ]
+        .into_iter()
+        .filter_map(|(field, secret)| Some((field, secret.as_ref()?)))
     }
 
     pub(super) fn check_rules(&self, name: &str, errors: &mut DocumentErrors) {
@@ -89,6 +122,13 @@ impl Webhook {
                 format!("{field}.secret"),
                 "required",
                 "events are signed; set a secret that begins with whsec_",
+            );
+        }
+        if !self.is_collector() && self.format != CollectorFormat::JsonLines {
+            errors.add(
+                format!("{field}.format"),
+                "invalid_value",
+                "is only for the audit; set the kind audit, or the format json_lines",
             );
         }
     }

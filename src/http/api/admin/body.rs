@@ -45,7 +45,7 @@ pub(super) fn tenant(mut body: Object, slug: &Slug) -> Result<TenantInput> {
         each(settings, &["scimSources", "scim_sources"])
             .for_each(|source| drop_members(source, &["tokenSet"]));
         for webhook in each(settings, &["webhooks"]) {
-            drop_members(webhook, &["secretSet", "nextSecretSet", "authorizationSet"]);
+            drop_members(webhook, &["secretSet", "nextSecretSet", "authorizationSet", "headersSet"]);
         }
         each(settings, &["setupLinks", "setup_links"]).for_each(|link| drop_members(link, &["tokenSet"]));
         if let Some(saml) = object(settings, &["saml"]) {

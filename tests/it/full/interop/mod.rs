@@ -4,6 +4,7 @@
 //! their settings from the environment, and send each request to another of three nodes. The test acts as the user.
 
 mod client_script;
+mod collectors;
 mod device;
 mod fixture;
 mod forward_auth;
