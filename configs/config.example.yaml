@@ -44,6 +44,20 @@ server:
   # `server.public_url` points to it.
   # SERVER_OUTBOUND_NETWORKS; default: empty
   outbound_networks:
+  # The egress proxy for the node's outgoing HTTP calls, such as `http://proxy.example.com:3128`. SMTP, LDAP,
+  # PostgreSQL, Redis and Raft do not use it. The node ignores `HTTPS_PROXY`.
+  # SERVER_OUTBOUND_PROXY; default: unset (no proxy)
+  outbound_proxy:
+  # The user name for Basic authentication at the egress proxy.
+  # SERVER_OUTBOUND_PROXY_USERNAME; default: unset (no login)
+  outbound_proxy_username:
+  # The password for `server.outbound_proxy_username`.
+  # SERVER_OUTBOUND_PROXY_PASSWORD; default: unset (no login)
+  outbound_proxy_password:
+  # The domains and networks that the node calls without the egress proxy. A domain includes its subdomains.
+  # Loopback and link-local IP addresses never use the proxy.
+  # SERVER_OUTBOUND_NO_PROXY; default: empty
+  outbound_no_proxy:
   # The networks, public or private, in which the tenants' LDAP servers may be. If the list is empty, the node
   # connects to no LDAP server.
   # SERVER_DIRECTORY_NETWORKS; default: empty

@@ -9,7 +9,7 @@ use hellojohn_cluster::{ControlPlane, Sealing};
 use hellojohn_config::Config;
 use hellojohn_config::cluster::WriteMode;
 use hellojohn_connectors::mail::{SmtpClient, Templates};
-use hellojohn_connectors::outbound::{AllowedAddresses, OutboundClient};
+use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_connectors::providers::ClientMetadataCache;
 use hellojohn_connectors::providers::directory::DirectoryClient;
 use hellojohn_crypto::hash_pool::HashPool;
@@ -150,7 +150,7 @@ impl Services {
         let events = EventFeed::new(stores.clone(), process.stop.clone());
         let limits = RateLimiter::new(&config, Arc::clone(&clock))?;
         let mails = MailWriter::new(MailSettings::new(&config), sealing.clone(), Arc::clone(&rng));
-        let outbound = OutboundClient::new(AllowedAddresses::new(&config));
+        let outbound = OutboundClient::configured(&config);
         let keyed = SubjectHasher::new(&config.keys.secretbox_keys())?;
         let sms = SmsSender {
             sealing: sealing.clone(),

@@ -3,9 +3,12 @@
 use std::path::PathBuf;
 
 use super::layers::Resolved;
+use super::secret::Secret;
 use super::section_reader::SectionReader;
 use super::setting::section;
-use super::value::net::{self, ListenAddr, Network};
+use super::smtp::password;
+use super::value::egress::{self, DirectTarget};
+use super::value::net::{self, HostPort, ListenAddr, Network};
 use super::value::pem::{self, Pem};
 use super::value::url::{self, BaseUrl};
 use super::value::{existing_directory, switch};
@@ -47,6 +50,20 @@ section! {
         /// providers. Public IP addresses are always allowed. The local machine is allowed when `server.public_url`
         /// points to it.
         outbound_networks: Vec<Network> = Literal(""), env ["SERVER_OUTBOUND_NETWORKS"], Public, net::networks;
+        /// The egress proxy for the node's outgoing HTTP calls, such as `http://proxy.example.com:3128`. SMTP, LDAP,
+        /// PostgreSQL, Redis and Raft do not use it. The node ignores `HTTPS_PROXY`.
+        outbound_proxy: Option<HostPort> = Unset("no proxy"), env ["SERVER_OUTBOUND_PROXY"], Public,
+            egress::proxy_url;
+        /// The user name for Basic authentication at the egress proxy.
+        outbound_proxy_username: Option<String> = Unset("no login"), env ["SERVER_OUTBOUND_PROXY_USERNAME"], Public,
+            egress::proxy_username;
+        /// The password for `server.outbound_proxy_username`.
+        outbound_proxy_password: Option<Secret> = Unset("no login"), env ["SERVER_OUTBOUND_PROXY_PASSWORD"], Secret,
+            password;
+        /// The domains and networks that the node calls without the egress proxy. A domain includes its subdomains.
+        /// Loopback and link-local IP addresses never use the proxy.
+        outbound_no_proxy: Vec<DirectTarget> = Literal(""), env ["SERVER_OUTBOUND_NO_PROXY"], Public,
+            egress::direct_targets;
         /// The networks, public or private, in which the tenants' LDAP servers may be. If the list is empty, the node
         /// connects to no LDAP server.
         directory_networks: Vec<Network> = Literal(""), env ["SERVER_DIRECTORY_NETWORKS"], Public, net::networks;
@@ -72,6 +89,13 @@ impl ServerConfig {
                 &KEYS,
                 "certificate and key belong together, and one is missing",
                 "set both server.tls_cert_file and server.tls_key_file, or none",
+            );
+        }
+        if self.outbound_proxy_username.is_some() != self.outbound_proxy_password.is_some() {
+            intake.conflict(
+                &["server.outbound_proxy_username", "server.outbound_proxy_password"],
+                "user name and password belong together, and one is missing",
+                "set both server.outbound_proxy_username and server.outbound_proxy_password, or none",
             );
         }
         if self.https_only && !self.public_url.is_https() {

@@ -114,7 +114,7 @@ fn login_name(raw: &RawValue) -> Result<String, Invalid> {
     Ok(text.to_owned())
 }
 
-fn password(raw: &RawValue) -> Result<Secret, Invalid> {
+pub(super) fn password(raw: &RawValue) -> Result<Secret, Invalid> {
     let text = raw.text()?;
     if text.len() > MAX_LOGIN || text.chars().any(char::is_control) {
         return Err(Invalid::new("is too long or holds control characters", "give the server's password"));

@@ -3,6 +3,7 @@
 pub mod dsn;
 pub mod dsn_parts;
 pub mod duration;
+pub mod egress;
 pub mod net;
 pub mod pem;
 pub mod pem_reader;

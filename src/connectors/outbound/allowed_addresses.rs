@@ -28,7 +28,7 @@ pub struct ForbiddenAddress {
 
 impl AllowedAddresses {
     /// What `config` allows.
-    pub fn new(config: &Config) -> Self {
+    pub(super) fn new(config: &Config) -> Self {
         let server = &config.server;
         Self { networks: server.outbound_networks.clone(), own_machine: server.public_url.is_loopback() }
     }

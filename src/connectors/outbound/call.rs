@@ -6,20 +6,22 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_config::Config;
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::secret::SecretString;
+use reqwest::Client;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderValue, LOCATION, RETRY_AFTER};
-use reqwest::redirect::Policy;
-use reqwest::{Client, RequestBuilder};
 use url::form_urlencoded::byte_serialize;
 use url::{Host, Url};
 
+use super::egress::{Egress, RoutedRequest, SendFailure, TunnelClient};
 use super::retry_after::requested_pause;
 use super::{AllowedAddresses, ForbiddenAddress};
 
+pub(super) const AGENT: &str = concat!("hellojohn/", env!("CARGO_PKG_VERSION"));
 /// Limit for connecting.
-const CONNECT: Duration = Duration::from_secs(5);
+pub(super) const CONNECT: Duration = Duration::from_secs(5);
 /// Limit for a call, from the look-up to the last byte of the answer.
 pub(super) const WHOLE: Duration = Duration::from_secs(10);
 /// Most redirects of a download.
@@ -57,24 +59,31 @@ pub struct OutboundClient {
     reach: Arc<AllowedAddresses>,
     /// Or why there is none. A machine without certificate authorities can still serve users.
     client: Result<Client, String>,
+    /// Takes the place of `client` for the URLs that the egress proxy carries.
+    pub(super) tunnels: Option<Arc<TunnelClient>>,
 }
 
 impl OutboundClient {
-    /// Makes calls to addresses that `reach` allows.
+    /// Makes the calls that `config` allows, through its egress proxy if it has one.
+    pub fn configured(config: &Config) -> Self {
+        let tunnels = TunnelClient::new(Egress::new(&config.server)).map(Arc::new);
+        Self { tunnels, ..Self::new(AllowedAddresses::new(config)) }
+    }
+
+    /// Makes calls to addresses that `reach` allows, without a proxy.
     pub fn new(reach: AllowedAddresses) -> Self {
         let reach = Arc::new(reach);
-        let client = Client::builder()
+        let client = Egress::default()
+            .client_builder(true)
             .dns_resolver(Arc::new(Guard(Arc::clone(&reach))))
-            .redirect(Policy::none())
-            .no_proxy()
             .referer(false)
             .connect_timeout(CONNECT)
             .timeout(WHOLE)
             // A connection that was idle may be dead, and some calls cannot be repeated.
             .pool_max_idle_per_host(0)
-            .user_agent(concat!("hellojohn/", env!("CARGO_PKG_VERSION")))
+            .user_agent(AGENT)
             .build();
-        Self { reach, client: client.map_err(|error| told(&error)) }
+        Self { reach, client: client.map_err(|error| told(&error)), tunnels: None }
     }
 
     /// A GET of `url`.
@@ -83,7 +92,7 @@ impl OutboundClient {
     /// `Unusable` and `ForbiddenAddress`, if the URL alone shows it.
     pub fn get(&self, url: &str) -> Result<OutboundCall, OutboundError> {
         let (client, url) = self.admit(url)?;
-        Ok(OutboundCall(client.get(url)))
+        Ok(OutboundCall(RoutedRequest::new(client.get(url), self)))
     }
 
     /// A GET of a public document that follows redirects, within 10 s in all. Each target is checked like `url`.
@@ -107,7 +116,7 @@ impl OutboundClient {
     /// A POST of a form to `url`.
     pub fn post(&self, url: &str, form: &[(&str, &str)]) -> Result<OutboundCall, OutboundError> {
         let (client, url) = self.admit(url)?;
-        Ok(OutboundCall(client.post(url).form(form)))
+        Ok(OutboundCall(RoutedRequest::new(client.post(url).form(form), self)))
     }
 
     /// A POST of any text to `url`.
@@ -118,7 +127,10 @@ impl OutboundClient {
         body: String,
     ) -> Result<OutboundCall, OutboundError> {
         let (client, url) = self.admit(url)?;
-        Ok(OutboundCall(client.post(url).header(CONTENT_TYPE, media_type).body(body)))
+        Ok(OutboundCall(RoutedRequest::new(
+            client.post(url).header(CONTENT_TYPE, media_type).body(body),
+            self,
+        )))
     }
 
     /// The addresses of `host` that may be called, for a protocol other than HTTP. The caller connects to these and to no
@@ -159,7 +171,7 @@ impl OutboundClient {
 }
 
 /// A call that is about to be made.
-pub struct OutboundCall(RequestBuilder);
+pub struct OutboundCall(RoutedRequest);
 
 impl fmt::Debug for OutboundCall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -250,7 +262,7 @@ impl OutboundHead {
 
 async fn read_response(mut response: reqwest::Response) -> Result<OutboundResponse, OutboundError> {
     let mut body = Vec::new();
-    while let Some(part) = response.chunk().await.map_err(|error| judged(&error))? {
+    while let Some(part) = response.chunk().await.map_err(|error| OutboundError::Unreachable(told(&error)))? {
         if body.len() + part.len() > MAX_ANSWER {
             return Err(OutboundError::TooLong);
         }
@@ -274,7 +286,12 @@ impl Resolve for Guard {
     }
 }
 
-fn judged(error: &reqwest::Error) -> OutboundError {
+fn judged(failure: &SendFailure) -> OutboundError {
+    let error = match failure {
+        SendFailure::Direct(error) => error,
+        SendFailure::Tunnel(error) => return error.clone(),
+        SendFailure::TunnelTimeout => return OutboundError::Unreachable(no_answer()),
+    };
     let mut cause = error.source();
     while let Some(error) = cause {
         if let Some(forbidden) = error.downcast_ref::<ForbiddenAddress>() {
@@ -285,10 +302,14 @@ fn judged(error: &reqwest::Error) -> OutboundError {
     OutboundError::Unreachable(told(error))
 }
 
+fn no_answer() -> String {
+    format!("no answer within {} s", WHOLE.as_secs())
+}
+
 /// The causes in one line. The error itself contains the URL, whose query may be secret.
 pub(super) fn told(error: &reqwest::Error) -> String {
     if error.is_timeout() {
-        return format!("no answer within {} s", WHOLE.as_secs());
+        return no_answer();
     }
     let mut causes = Vec::new();
     let mut cause = error.source();

@@ -2,11 +2,12 @@
 //!
 //! Such a URL must not lead to the node's own network. Each call looks a name up once, drops forbidden addresses and
 //! connects to one of the others, so a second answer of the name server has no effect. Only a download follows
-//! redirects. Proxies from the environment are not used, because they would look the name up again. Errors never
+//! redirects. The egress proxy is given the checked address. Proxies from the environment are not used. Errors never
 //! repeat what a call sends.
 
 mod allowed_addresses;
 mod call;
+mod egress;
 pub mod oauth_error;
 pub mod retry_after;
 mod s3;
@@ -14,6 +15,7 @@ pub mod sms_gateway;
 
 pub use allowed_addresses::{AllowedAddresses, ForbiddenAddress};
 pub use call::{OutboundCall, OutboundClient, OutboundError, OutboundHead, OutboundResponse};
+pub use egress::Egress;
 pub use s3::{BucketUpload, S3Bucket, S3Error};
 
 #[cfg(test)]

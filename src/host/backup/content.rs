@@ -89,7 +89,7 @@ impl BackupContent {
         let image = self.snapshot.image();
         let (schema, recorded) = match part {
             BackupPart::Pictures => {
-                self.bucket = S3Bucket::for_pictures(&config.pictures).map_err(failed)?;
+                self.bucket = S3Bucket::for_pictures(config).map_err(failed)?;
                 self.manifest.has_pictures = self.bucket.is_some();
                 return Ok(());
             }

@@ -123,7 +123,7 @@ impl CreateBackup {
         config: &Config,
         context: &mut CommandContext<'_>,
     ) -> Result<(), CommandError> {
-        let (folder, given) = BackupFolder::locate(self.to.as_ref(), &config.backup, context)?;
+        let (folder, given) = BackupFolder::locate(self.to.as_ref(), config, context)?;
         let name = given.clone().unwrap_or_else(|| archive_name(content.manifest.made_at));
         // The manifest comes first and must be true, so the archive begins anew without a part that has failed.
         loop {

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use hellojohn_cli::context::CommandContext;
 use hellojohn_cli::error::{CommandError, ExitKind};
-use hellojohn_config::BackupConfig;
 use hellojohn_config::backup::BackupLocation;
+use hellojohn_config::{BackupConfig, Config};
 use hellojohn_connectors::outbound::{BucketUpload, S3Bucket, S3Error};
 use hellojohn_control::Timestamp;
 use tempfile::NamedTempFile;
@@ -55,10 +55,10 @@ impl BackupFolder {
     /// The folder of `given`, or else `BACKUP_LOCATION`. Also returns the name, if `given` is one archive.
     pub(super) fn locate(
         given: Option<&BackupLocation>,
-        config: &BackupConfig,
+        config: &Config,
         context: &CommandContext<'_>,
     ) -> Result<(Self, Option<String>), CommandError> {
-        match given.unwrap_or(&config.location) {
+        match given.unwrap_or(&config.backup.location) {
             BackupLocation::Path(path) => {
                 let path = context.directory.join(path);
                 let is_file = given.is_some() && !path.is_dir() && !path.to_string_lossy().ends_with('/');

@@ -97,7 +97,7 @@ pub(super) fn target_bucket(
     }
     let none = CommandError::usage("the archive has pictures, and this node has no bucket for them")
         .remedy("set PICTURES_S3_BUCKET and its other settings, or add --skip _pictures");
-    S3Bucket::for_pictures(&config.pictures).map_err(failed)?.ok_or(none).map(Some)
+    S3Bucket::for_pictures(config).map_err(failed)?.ok_or(none).map(Some)
 }
 
 /// Returns their number. A key never gets other content, so it does no harm to write it again.

@@ -112,7 +112,7 @@ impl BackupSource {
                 .map_err(cannot("write into", &scratch))?;
             (BackupFolder::Directory(copy.path().to_owned()), name.to_owned(), Some(copy))
         } else {
-            let (folder, name) = BackupFolder::locate(self.location.as_ref(), &config.backup, context)?;
+            let (folder, name) = BackupFolder::locate(self.location.as_ref(), config, context)?;
             let name = match name {
                 Some(name) => name,
                 None => folder.newest().await?,

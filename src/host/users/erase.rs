@@ -47,8 +47,8 @@ impl EraseUsers {
         // STORAGE_DSN may name the database that the tenant had for itself, so it needs no identity.
         let (slug, pools) =
             (&self.deleted_tenant, Pools::new(PoolSettings::default(), Some(&global_dsn(&config)?)));
-        let bucket = S3Bucket::for_pictures(&config.pictures)
-            .map_err(|error| CommandError::failed(error.to_string()))?;
+        let bucket =
+            S3Bucket::for_pictures(&config).map_err(|error| CommandError::failed(error.to_string()))?;
         // A restore of the control plane brings a tenant back, and the database still has it as deleted.
         let api = self.connection.authorised(context).await?;
         if api.find(GetTenant::call(slug).linearizable()).await?.is_some() {

@@ -69,7 +69,7 @@ pub fn picture_id(url: &str) -> Option<Uuid> {
 impl PictureService {
     pub fn new(config: Arc<Config>, stores: UserStores) -> std::result::Result<Self, S3Error> {
         Ok(Self(Arc::new(PictureParts {
-            bucket: S3Bucket::for_pictures(&config.pictures)?,
+            bucket: S3Bucket::for_pictures(&config)?,
             config,
             stores,
             uploads: SharedLimit::new(UPLOADS_AT_ONCE, UPLOADS_IN_RESERVE),

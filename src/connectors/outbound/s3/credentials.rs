@@ -10,6 +10,7 @@ use object_store::{RetryConfig, StaticCredentialProvider};
 
 use super::fault::S3Fault;
 use super::transport::{S3Signer, S3Transport};
+use crate::outbound::Egress;
 use crate::outbound::call::MAX_ANSWER;
 
 /// Limit for one request to the platform. It is below that of a picture, so that the error names the platform.
@@ -38,7 +39,7 @@ impl<'a> S3Identity<'a> {
     }
 
     /// Makes no call.
-    pub(super) fn signer(&self, region: &str) -> Result<S3Signer, S3Fault> {
+    pub(super) fn signer(&self, region: &str, egress: &Egress) -> Result<S3Signer, S3Fault> {
         match *self {
             Self::AccessKey { id, secret, token } => {
                 let key = AwsCredential {
@@ -49,16 +50,16 @@ impl<'a> S3Identity<'a> {
                 let credentials = Arc::new(StaticCredentialProvider::new(key));
                 Ok(S3Signer { credentials, source: "the access key", region: region.to_owned() })
             }
-            Self::Platform(variables) => platform_signer(variables, region),
+            Self::Platform(variables) => platform_signer(variables, region, egress),
         }
     }
 }
 
 /// Takes the first source that the variables name. If that one fails, no other is tried.
-fn platform_signer(variables: &AwsVariables, region: &str) -> Result<S3Signer, S3Fault> {
+fn platform_signer(variables: &AwsVariables, region: &str, egress: &Egress) -> Result<S3Signer, S3Fault> {
     if let Some((id, secret)) = pair(variables, "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")? {
         return S3Identity::AccessKey { id, secret, token: variables.get("AWS_SESSION_TOKEN") }
-            .signer(region);
+            .signer(region, egress);
     }
     if let Some((role, file)) = pair(variables, "AWS_ROLE_ARN", "AWS_WEB_IDENTITY_TOKEN_FILE")? {
         let regional = format!("https://sts.{}.amazonaws.com", variables.get("AWS_REGION").unwrap_or(region));
@@ -70,16 +71,21 @@ fn platform_signer(variables: &AwsVariables, region: &str) -> Result<S3Signer, S
             (Key::WebIdentityTokenFile, file),
             (Key::RoleSessionName, session),
         ];
-        return renewing_signer("STS", &options, region);
+        return renewing_signer("STS", &options, region, egress);
     }
     if let Some(path) = variables.get("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") {
-        return renewing_signer("the agent of ECS", &[(Key::ContainerCredentialsRelativeUri, path)], region);
+        return renewing_signer(
+            "the agent of ECS",
+            &[(Key::ContainerCredentialsRelativeUri, path)],
+            region,
+            egress,
+        );
     }
     if let Some((url, file)) =
         pair(variables, "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")?
     {
         let options = [(Key::ContainerCredentialsFullUri, url), (Key::ContainerAuthorizationTokenFile, file)];
-        return renewing_signer("the agent of Pod Identity", &options, region);
+        return renewing_signer("the agent of Pod Identity", &options, region, egress);
     }
     if variables.get("AWS_EC2_METADATA_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
         return Err(S3Fault::lasting(
@@ -88,7 +94,7 @@ fn platform_signer(variables: &AwsVariables, region: &str) -> Result<S3Signer, S
     }
     let url = variables.get("AWS_EC2_METADATA_SERVICE_ENDPOINT");
     let option = url.map(|url| (Key::MetadataEndpoint, url.trim_end_matches('/')));
-    renewing_signer("the instance's metadata service", option.as_slice(), region)
+    renewing_signer("the instance's metadata service", option.as_slice(), region, egress)
 }
 
 /// Half a pair is refused, because the next source would be another identity.
@@ -104,12 +110,17 @@ fn pair<'a>(
     }
 }
 
-fn renewing_signer(source: &'static str, options: &[(Key, &str)], region: &str) -> Result<S3Signer, S3Fault> {
+fn renewing_signer(
+    source: &'static str,
+    options: &[(Key, &str)],
+    region: &str,
+    egress: &Egress,
+) -> Result<S3Signer, S3Fault> {
     let is_https = options.iter().any(|(_, value)| value.starts_with("https://"));
     // `object_store` hands out its sources of credentials only as part of a store.
     let mut builder = AmazonS3Builder::new()
         .with_bucket_name("unused")
-        .with_http_connector(S3Transport::new(is_https, PLATFORM_TIMEOUT, MAX_ANSWER)?)
+        .with_http_connector(S3Transport::new(egress, is_https, PLATFORM_TIMEOUT, MAX_ANSWER)?)
         // The next try of the bucket's request asks again.
         .with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() });
     for &(key, value) in options {

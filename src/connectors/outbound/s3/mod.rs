@@ -8,8 +8,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_config::Config;
 use hellojohn_config::value::url::BaseUrl;
-use hellojohn_config::{BackupConfig, PicturesConfig};
 use hellojohn_domain::rng::{self, Rng};
 use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::list::{PaginatedListOptions, PaginatedListStore as _};
@@ -22,6 +22,7 @@ use object_store::{
 use self::credentials::S3Identity;
 use self::fault::S3Fault;
 use self::transport::S3Transport;
+use super::Egress;
 use super::call::{MAX_ANSWER, WHOLE};
 
 /// Bytes of a part. S3 takes 10,000 parts, so an object has at most 156 GiB.
@@ -104,7 +105,8 @@ impl fmt::Debug for S3Bucket {
 
 impl S3Bucket {
     /// The configured bucket, if there is one. Makes no call.
-    pub fn for_pictures(config: &PicturesConfig) -> Result<Option<Self>, S3Error> {
+    pub fn for_pictures(config: &Config) -> Result<Option<Self>, S3Error> {
+        let (egress, config) = (Egress::new(&config.server), &config.pictures);
         let key = config.s3_access_key_id.as_ref().zip(config.s3_secret_access_key.as_ref());
         let identity = S3Identity::chosen(&config.s3_credentials, key, config.s3_session_token.as_ref());
         let (Some(endpoint), Some(name), Some(identity)) = (&config.s3_endpoint, &config.s3_bucket, identity)
@@ -113,13 +115,14 @@ impl S3Bucket {
         };
         let address =
             BucketAddress { endpoint, name, region: &config.s3_region, path_style: config.s3_path_style };
-        Self::new(&PICTURES, &address, &identity, BackoffConfig::default())
+        Self::new(&PICTURES, &address, &identity, &egress, BackoffConfig::default())
             .map(Some)
             .map_err(|fault| PICTURES.error(fault))
     }
 
     /// Makes no call.
-    pub fn for_backups(config: &BackupConfig, name: &str, rng: &dyn Rng) -> Result<Self, S3Error> {
+    pub fn for_backups(config: &Config, name: &str, rng: &dyn Rng) -> Result<Self, S3Error> {
+        let (egress, config) = (Egress::new(&config.server), &config.backup);
         let key = config.s3_access_key_id.as_ref().zip(config.s3_secret_access_key.as_ref());
         let identity = S3Identity::chosen(&config.s3_credentials, key, config.s3_session_token.as_ref());
         let (Some(endpoint), Some(identity)) = (&config.s3_endpoint, identity) else {
@@ -132,17 +135,19 @@ impl S3Bucket {
             BucketAddress { endpoint, name, region: &config.s3_region, path_style: config.s3_path_style };
         // `object_store` adds jitter to all pauses but the first.
         let backoff = BackoffConfig { init_backoff: rng::retry_pause(rng, 1), ..BackoffConfig::default() };
-        Self::new(&BACKUPS, &address, &identity, backoff).map_err(|fault| BACKUPS.error(fault))
+        Self::new(&BACKUPS, &address, &identity, &egress, backoff).map_err(|fault| BACKUPS.error(fault))
     }
 
     fn new(
         purpose: &'static BucketPurpose,
         address: &BucketAddress<'_>,
         identity: &S3Identity<'_>,
+        egress: &Egress,
         backoff: BackoffConfig,
     ) -> Result<Self, S3Fault> {
-        let signer = identity.signer(address.region)?;
-        let transport = S3Transport::new(address.endpoint.is_https(), purpose.timeout, purpose.max_answer)?;
+        let signer = identity.signer(address.region, egress)?;
+        let transport =
+            S3Transport::new(egress, address.endpoint.is_https(), purpose.timeout, purpose.max_answer)?;
         let store = AmazonS3Builder::new()
             .with_endpoint(address.base_url()?)
             .with_bucket_name(address.name)

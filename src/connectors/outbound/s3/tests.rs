@@ -74,11 +74,11 @@ impl StandIn {
     }
 
     fn pictures(&self, more: &[(&str, &str)]) -> S3Bucket {
-        S3Bucket::for_pictures(&self.config(more).pictures).unwrap().unwrap()
+        S3Bucket::for_pictures(&self.config(more)).unwrap().unwrap()
     }
 
     fn backups(&self, more: &[(&str, &str)]) -> S3Bucket {
-        S3Bucket::for_backups(&self.config(more).backup, "backups", &OsRng).unwrap()
+        S3Bucket::for_backups(&self.config(more), "backups", &OsRng).unwrap()
     }
 
     async fn take_backup(&self) {
@@ -219,9 +219,9 @@ async fn keys_of_the_platform_count_only_where_they_are_chosen() {
         ("AWS_SECRET_ACCESS_KEY", "role-secret"),
         ("AWS_SESSION_TOKEN", "role-token"),
     ];
-    assert!(S3Bucket::for_backups(&store.config(&env).backup, "backups", &OsRng).is_err());
+    assert!(S3Bucket::for_backups(&store.config(&env), "backups", &OsRng).is_err());
     env.push(("BACKUP_S3_CREDENTIALS", "platform"));
-    assert!(S3Bucket::for_pictures(&store.config(&env).pictures).unwrap().is_none());
+    assert!(S3Bucket::for_pictures(&store.config(&env)).unwrap().is_none());
     store.backups(&env).delete("archive").await.unwrap();
     store.assert_signed_by_role(0);
     assert!(!format!("{:?}", store.config(&env)).contains("role-secret"));
@@ -290,7 +290,7 @@ async fn half_a_source_and_a_disabled_metadata_service_are_refused() {
         ("AWS_CONTAINER_CREDENTIALS_FULL_URI", store.url.as_str()),
         ("AWS_EC2_METADATA_DISABLED", "true"),
     ] {
-        let error = S3Bucket::for_pictures(&store.config(&[PLATFORM, variable]).pictures).unwrap_err();
+        let error = S3Bucket::for_pictures(&store.config(&[PLATFORM, variable])).unwrap_err();
         assert!(error.to_string().contains(variable.0), "{error}");
     }
 }
@@ -311,4 +311,38 @@ async fn a_silent_store_is_given_up() {
     for error in calls.await.unwrap() {
         assert!(error.to_string().contains("no answer within"), "{error}");
     }
+}
+
+/// The stand-in is also the proxy. A request for a proxy has a whole URL, or the method CONNECT.
+#[tokio::test]
+async fn the_bucket_and_sts_are_behind_the_egress_proxy_and_the_metadata_service_is_not() {
+    let store =
+        StandIn::start(&[(200, "session"), (200, "role"), (200, ROLE), DONE, (407, ""), (403, "")]).await;
+    let mut env = vec![
+        PLATFORM,
+        ("PICTURES_S3_ENDPOINT", "http://s3.invalid"),
+        ("SERVER_OUTBOUND_PROXY", store.url.as_str()),
+        ("SERVER_OUTBOUND_PROXY_USERNAME", "node"),
+        ("SERVER_OUTBOUND_PROXY_PASSWORD", "secret"),
+    ];
+    let bucket = store.pictures(&env);
+    bucket.delete("acme/1").await.unwrap();
+    assert!(store.head(0).starts_with("PUT /latest/") && !store.head(0).contains("proxy-authorization"));
+    store
+        .assert_request(3, &["DELETE http://", "s3.invalid/", "proxy-authorization: Basic bm9kZTpzZWNyZXQ="]);
+    let error = bucket.delete("acme/1").await.unwrap_err().to_string();
+    assert!(error.contains("the egress proxy refused the node's credentials"), "{error}");
+
+    let file = token_file();
+    env.extend([
+        ("AWS_ROLE_ARN", "role"),
+        ("AWS_WEB_IDENTITY_TOKEN_FILE", file.path().to_str().unwrap()),
+        ("AWS_ENDPOINT_URL_STS", "https://sts.invalid"),
+    ]);
+    let error = store.pictures(&env).delete("acme/1").await.unwrap_err().to_string();
+    assert!(
+        error.contains("no credentials from STS") && error.contains("the egress proxy refused"),
+        "{error}"
+    );
+    store.assert_request(5, &["CONNECT sts.invalid:443 "]);
 }

@@ -1,4 +1,4 @@
-//! Carries the requests of `object_store`: without proxy or redirect, and with limits of time and size.
+//! Carries the requests of `object_store`: without redirects, and with limits of time and size.
 
 use std::time::Duration;
 
@@ -10,12 +10,11 @@ use object_store::ClientOptions;
 use object_store::aws::{AwsAuthorizer, AwsCredentialProvider};
 use object_store::client::{HttpClient, HttpConnector, HttpError, HttpRequest, HttpResponse, HttpService};
 use reqwest::header::{CONTENT_LENGTH, CONTENT_RANGE, HeaderMap, HeaderValue, RANGE};
-use reqwest::redirect::Policy;
 use reqwest::{Client, Method, StatusCode};
 use url::form_urlencoded;
 
 use super::fault::S3Fault;
-use crate::outbound::call::told;
+use crate::outbound::egress::{Egress, ProxyFault};
 
 const CONNECT: Duration = Duration::from_secs(10);
 
@@ -46,6 +45,7 @@ impl S3Signer {
 #[derive(Debug, Clone)]
 pub(super) struct S3Transport {
     client: Client,
+    egress: Egress,
     /// Limit for one try, with the wait for credentials.
     timeout: Duration,
     max_answer: usize,
@@ -54,13 +54,15 @@ pub(super) struct S3Transport {
 }
 
 impl S3Transport {
-    pub(super) fn new(is_https: bool, timeout: Duration, max_answer: usize) -> Result<Self, S3Fault> {
-        let mut client = Client::builder().redirect(Policy::none()).no_proxy().connect_timeout(CONNECT);
-        if !is_https {
-            client = client.tls_certs_only([]);
-        }
+    pub(super) fn new(
+        egress: &Egress,
+        is_https: bool,
+        timeout: Duration,
+        max_answer: usize,
+    ) -> Result<Self, S3Fault> {
+        let client = egress.client_builder(is_https).connect_timeout(CONNECT);
         let client = client.build().map_err(|_| S3Fault::lasting("this machine has no CA certificates"))?;
-        Ok(Self { client, timeout, max_answer, signer: None })
+        Ok(Self { client, egress: egress.clone(), timeout, max_answer, signer: None })
     }
 
     pub(super) fn signed_by(self, signer: S3Signer) -> Self {
@@ -81,8 +83,9 @@ impl S3Transport {
             signer.sign(&mut request).await?;
         }
         let call = self.client.request(request.method().clone(), request.uri().to_string());
-        let broken =
-            |error: reqwest::Error| S3Fault::passing(format!("it cannot be reached: {}", told(&error)));
+        let broken = |error: reqwest::Error| {
+            S3Fault::passing(format!("it cannot be reached: {}", self.egress.explain(&error)))
+        };
         let mut answer =
             call.headers(request.headers().clone()).body(content).send().await.map_err(broken)?;
         let mut body = Vec::new();
@@ -93,6 +96,10 @@ impl S3Transport {
             body.extend_from_slice(&chunk);
         }
         let status = answer.status();
+        // Plain HTTP needs no tunnel, so the proxy's refusal is the answer.
+        if status == StatusCode::PROXY_AUTHENTICATION_REQUIRED {
+            return Err(S3Fault::lasting(ProxyFault::Credentials.to_string()));
+        }
         // At the end of an upload, S3 sends the status before it knows the result.
         if is_post || !status.is_success() {
             let fault = S3Fault::of_answer(status.as_u16(), &body, &secrets_of(&request));
