@@ -673,7 +673,8 @@ observability:
   # `info,hellojohn_raft=debug`.
   # LOG_LEVEL; default: info
   log_level: info
-  # The URL of a collector that takes traces by OTLP over HTTP, such as `http://collector:4318`.
+  # The URL of a collector that takes traces by OTLP over HTTP, such as `http://collector:4318`. With
+  # `platform`, `OTEL_EXPORTER_OTLP_ENDPOINT` names the collector.
   # TRACES_URL; default: unset (no traces)
   traces_url:
   # Headers for the collector, as `name=value` with commas between them.

@@ -21,8 +21,8 @@ pub enum BootError {
     #[error("metrics cannot be recorded: {0}")]
     Metrics(String),
     /// The exporter of traces.
-    #[error("traces cannot be sent to TRACES_URL: {0}; check that this machine has CA certificates")]
-    Traces(#[source] reqwest::Error),
+    #[error("traces cannot be sent to TRACES_URL: {0}")]
+    Traces(String),
     /// A listener.
     #[error(transparent)]
     Bind(#[from] BindError),

@@ -43,6 +43,7 @@ pub mod storage;
 pub mod syntax_hint;
 pub mod table;
 pub mod text_file;
+pub mod traces;
 pub mod value;
 pub mod yaml;
 

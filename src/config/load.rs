@@ -13,6 +13,7 @@ use super::pictures::PicturesConfig;
 use super::s3::{AwsVariables, S3Credentials};
 use super::section_reader::SectionReader;
 use super::setting::ShownSetting;
+use super::traces::TraceExport;
 use super::{
     AdminConfig, Argon2Config, AuditConfig, AuthConfig, CacheConfig, ClusterConfig, ConsoleConfig,
     ControlPlaneConfig, EmailConfig, FlagsConfig, HttpConfig, JwtConfig, KeysConfig, OAuthConfig,
@@ -136,6 +137,8 @@ pub struct Config {
     pub grpc: GrpcConfig,
     /// Logs and metrics.
     pub observability: ObservabilityConfig,
+    /// The export of traces, unless they are off.
+    pub traces: Option<TraceExport>,
     /// Switches.
     pub flags: FlagsConfig,
 }
@@ -153,12 +156,13 @@ pub struct Loaded {
 
 /// Builds the configuration from `inputs`, or reports everything that is wrong with them.
 pub fn load(inputs: &Inputs) -> Result<Loaded, ConfigErrors> {
-    let (mut config, resolved) = read_layers(inputs, read)?;
+    let (mut config, mut resolved) = read_layers(inputs, read)?;
     for credentials in [&mut config.pictures.s3_credentials, &mut config.backup.s3_credentials] {
         if let S3Credentials::Platform(variables) = credentials {
             *variables = AwsVariables::among(inputs.variables()?);
         }
     }
+    config.traces = TraceExport::resolve(&config.observability, &inputs.variables()?, &mut resolved);
     let sources = shown(&resolved);
     Ok(Loaded { config, sources, warnings: resolved.warnings })
 }
@@ -357,6 +361,7 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
         console: console?,
         grpc: grpc?,
         observability: observability?,
+        traces: None,
         flags: flags?,
     })
 }

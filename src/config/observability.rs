@@ -31,6 +31,15 @@ impl LogLevel {
     }
 }
 
+/// Who names the collector of traces.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum TraceCollector {
+    /// The setting itself.
+    Url(BaseUrl),
+    /// OpenTelemetry's variables.
+    Platform,
+}
+
 section! {
     /// Logs, metrics and traces.
     pub struct ObservabilityConfig in "observability" {
@@ -43,7 +52,8 @@ section! {
         /// `info,hellojohn_raft=debug`.
         log_level: LogLevel = Literal("info"), env ["LOG_LEVEL"], Public, log_level;
         /// The URL of a collector that takes traces by OTLP over HTTP, such as `http://collector:4318`.
-        traces_url: Option<BaseUrl> = Unset("no traces"), env ["TRACES_URL"], Public, base_url;
+        /// With `platform`, `OTEL_EXPORTER_OTLP_ENDPOINT` names the collector.
+        traces_url: Option<TraceCollector> = Unset("no traces"), env ["TRACES_URL"], Public, collector;
         /// Headers for the collector, as `name=value` with commas between them.
         traces_headers: Option<Vec<(String, Secret)>> = Unset("none"), env ["TRACES_HEADERS"], Secret, headers;
         /// How many of 100 requests are traced. A request with `traceparent` follows its caller's decision.
@@ -64,8 +74,15 @@ impl ObservabilityConfig {
     }
 }
 
+fn collector(raw: &RawValue) -> Result<TraceCollector, Invalid> {
+    if raw.text()?.eq_ignore_ascii_case("platform") {
+        return Ok(TraceCollector::Platform);
+    }
+    base_url(raw).map(TraceCollector::Url)
+}
+
 /// The syntax of `OTEL_EXPORTER_OTLP_HEADERS`, in which vendors hand out their credentials.
-fn headers(raw: &RawValue) -> Result<Vec<(String, Secret)>, Invalid> {
+pub(super) fn headers(raw: &RawValue) -> Result<Vec<(String, Secret)>, Invalid> {
     let header = |item: &str| {
         let (name, value) = item.split_once('=')?;
         let (name, value) = (name.trim(), percent_decode_str(value.trim()).decode_utf8().ok()?);

@@ -1,71 +1,62 @@
-//! Sends batches of spans by OTLP over HTTP, in protobuf. A batch that fails is dropped, so memory stays bounded.
+//! Hands batches of spans to `opentelemetry-otlp`, and counts and logs the outcome.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use hellojohn_config::Secret;
-use hellojohn_config::value::url::BaseUrl;
-use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
-use opentelemetry_proto::transform::common::tonic::ResourceAttributesWithSchema;
-use opentelemetry_proto::transform::trace::tonic::group_spans_by_resource_and_scope;
+use hellojohn_config::traces::TraceExport;
+use opentelemetry_otlp::{Protocol, RetryPolicy, WithExportConfig as _, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;
-use opentelemetry_sdk::error::{OTelSdkError, OTelSdkResult};
+use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{SpanData, SpanExporter};
-use prost::Message as _;
-use reqwest::Client;
-use reqwest::header::CONTENT_TYPE;
-use reqwest::redirect::Policy;
 use tokio::runtime::Handle;
 
+use super::client::CollectorClient;
 use super::conventions;
 
-const PATH: &str = "/v1/traces";
-const ANSWER: Duration = Duration::from_secs(10);
+/// The queue fills while a batch is retried.
+const RETRIES: usize = 3;
 
 #[derive(Debug)]
 pub(super) struct OtlpExporter {
-    client: Client,
-    url: String,
-    headers: Vec<(String, Secret)>,
-    runtime: Handle,
-    resource: ResourceAttributesWithSchema,
+    otlp: opentelemetry_otlp::SpanExporter,
+    /// The spans that the collector refused of the last batch that it took. Batches are sent one at a time.
+    rejected: Arc<AtomicU64>,
     is_failing: AtomicBool,
 }
 
 impl OtlpExporter {
-    pub(super) fn new(
-        url: &BaseUrl,
-        headers: Vec<(String, Secret)>,
-        runtime: Handle,
-    ) -> reqwest::Result<Self> {
-        let client = Client::builder().redirect(Policy::none()).no_proxy().timeout(ANSWER);
-        let client = if url.is_https() { client } else { client.tls_certs_only([]) };
-        Ok(Self {
-            client: client.build()?,
-            url: format!("{}{PATH}", url.as_str().trim_end_matches(PATH)),
-            headers,
-            runtime,
-            resource: ResourceAttributesWithSchema::default(),
-            is_failing: AtomicBool::new(false),
-        })
+    /// The error names the cause and the remedy.
+    pub(super) fn new(export: &TraceExport, runtime: Handle) -> Result<Self, String> {
+        let rejected = Arc::new(AtomicU64::new(0));
+        let client = CollectorClient::new(export, runtime, Arc::clone(&rejected))
+            .map_err(|error| format!("{error}; check that this machine has CA certificates"))?;
+        let otlp = opentelemetry_otlp::SpanExporter::builder()
+            .with_http()
+            .with_http_client(client)
+            .with_protocol(Protocol::HttpBinary)
+            .with_endpoint(export.url.as_str())
+            .with_timeout(export.timeout)
+            .with_retry_policy(RetryPolicy::recommended().with_max_retries(RETRIES))
+            .build()
+            .map_err(|error| format!("{error}; correct the collector's URL"))?;
+        Ok(Self { otlp, rejected, is_failing: AtomicBool::new(false) })
     }
 
-    async fn post(&self, body: Vec<u8>) -> Result<(), String> {
-        let mut request =
-            self.client.post(&self.url).header(CONTENT_TYPE, "application/x-protobuf").body(body);
-        for (name, value) in &self.headers {
-            request = request.header(name, value.expose());
+    /// Logs the first failure and the recovery.
+    fn log_change(&self, result: &OTelSdkResult, failed: u64) {
+        let is_failing = failed > 0;
+        if self.is_failing.swap(is_failing, Ordering::Relaxed) == is_failing {
+            return;
         }
-        // The exporting thread has no runtime.
-        match self.runtime.spawn(async { request.send().await }).await {
-            Ok(Ok(answer)) if answer.status().is_success() => Ok(()),
-            Ok(Ok(answer)) => {
-                Err(format!("it answers {}; check TRACES_URL and TRACES_HEADERS", answer.status()))
+        match result {
+            Err(error) => {
+                let error = format!(
+                    "{error}; check TRACES_HEADERS, and that TRACES_URL names the port of OTLP over HTTP, usually 4318"
+                );
+                tracing::warn!(error, "the collector takes no traces");
             }
-            Ok(Err(error)) => {
-                Err(format!("{error}; TRACES_URL must name the port of OTLP over HTTP, usually 4318"))
-            }
-            Err(error) => Err(error.to_string()),
+            Ok(()) if is_failing => tracing::warn!(spans = failed, "the collector rejects some spans"),
+            Ok(()) => tracing::info!("the collector takes traces again"),
         }
     }
 }
@@ -74,19 +65,16 @@ impl SpanExporter for OtlpExporter {
     async fn export(&self, mut batch: Vec<SpanData>) -> OTelSdkResult {
         let spans = batch.len() as u64;
         batch.iter_mut().for_each(conventions::translate);
-        let resource_spans = group_spans_by_resource_and_scope(batch, &self.resource);
-        let sent = self.post(ExportTraceServiceRequest { resource_spans }.encode_to_vec()).await;
-        let outcome = if sent.is_ok() { "sent" } else { "failed" };
-        metrics::counter!("hellojohn_trace_spans_total", "outcome" => outcome).increment(spans);
-        match (&sent, self.is_failing.swap(sent.is_err(), Ordering::Relaxed)) {
-            (Err(error), false) => tracing::warn!(error, "the collector takes no traces"),
-            (Ok(()), true) => tracing::info!("the collector takes traces again"),
-            _ => {}
+        let result = self.otlp.export(batch).await;
+        let failed = if result.is_ok() { self.rejected.load(Ordering::Relaxed).min(spans) } else { spans };
+        for (outcome, count) in [("sent", spans - failed), ("failed", failed)] {
+            metrics::counter!("hellojohn_trace_spans_total", "outcome" => outcome).increment(count);
         }
-        sent.map_err(OTelSdkError::InternalFailure)
+        self.log_change(&result, failed);
+        result
     }
 
     fn set_resource(&mut self, resource: &Resource) {
-        self.resource = resource.into();
+        self.otlp.set_resource(resource);
     }
 }

@@ -1,5 +1,6 @@
 //! Traces of requests, sent to a collector by OTLP. See docs/operate/traces.md.
 
+mod client;
 mod conventions;
 mod exporter;
 
@@ -10,14 +11,14 @@ use hellojohn_host::node::node_name;
 use opentelemetry::KeyValue;
 use opentelemetry::trace::TracerProvider as _;
 use opentelemetry_sdk::Resource;
-use opentelemetry_sdk::trace::{Sampler, SdkTracerProvider};
+use opentelemetry_sdk::trace::SdkTracerProvider;
 use tokio::runtime::Handle;
 use tracing::Subscriber;
 use tracing_subscriber::Layer;
 use tracing_subscriber::filter::{FilterExt as _, LevelFilter, dynamic_filter_fn, filter_fn};
 use tracing_subscriber::registry::LookupSpan;
 
-use self::conventions::{BATCHED, COMMIT, DATABASE, REQUEST, WithoutProbes};
+use self::conventions::{BATCHED, COMMIT, DATABASE, REQUEST, RequestSampler};
 use self::exporter::OtlpExporter;
 
 /// How long the last spans may hold up the end of the process.
@@ -27,28 +28,29 @@ const FLUSH: Duration = Duration::from_secs(3);
 pub(super) struct Traces(SdkTracerProvider);
 
 impl Traces {
-    /// `None` without `TRACES_URL`. `runtime` drives the connections to the collector.
-    pub(super) fn of(config: &Config, runtime: &Handle) -> reqwest::Result<Option<Self>> {
-        let settings = &config.observability;
-        let Some(url) = &settings.traces_url else { return Ok(None) };
-        let exporter =
-            OtlpExporter::new(url, settings.traces_headers.clone().unwrap_or_default(), runtime.clone())?;
-        let resource = Resource::builder().with_service_name("hellojohn").with_attributes([
-            KeyValue::new("service.version", env!("CARGO_PKG_VERSION")),
-            KeyValue::new("service.instance.id", node_name(config)),
-        ]);
-        let share = Sampler::TraceIdRatioBased(f64::from(settings.traces_percent) / 100.0);
+    /// `None` when traces are off. `runtime` drives the connections to the collector.
+    pub(super) fn of(config: &Config, runtime: &Handle) -> Result<Option<Self>, String> {
+        let Some(export) = &config.traces else { return Ok(None) };
+        let exporter = OtlpExporter::new(export, runtime.clone())?;
+        // Later attributes replace earlier ones.
+        let resource = Resource::builder()
+            .with_service_name("hellojohn")
+            .with_attributes(export.resource.iter().cloned().map(|(name, value)| KeyValue::new(name, value)))
+            .with_attributes([
+                KeyValue::new("service.version", env!("CARGO_PKG_VERSION")),
+                KeyValue::new("service.instance.id", node_name(config)),
+            ]);
         let provider = SdkTracerProvider::builder()
             .with_resource(resource.build())
-            .with_sampler(Sampler::ParentBased(Box::new(WithoutProbes(share))))
+            .with_sampler(RequestSampler(export.sampling))
             .with_batch_exporter(exporter);
         Ok(Some(Self(provider.build())))
     }
 
     /// Fails where [`Self::of`] would, and starts no thread.
-    pub(super) fn check(config: &Config, runtime: &Handle) -> reqwest::Result<()> {
-        let Some(url) = &config.observability.traces_url else { return Ok(()) };
-        OtlpExporter::new(url, Vec::new(), runtime.clone()).map(drop)
+    pub(super) fn check(config: &Config, runtime: &Handle) -> Result<(), String> {
+        let Some(export) = &config.traces else { return Ok(()) };
+        OtlpExporter::new(export, runtime.clone()).map(drop)
     }
 
     /// Takes the spans of requests. Log lines stay out, because they name users.

@@ -27,6 +27,7 @@ use tonic_reflection::server::Builder;
 pub use tonic_reflection::server::Error as ReflectionError;
 use tower::{ServiceExt as _, service_fn};
 use tracing::Instrument as _;
+use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 
 use self::health::GrpcHealth;
 use self::messages::{UserRequest, VerifyTokenRequest};
@@ -117,9 +118,15 @@ impl GrpcServer {
         if let Some(error) = &error {
             observed.span.in_scope(|| self.report(route, observed.request_id.as_str(), error));
         }
+        let span = observed.span.clone();
         observed.end(&mut response);
         if let Some(error) = error {
             wire::write_error(&mut response, error.service());
+        }
+        if settings.exports_traces
+            && let Some(status) = wire::read_status(&response)
+        {
+            span.set_attribute("grpc_status", status);
         }
         response
     }

@@ -49,6 +49,13 @@ pub(super) fn send_stream<M: Message + 'static>(
     response
 }
 
+/// The number of the call's status; `None` for a plain HTTP response. A response with messages counts as OK.
+pub(super) fn read_status(response: &Response) -> Option<i64> {
+    let headers = response.headers();
+    let status = headers.get("grpc-status").and_then(|status| status.to_str().ok()?.parse::<i64>().ok());
+    (headers.get(header::CONTENT_TYPE)? == MEDIA_TYPE).then_some(status.unwrap_or(0))
+}
+
 /// Writes the error into a response without a body.
 pub(super) fn write_error(response: &mut Response, error: &Error) {
     let code = match error.code().status() {

@@ -37,7 +37,7 @@ pub struct EdgeSettings {
     pub public_https: bool,
     /// `SERVER_HTTPS_ONLY`.
     pub https_only: bool,
-    /// Whether `TRACES_URL` is set.
+    /// Whether traces are on.
     pub exports_traces: bool,
     /// The addresses to which followers redirect.
     pub redirects: LeaderRedirects,
@@ -69,7 +69,7 @@ impl EdgeSettings {
             trusted_proxies: TrustedProxies::new(config.server.trusted_proxies.clone()),
             public_https: config.server.public_url.is_https(),
             https_only: config.server.https_only,
-            exports_traces: config.observability.traces_url.is_some(),
+            exports_traces: config.traces.is_some(),
             redirects: LeaderRedirects::from_config(&config.cluster),
             ..Self::default()
         }

@@ -39,6 +39,7 @@ mod seeded;
 pub(crate) mod snapshots;
 mod startup;
 mod tenant_moves;
+mod traces;
 mod user_databases;
 
 use std::collections::BTreeSet;

@@ -10,13 +10,13 @@ use crate::harness::postgres::TestDb;
 use crate::harness::process::{BINARY, NodeProcess, free_port, run, start_process};
 use crate::harness::silent_server::dead_port;
 
-struct SingleNode {
+pub(super) struct SingleNode {
     dir: tempfile::TempDir,
     env: BTreeMap<String, String>,
 }
 
 impl SingleNode {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let env = [
             ("SIGNING_MASTER_KEY", SIGNING_MASTER_KEY.to_owned()),
@@ -30,12 +30,12 @@ impl SingleNode {
         Self { dir, env }
     }
 
-    fn with(mut self, name: &str, value: &str) -> Self {
+    pub(super) fn with(mut self, name: &str, value: &str) -> Self {
         self.env.insert(name.to_owned(), value.to_owned());
         self
     }
 
-    fn start(&self) -> NodeProcess {
+    pub(super) fn start(&self) -> NodeProcess {
         start_process(BINARY, &["serve", "--env"], &self.env, &self.dir.path().join("log"))
     }
 

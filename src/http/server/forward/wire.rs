@@ -13,11 +13,11 @@ use http_body_util::{BodyExt as _, Limited};
 use serde::{Deserialize, Serialize};
 
 use crate::server::extract::{ClientInfo, idempotency};
-use crate::server::middleware::trace_context::{TRACEPARENT, TraceContext};
+use crate::server::middleware::trace_context::{TRACEPARENT, TRACESTATE, TraceContext};
 use crate::server::request_id::{self, RequestId};
 
 /// Request headers that are forwarded. The `X-Forwarded-*` headers are not: the first node has evaluated them.
-const ASKED: [HeaderName; 9] = [
+const ASKED: [HeaderName; 10] = [
     header::AUTHORIZATION,
     header::CONTENT_TYPE,
     header::IF_MATCH,
@@ -25,6 +25,7 @@ const ASKED: [HeaderName; 9] = [
     header::USER_AGENT,
     header::ACCEPT,
     TRACEPARENT,
+    TRACESTATE,
     idempotency::KEY,
     request_id::CORRELATION,
 ];

@@ -146,6 +146,7 @@ fn layer(origins: Arc<Origins>) -> CorsLayer {
             // MCP clients send it with their requests for discovery.
             HeaderName::from_static("mcp-protocol-version"),
             HeaderName::from_static("traceparent"),
+            HeaderName::from_static("tracestate"),
             HeaderName::from_static("x-leader-redirect"),
         ])
         .expose_headers([

@@ -79,7 +79,7 @@ impl<'a> Observed<'a> {
             trace_id = trace.map(tracing::field::display),
         );
         if edge.settings().exports_traces
-            && let Some(own) = TraceContext::join(&span, trace)
+            && let Some(own) = TraceContext::join(&span, trace, headers)
         {
             if trace.is_none() && own.sampled {
                 span.record("trace_id", tracing::field::display(own));

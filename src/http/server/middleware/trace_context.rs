@@ -1,14 +1,15 @@
-//! W3C Trace Context: the `traceparent` of the caller, so that our log lines and spans join its trace.
+//! W3C Trace Context: the `traceparent` and `tracestate` of the caller, so that our log lines and spans join its trace.
 
 use std::fmt;
 
-use axum::http::HeaderName;
+use axum::http::{HeaderMap, HeaderName};
 use opentelemetry::Context;
 use opentelemetry::trace::{SpanContext, TraceContextExt as _, TraceFlags, TraceState};
 use tracing::Span;
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 
 pub(crate) const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
+pub(crate) const TRACESTATE: HeaderName = HeaderName::from_static("tracestate");
 
 /// The trace and the caller's span.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,10 +41,11 @@ impl TraceContext {
 
     /// Puts a span that has not been entered into the caller's trace, or into a new one. Returns the context that its
     /// own calls pass on.
-    pub(super) fn join(span: &Span, caller: Option<Self>) -> Option<Self> {
+    pub(super) fn join(span: &Span, caller: Option<Self>, headers: &HeaderMap) -> Option<Self> {
         if let Some(Self { trace_id, parent_id, sampled }) = caller {
             let flags = TraceFlags::default().with_sampled(sampled);
-            let parent = SpanContext::new(trace_id.into(), parent_id.into(), flags, true, TraceState::NONE);
+            let parent =
+                SpanContext::new(trace_id.into(), parent_id.into(), flags, true, trace_state(headers));
             span.set_parent(Context::new().with_remote_span_context(parent)).ok()?;
         }
         let own = span.context().span().span_context().clone();
@@ -65,6 +67,13 @@ impl fmt::Display for TraceContext {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:032x}", self.trace_id)
     }
+}
+
+/// The list may be spread over several headers (§3.3.1.1). An invalid one is dropped.
+fn trace_state(headers: &HeaderMap) -> TraceState {
+    let lists: Vec<&str> =
+        headers.get_all(TRACESTATE).iter().filter_map(|value| value.to_str().ok()).collect();
+    lists.join(",").parse().unwrap_or(TraceState::NONE)
 }
 
 fn hex(text: &str, digits: usize) -> Option<u128> {

@@ -28,6 +28,7 @@ class Receiver(BaseHTTPRequestHandler):
                 line = {
                     "node": plain(node.resource.attributes)["service.instance.id"],
                     "trace": span.trace_id.hex(),
+                    "state": span.trace_state,
                     "id": span.span_id.hex(),
                     "parent": span.parent_span_id.hex(),
                     "name": span.name,

@@ -47,10 +47,8 @@ async fn the_trace_of_a_forwarded_write_arrives_whole() {
     for (trace, flags) in [(UNSAMPLED, "00"), (TRACE, "01")] {
         let (parent, body) =
             (format!("00-{trace}-{CALLER}-{flags}"), json!({"name": flags}).to_string().into_bytes());
-        api.try_send(Method::PUT, "/v1/admin/tenants/acme", &[("traceparent", &parent)], Some(body))
-            .await
-            .unwrap()
-            .expect(200);
+        let headers = [("traceparent", parent.as_str()), ("tracestate", "vendor=1")];
+        api.try_send(Method::PUT, "/v1/admin/tenants/acme", &headers, Some(body)).await.unwrap().expect(200);
     }
 
     // A request's span ends after its children.
@@ -68,6 +66,7 @@ async fn the_trace_of_a_forwarded_write_arrives_whole() {
     let second = child(&first["id"], "SPAN_KIND_SERVER");
     for (span, node) in [(first, follower), (second, leader)] {
         assert_eq!(span["node"], node);
+        assert_eq!(span["state"], "vendor=1");
         assert_eq!(span["name"], "PUT /v1/admin/tenants/{slug}");
         assert_eq!(span["attributes"]["http.response.status_code"], 200);
     }
