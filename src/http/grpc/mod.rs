@@ -149,12 +149,14 @@ impl GrpcServer {
                 Ok(Box::pin(failover::repeat(request, call)).await)
             }
             CHECK => {
-                let asked: HealthCheckRequest = wire::read_message(request.into_body(), body_timeout).await?;
+                let (head, body) = request.into_parts();
+                let asked: HealthCheckRequest = wire::read_message(&head.headers, body, body_timeout).await?;
                 Ok(self.health.check(&asked.service).await)
             }
             WATCH => {
                 self.edge.limits().count_request(client.ip, route).await?;
-                let asked: HealthCheckRequest = wire::read_message(request.into_body(), body_timeout).await?;
+                let (head, body) = request.into_parts();
+                let asked: HealthCheckRequest = wire::read_message(&head.headers, body, body_timeout).await?;
                 Ok(self.health.watch(&asked.service)?)
             }
             REFLECT | REFLECT_ALPHA => {
@@ -180,10 +182,10 @@ impl GrpcServer {
         edge.gate().check_knows()?;
         let ((head, body), limit) = (request.into_parts(), edge.settings().body_timeout);
         if route == VERIFY_TOKEN {
-            let asked: VerifyTokenRequest = wire::read_message(body, limit).await?;
+            let asked: VerifyTokenRequest = wire::read_message(&head.headers, body, limit).await?;
             identity::verify_token(oauth, &head.headers, &asked).await.map(wire::send_message)
         } else {
-            let asked: UserRequest = wire::read_message(body, limit).await?;
+            let asked: UserRequest = wire::read_message(&head.headers, body, limit).await?;
             Box::pin(identity::get_user_permissions(oauth, &head.headers, &asked))
                 .await
                 .map(wire::send_message)

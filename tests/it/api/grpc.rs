@@ -201,6 +201,33 @@ async fn bad_calls_are_refused_and_share_one_rate_limit() {
 }
 
 #[tokio::test]
+async fn a_compressed_call_learns_the_accepted_encoding() {
+    let world = World::with(choice()).await;
+    let node = GrpcNode::start(&world.services).await;
+    let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).http2_prior_knowledge();
+    let client = client.build().unwrap();
+    for method in [VERIFY_TOKEN, "grpc.health.v1.Health/Check"] {
+        for (encoding, flag, expected) in [
+            ("gzip", 1_u8, [Some("12"), Some("identity")]),
+            ("identity", 1, [Some("13"), None]),
+            // A successful call has its status in the trailers.
+            ("gzip", 0, [None, None]),
+        ] {
+            let request = client
+                .post(format!("{}/{method}", node.url))
+                .header("content-type", "application/grpc")
+                .header("authorization", gateway())
+                .header("grpc-encoding", encoding);
+            let response = request.body(vec![flag, 0, 0, 0, 0]).send().await.unwrap();
+            let found = ["grpc-status", "grpc-accept-encoding"]
+                .map(|name| response.headers().get(name).map(|value| value.to_str().unwrap()));
+            assert_eq!(found, expected, "{method} {encoding} {flag}");
+        }
+    }
+    world.end().await;
+}
+
+#[tokio::test]
 async fn https_only_refuses_a_call_without_tls() {
     let env =
         [("SERVER_HTTPS_ONLY", "1"), ("SERVER_PUBLIC_URL", ISSUER), ("TRUSTED_PROXIES", "127.0.0.1/32")];

@@ -69,6 +69,15 @@ def check_identity(channel: grpc.Channel, authorization: str, token: str) -> Non
     assert refused.code() == grpc.StatusCode.UNAUTHENTICATED, refused
     assert refused.details().startswith("invalid_client: "), refused
 
+    # grpcio compresses only a message that gets shorter.
+    long = auth.TokenRequest(token="a" * 1000)
+    gzip = grpc.Compression.Gzip
+    refused = stub.VerifyToken.future(long, TIMEOUT, metadata, compression=gzip)
+    assert refused.code() == grpc.StatusCode.UNIMPLEMENTED, refused
+
+    # protoc-gen-go refuses a file without an import path.
+    assert "/" in auth.DESCRIPTOR.GetOptions().go_package
+
 
 def check_health_and_reflection(channel: grpc.Channel) -> None:
     health = health_pb2_grpc.HealthStub(channel)
