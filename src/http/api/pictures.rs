@@ -33,7 +33,9 @@ async fn serve(State(state): State<AppState>, Segment(slug): Segment<Slug>, uri:
     let PictureFile { media_type, content } =
         state.pictures.find(&slug, id).await?.ok_or(Code::RouteNotFound)?;
     let headers = [(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, CACHE.to_owned())];
-    Ok((headers, [("cross-origin-resource-policy", "cross-origin")], content).into_response())
+    // Anyone with the URL may fetch it. The wildcard also stays right in a cache that ignores `Vary`.
+    let shared = [("cross-origin-resource-policy", "cross-origin"), ("access-control-allow-origin", "*")];
+    Ok((headers, shared, content).into_response())
 }
 
 async fn upload_logo(

@@ -67,6 +67,9 @@ async fn a_picture_is_served_and_exported_until_it_is_removed() {
     let served = fetch(&world, &url).await;
     assert_eq!(served.header("content-type"), Some("image/jpeg"));
     assert_eq!(served.header("x-content-type-options"), Some("nosniff"));
+    let mut from_page = call("GET", url.strip_prefix(ISSUER).unwrap(), None, "");
+    from_page.headers_mut().insert("origin", "https://app.example".parse().unwrap());
+    assert_eq!(world.send(from_page).await.header("access-control-allow-origin"), Some("*"));
     assert_eq!(fetch(&world, &first).await.status, 404);
     assert_eq!(fetch(&world, &url.replace("/acme/", "/local/")).await.status, 404);
     assert_eq!(world.get("/userinfo", &ann.access).await.json()["picture"], url);
