@@ -71,12 +71,13 @@ impl NewService {
     fn render_files(&self) -> Vec<(&'static str, String)> {
         let (commands, files) = match self.language {
             TemplateLanguage::Go => {
-                template!("go": ".gitignore" "go.mod" "auth.go" "keys.go" "main.go" "main_test.go")
+                template!("go": ".gitignore" "go.mod" "auth.go" "keys.go" "main.go" "main_test.go"
+                    "signatures.go")
             }
             TemplateLanguage::Node => template!("node": ".gitignore" "package.json" "package-lock.json"
-                "tsconfig.json" "app.js" "app.test.js" "auth.js" "main.js"),
+                "tsconfig.json" "app.js" "app.test.js" "auth.js" "keys.js" "main.js"),
             TemplateLanguage::Python => template!("python": ".gitignore" "requirements.txt" "ruff.toml"
-                "app.py" "auth.py" "test_app.py"),
+                "app.py" "auth.py" "keys.py" "test_app.py"),
             // Cargo would take a file with the name Cargo.toml for a package of this repository.
             TemplateLanguage::Rust => template!("rust": ".gitignore" "Cargo.toml.in" "rustfmt.toml"
                 "src/auth.rs" "src/keys.rs" "src/main.rs" "src/tests.rs"),

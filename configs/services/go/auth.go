@@ -1,8 +1,6 @@
 package main
 
 import (
-	"crypto/ed25519"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -53,7 +51,7 @@ func (v *Verifier) RequireRole(role string, next func(http.ResponseWriter, *http
 func (v *Verifier) verify(token string) (Claims, error) {
 	parts := strings.Split(token, ".")
 	header := decodePart(parts[0])
-	if len(parts) != 3 || header["typ"] != "at+jwt" || header["alg"] != "EdDSA" {
+	if len(parts) != 3 || header["typ"] != "at+jwt" {
 		return Claims{}, errors.New("not an access token")
 	}
 	keyID, _ := header["kid"].(string)
@@ -61,8 +59,7 @@ func (v *Verifier) verify(token string) (Claims, error) {
 	if err != nil {
 		return Claims{}, err
 	}
-	signature, err := base64.RawURLEncoding.DecodeString(parts[2])
-	if err != nil || !ed25519.Verify(key, []byte(parts[0]+"."+parts[1]), signature) {
+	if header["alg"] != key.Algorithm || !key.Verify([]byte(parts[0]+"."+parts[1]), decodeBytes(parts[2])) {
 		return Claims{}, errors.New("wrong signature")
 	}
 	claims := decodePart(parts[1])
@@ -81,8 +78,7 @@ func (v *Verifier) verify(token string) (Claims, error) {
 
 // decodePart returns nil for a malformed part. A struct would ignore case, and take a tenant's own claim "Tid" for "tid".
 func decodePart(part string) (fields map[string]any) {
-	text, err := base64.RawURLEncoding.DecodeString(part)
-	if err != nil || json.Unmarshal(text, &fields) != nil {
+	if json.Unmarshal(decodeBytes(part), &fields) != nil {
 		return nil
 	}
 	return fields

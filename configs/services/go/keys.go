@@ -1,8 +1,6 @@
 package main
 
 import (
-	"crypto/ed25519"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 )
-
-const keyLifetime = 10 * time.Minute
 
 var (
 	errKeysUnavailable = errors.New("the issuer's keys cannot be fetched")
@@ -25,6 +21,8 @@ var (
 type KeyCache struct {
 	url      string
 	cooldown time.Duration
+	// Keys are fetched again after refreshAfter. While that fails, they count until keepFor.
+	refreshAfter, keepFor time.Duration
 	// Tokens with a known key do not wait for a fetch.
 	current atomic.Pointer[keySet]
 
@@ -34,8 +32,8 @@ type KeyCache struct {
 }
 
 type keySet struct {
-	keys    map[string]ed25519.PublicKey
-	expires time.Time
+	keys    map[string]*PublicKey
+	fetched time.Time
 }
 
 // DiscoverKeys asks the issuer where its keys are. The cooldown between fetches keeps forged tokens from flooding it.
@@ -46,15 +44,20 @@ func DiscoverKeys(issuer string, cooldown time.Duration) (*KeyCache, error) {
 	if err := getJSON(issuer+"/.well-known/openid-configuration", &discovery); err != nil {
 		return nil, err
 	}
-	return &KeyCache{url: discovery.URL, cooldown: cooldown}, nil
+	return &KeyCache{url: discovery.URL, cooldown: cooldown, refreshAfter: 10 * time.Minute, keepFor: 24 * time.Hour}, nil
 }
 
 // Find returns the key with this id. An unknown id causes a fetch, because the issuer may have rotated its keys.
-func (c *KeyCache) Find(id string) (ed25519.PublicKey, error) {
-	if key := c.cached(id); key != nil {
+func (c *KeyCache) Find(id string) (*PublicKey, error) {
+	if key := c.cached(id, c.refreshAfter); key != nil {
 		return key, nil
 	}
-	c.fetching.Lock()
+	// While one request waits for the issuer, the others use the old keys.
+	if old := c.cached(id, c.keepFor); old == nil {
+		c.fetching.Lock()
+	} else if !c.fetching.TryLock() {
+		return old, nil
+	}
 	defer c.fetching.Unlock()
 	if !time.Now().Before(c.nextFetch) {
 		if c.lastError = c.fetch(); c.lastError != nil {
@@ -62,7 +65,7 @@ func (c *KeyCache) Find(id string) (ed25519.PublicKey, error) {
 		}
 		c.nextFetch = time.Now().Add(c.cooldown)
 	}
-	if key := c.cached(id); key != nil {
+	if key := c.cached(id, c.keepFor); key != nil {
 		return key, nil
 	}
 	if c.lastError != nil {
@@ -71,28 +74,26 @@ func (c *KeyCache) Find(id string) (ed25519.PublicKey, error) {
 	return nil, errUnknownKey
 }
 
-func (c *KeyCache) cached(id string) ed25519.PublicKey {
-	if set := c.current.Load(); set != nil && time.Now().Before(set.expires) {
+func (c *KeyCache) cached(id string, maxAge time.Duration) *PublicKey {
+	if set := c.current.Load(); set != nil && time.Since(set.fetched) < maxAge {
 		return set.keys[id]
 	}
 	return nil
 }
 
 func (c *KeyCache) fetch() error {
-	var document struct {
-		Keys []struct{ Kid, Crv, X string }
-	}
+	var document struct{ Keys []jwk }
 	if err := getJSON(c.url, &document); err != nil {
 		return err
 	}
-	keys := map[string]ed25519.PublicKey{}
-	for _, jwk := range document.Keys {
-		key, err := base64.RawURLEncoding.DecodeString(jwk.X)
-		if err == nil && jwk.Crv == "Ed25519" && len(key) == ed25519.PublicKeySize {
-			keys[jwk.Kid] = key
-		}
+	if len(document.Keys) == 0 {
+		return fmt.Errorf("%s lists no keys", c.url)
 	}
-	c.current.Store(&keySet{keys: keys, expires: time.Now().Add(keyLifetime)})
+	keys := map[string]*PublicKey{}
+	for _, published := range document.Keys {
+		keys[published.Kid] = published.publicKey()
+	}
+	c.current.Store(&keySet{keys: keys, fetched: time.Now()})
 	return nil
 }
 

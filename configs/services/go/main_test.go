@@ -1,9 +1,16 @@
 package main
 
 import (
+	"crypto"
+	"crypto/ecdsa"
 	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"math/big"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -16,14 +23,36 @@ type object = map[string]any
 var encode = base64.RawURLEncoding.EncodeToString
 
 type signingKey struct {
-	id      string
-	public  ed25519.PublicKey
-	private ed25519.PrivateKey
+	id, alg string
+	jwk     object
+	sign    func(signed []byte) []byte
 }
 
 func newKey(id string) *signingKey {
 	public, private, _ := ed25519.GenerateKey(nil)
-	return &signingKey{id, public, private}
+	jwk := object{"kid": id, "kty": "OKP", "crv": "Ed25519", "x": encode(public)}
+	return &signingKey{id, "EdDSA", jwk, func(signed []byte) []byte { return ed25519.Sign(private, signed) }}
+}
+
+func newECKey(id string) *signingKey {
+	private, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	fixed := func(number *big.Int) []byte { return number.FillBytes(make([]byte, 32)) }
+	jwk := object{"kid": id, "kty": "EC", "crv": "P-256", "x": encode(fixed(private.X)), "y": encode(fixed(private.Y))}
+	return &signingKey{id, "ES256", jwk, func(signed []byte) []byte {
+		hash := sha256.Sum256(signed)
+		r, s, _ := ecdsa.Sign(rand.Reader, private, hash[:])
+		return append(fixed(r), fixed(s)...)
+	}}
+}
+
+func newRSAKey(id string) *signingKey {
+	private, _ := rsa.GenerateKey(rand.Reader, 2048)
+	jwk := object{"kid": id, "kty": "RSA", "n": encode(private.N.Bytes()), "e": "AQAB"}
+	return &signingKey{id, "RS256", jwk, func(signed []byte) []byte {
+		hash := sha256.Sum256(signed)
+		signature, _ := rsa.SignPKCS1v15(rand.Reader, private, crypto.SHA256, hash[:])
+		return signature
+	}}
 }
 
 // fixture is the service with a stand-in for hellojohn.
@@ -31,6 +60,7 @@ type fixture struct {
 	testing.TB
 	issuer    *httptest.Server
 	published atomic.Pointer[signingKey]
+	keys      *KeyCache
 	service   http.Handler
 }
 
@@ -43,15 +73,15 @@ func start(t testing.TB, key *signingKey, cooldown time.Duration) *fixture {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		jwk := object{"kty": "OKP", "crv": "Ed25519", "kid": key.id, "x": encode(key.public)}
 		// One document serves as discovery and as key set.
-		_ = json.NewEncoder(w).Encode(object{"jwks_uri": "http://" + r.Host, "keys": []object{jwk}})
+		_ = json.NewEncoder(w).Encode(object{"jwks_uri": "http://" + r.Host, "keys": []object{key.jwk}})
 	}))
 	t.Cleanup(f.issuer.Close)
 	keys, err := DiscoverKeys(f.issuer.URL, cooldown)
 	if err != nil {
 		t.Fatal(err)
 	}
+	f.keys = keys
 	f.service = routes(&Verifier{Issuer: f.issuer.URL, Audience: "api", Tenant: "acme", Keys: keys})
 	return f
 }
@@ -64,10 +94,10 @@ func (f *fixture) sign(key *signingKey, typ string, changes object) string {
 	for name, value := range changes {
 		claims[name] = value
 	}
-	header, _ := json.Marshal(object{"alg": "EdDSA", "typ": typ, "kid": key.id})
+	header, _ := json.Marshal(object{"alg": key.alg, "typ": typ, "kid": key.id})
 	payload, _ := json.Marshal(claims)
 	signed := encode(header) + "." + encode(payload)
-	return signed + "." + encode(ed25519.Sign(key.private, []byte(signed)))
+	return signed + "." + encode(key.sign([]byte(signed)))
 }
 
 func (f *fixture) status(token string) int {
@@ -110,6 +140,32 @@ func TestKeysFollowARotationAndOutlastAnOutage(t *testing.T) {
 	f.published.Store(nil)
 	f.expect(503, f.sign(old, "at+jwt", nil))
 	f.expect(200, f.sign(next, "at+jwt", nil))
+}
+
+func TestEachKeyVerifiesTheAlgorithmOfItsType(t *testing.T) {
+	f := start(t, newKey("one"), 0)
+	for _, key := range []*signingKey{newKey("ed"), newECKey("ec"), newRSAKey("rsa")} {
+		f.published.Store(key)
+		f.expect(200, f.sign(key, "at+jwt", nil))
+		f.expect(401, f.sign(newKey(key.id), "at+jwt", nil))
+		f.expect(401, f.sign(newECKey(key.id), "at+jwt", nil))
+		f.expect(401, f.sign(key, "at+jwt", nil)+"AAAA")
+		f.expect(401, f.sign(&signingKey{key.id, "none", key.jwk, key.sign}, "at+jwt", nil))
+	}
+}
+
+func TestOldKeysCountOnlyDuringAnOutageAndNotForever(t *testing.T) {
+	old, next := newKey("one"), newKey("two")
+	f := start(t, old, 0)
+	f.keys.refreshAfter = 0
+	f.expect(200, f.sign(old, "at+jwt", nil))
+	f.published.Store(nil)
+	f.expect(200, f.sign(old, "at+jwt", nil))
+	f.published.Store(next)
+	f.expect(401, f.sign(old, "at+jwt", nil))
+	f.published.Store(nil)
+	f.keys.keepFor = 0
+	f.expect(503, f.sign(next, "at+jwt", nil))
 }
 
 func TestUnknownKeysCauseNoFetchDuringTheCooldown(t *testing.T) {

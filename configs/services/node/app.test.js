@@ -4,13 +4,14 @@ import { createServer } from 'node:http'
 import { test } from 'node:test'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { createApp } from './app.js'
+import { TIMING } from './keys.js'
 
 const now = Math.floor(Date.now() / 1000)
 
 /** @param {string} kid */
-async function newKey(kid) {
-  const { publicKey, privateKey } = await generateKeyPair('EdDSA')
-  return { privateKey, jwk: { ...(await exportJWK(publicKey)), kid } }
+async function newKey(kid, alg = 'EdDSA') {
+  const { publicKey, privateKey } = await generateKeyPair(alg)
+  return { alg, privateKey, jwk: { ...(await exportJWK(publicKey)), kid } }
 }
 
 /** @param {import('node:test').TestContext} t @param {import('node:http').Server} server */
@@ -28,14 +29,15 @@ async function start(t) {
     const document = { jwks_uri: `http://${request.headers.host}`, keys: [issuer.key.jwk] }
     response.writeHead(issuer.status).end(JSON.stringify(document))
   }))
-  const service = await listen(t, await createApp({ issuer: iss, audience: 'api', tenant: 'acme', cooldownMs: 0 }))
+  const timing = { ...TIMING, cooldownMs: 0 }
+  const service = await listen(t, await createApp({ issuer: iss, audience: 'api', tenant: 'acme', timing }))
 
   async function status(changes = {}, key = issuer.key, typ = 'at+jwt') {
     const claims = { iss, aud: 'api', tid: 'acme', sub: 'ann', exp: now + 900, roles: ['reader'], ...changes }
-    const token = await new SignJWT(claims).setProtectedHeader({ alg: 'EdDSA', typ, kid: key.jwk.kid }).sign(key.privateKey)
+    const token = await new SignJWT(claims).setProtectedHeader({ alg: key.alg, typ, kid: key.jwk.kid }).sign(key.privateKey)
     return (await fetch(`${service}/hello`, { headers: { authorization: `Bearer ${token}` } })).status
   }
-  return { issuer, status }
+  return { issuer, timing, status }
 }
 
 test('only a valid token with the role gets in', async (t) => {
@@ -63,4 +65,28 @@ test('keys follow a rotation and outlast an outage', async (t) => {
   issuer.status = 503
   assert.equal(await status({}, old), 503)
   assert.equal(await status(), 200)
+})
+
+test('each key verifies the algorithm of its type', async (t) => {
+  const { issuer, status } = await start(t)
+  for (const [alg, other] of [['EdDSA', 'ES256'], ['ES256', 'EdDSA'], ['RS256', 'ES256']]) {
+    issuer.key = await newKey(alg, alg)
+    assert.equal(await status(), 200)
+    assert.equal(await status({}, await newKey(alg, other)), 401)
+  }
+  assert.equal(await status({}, await newKey('RS256', 'PS256')), 401)
+})
+
+test('old keys count only during an outage, and not forever', async (t) => {
+  const { issuer, timing, status } = await start(t)
+  const old = issuer.key
+  timing.refreshAfterMs = 0
+  assert.equal(await status(), 200)
+  issuer.status = 503
+  assert.equal(await status(), 200)
+  Object.assign(issuer, { key: await newKey('two'), status: 200 })
+  assert.equal(await status({}, old), 401)
+  issuer.status = 503
+  timing.keepForMs = 0
+  assert.equal(await status(), 503)
 })

@@ -1,6 +1,9 @@
-import { createRemoteJWKSet, errors, jwtVerify } from 'jose'
+import { jwtVerify } from 'jose'
+import { discoverKeys, KeysUnavailable } from './keys.js'
 
-/** @typedef {{ issuer: string, audience: string, tenant: string, cooldownMs?: number }} Settings */
+const ALGORITHMS = ['EdDSA', 'ES256', 'RS256']
+
+/** @typedef {{ issuer: string, audience: string, tenant: string, timing?: typeof import('./keys.js').TIMING }} Settings */
 
 /** A refused request, with the challenge of RFC 6750. */
 export class Refusal extends Error {
@@ -13,21 +16,10 @@ export class Refusal extends Error {
 }
 
 /** Checks the access tokens of one tenant for one audience. @param {Settings} settings */
-export async function createVerifier({ issuer, audience, tenant, cooldownMs = 5000 }) {
-  const discovery = await fetch(`${issuer}/.well-known/openid-configuration`, { signal: AbortSignal.timeout(5000) })
-  if (!discovery.ok) throw new Error(`${discovery.url} answers ${discovery.status}; check ISSUER`)
-  // Keeps the keys for ten minutes. An unknown key id causes a fetch, at most once in each cooldown.
-  const keys = createRemoteJWKSet(new URL((await discovery.json()).jwks_uri), { cooldownDuration: cooldownMs })
-  const rules = { issuer, audience, typ: 'at+jwt', algorithms: ['EdDSA'], requiredClaims: ['exp', 'sub'], clockTolerance: 30 }
+export async function createVerifier({ issuer, audience, tenant, timing }) {
+  const findKey = await discoverKeys(issuer, timing)
+  const rules = { issuer, audience, typ: 'at+jwt', algorithms: ALGORITHMS, requiredClaims: ['exp', 'sub'], clockTolerance: 30 }
   const invalid = () => new Refusal(401, 'Bearer error="invalid_token"')
-
-  /** @type {import('jose').JWTVerifyGetKey} */
-  const findKey = (header) => keys(header).catch((error) => {
-    if (error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWKSMultipleMatchingKeys) throw invalid()
-    console.error(`cannot fetch the keys: ${error}`)
-    // The token may be valid, so the caller should keep it.
-    throw new Refusal(503)
-  })
 
   return {
     /** Returns the token's claims, or throws a Refusal. @param {string} role */
@@ -35,7 +27,8 @@ export async function createVerifier({ issuer, audience, tenant, cooldownMs = 50
       const [, token] = /^Bearer (.+)$/i.exec(authorization) ?? []
       if (!token) throw new Refusal(401, 'Bearer')
       const { payload } = await jwtVerify(token, findKey, rules).catch((error) => {
-        throw error instanceof Refusal ? error : invalid()
+        // Without the keys the token may be valid, so the caller should keep it.
+        throw error instanceof KeysUnavailable ? new Refusal(503) : invalid()
       })
       // Tenants can share an issuer and its keys.
       if (payload.tid !== tenant) throw invalid()

@@ -1,11 +1,10 @@
-import json
-import logging
 from typing import Any
-from urllib.request import urlopen
 
 import jwt
 
-logger = logging.getLogger(__name__)
+from keys import KeyCache, KeysUnavailable, Timing
+
+ALGORITHMS = ["EdDSA", "ES256", "RS256"]
 
 
 class Refusal(Exception):
@@ -19,12 +18,9 @@ class Refusal(Exception):
 class Verifier:
     """Checks the access tokens of one tenant for one audience."""
 
-    def __init__(self, issuer: str, audience: str, tenant: str, cooldown_seconds: float = 5) -> None:
+    def __init__(self, issuer: str, audience: str, tenant: str, timing: Timing | None = None) -> None:
         self.issuer, self.audience, self.tenant = issuer, audience, tenant
-        with urlopen(f"{issuer}/.well-known/openid-configuration", timeout=5) as discovery:
-            url = json.load(discovery)["jwks_uri"]
-        # Keeps the keys for ten minutes. An unknown key id causes a fetch, at most once in each cooldown.
-        self.keys = jwt.PyJWKClient(url, lifespan=600, timeout=5, cooldown_duration=cooldown_seconds)
+        self.keys = KeyCache(issuer, timing or Timing())
 
     def require_role(self, role: str, authorization: str) -> dict[str, Any]:
         """Returns the token's claims, or raises a Refusal."""
@@ -33,8 +29,7 @@ class Verifier:
             raise Refusal(401, "Bearer")
         try:
             claims = self._verify(token)
-        except (jwt.PyJWKClientConnectionError, OSError, json.JSONDecodeError) as error:
-            logger.warning("cannot fetch the keys: %s", error)
+        except KeysUnavailable as error:
             # The token may be valid, so the caller should keep it.
             raise Refusal(503) from error
         except jwt.PyJWTError as error:
@@ -44,12 +39,17 @@ class Verifier:
         return claims
 
     def _verify(self, token: str) -> dict[str, Any]:
-        if jwt.get_unverified_header(token).get("typ") != "at+jwt":
+        header = jwt.get_unverified_header(token)
+        if header.get("typ") != "at+jwt":
             raise jwt.InvalidTokenError("not an access token")
+        key = self.keys.find(header.get("kid"))
+        if key is None:
+            raise jwt.InvalidTokenError("the issuer has no such key")
+        # PyJWT also checks that the token names the algorithm of this key.
         claims = jwt.decode(
             token,
-            self.keys.get_signing_key_from_jwt(token),
-            algorithms=["EdDSA"],
+            key,
+            algorithms=ALGORITHMS,
             issuer=self.issuer,
             audience=self.audience,
             leeway=30,

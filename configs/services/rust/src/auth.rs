@@ -1,7 +1,7 @@
 use axum::http::header::{AUTHORIZATION, WWW_AUTHENTICATE};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
-use jsonwebtoken::{Algorithm, Validation, decode, decode_header};
+use jsonwebtoken::{Algorithm, AlgorithmFamily, Validation, decode, decode_header};
 use serde::Deserialize;
 
 use crate::keys::KeyCache;
@@ -30,7 +30,7 @@ pub enum Refusal {
 
 impl Verifier {
     pub fn new(issuer: &str, audience: &str, tenant: &str, keys: KeyCache) -> Self {
-        let mut rules = Validation::new(Algorithm::EdDSA);
+        let mut rules = Validation::default();
         rules.set_issuer(&[issuer]);
         rules.set_audience(&[audience]);
         rules.set_required_spec_claims(&["iss", "aud", "exp", "sub"]);
@@ -51,7 +51,15 @@ impl Verifier {
         };
         let key = self.keys.find(kid).await.map_err(|_| Refusal::KeysUnavailable)?;
         let key = key.ok_or(Refusal::InvalidToken)?;
-        let claims = decode::<Claims>(token, &key, &self.rules).map_err(|_| Refusal::InvalidToken)?.claims;
+        // The key's type decides the algorithm, whatever the token names.
+        let mut rules = self.rules.clone();
+        rules.algorithms = vec![match key.family() {
+            AlgorithmFamily::Ed => Algorithm::EdDSA,
+            AlgorithmFamily::Ec => Algorithm::ES256,
+            AlgorithmFamily::Rsa => Algorithm::RS256,
+            AlgorithmFamily::Hmac => return Err(Refusal::InvalidToken),
+        }];
+        let claims = decode::<Claims>(token, &key, &rules).map_err(|_| Refusal::InvalidToken)?.claims;
         // Tenants can share an issuer and its keys.
         if claims.tid == self.tenant { Ok(claims) } else { Err(Refusal::InvalidToken) }
     }

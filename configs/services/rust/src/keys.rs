@@ -6,12 +6,24 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::{Mutex, RwLock};
 
-const KEY_LIFETIME: Duration = Duration::from_secs(600);
+pub struct Timing {
+    /// The pause between fetches keeps forged tokens from flooding the issuer.
+    pub cooldown: Duration,
+    pub refresh_after: Duration,
+    /// While fetches fail, the keys count until this age.
+    pub keep_for: Duration,
+}
+
+pub const TIMING: Timing = Timing {
+    cooldown: Duration::from_secs(5),
+    refresh_after: Duration::from_secs(600),
+    keep_for: Duration::from_secs(86_400),
+};
 
 /// The issuer's public keys.
 pub struct KeyCache {
     url: String,
-    cooldown: Duration,
+    timing: Timing,
     /// Has a lock of its own, so that tokens with a known key do not wait for a fetch.
     current: RwLock<Option<(Instant, JwkSet)>>,
     fetches: Mutex<Fetches>,
@@ -30,19 +42,24 @@ struct Discovery {
 }
 
 impl KeyCache {
-    /// The cooldown between fetches keeps forged tokens from flooding the issuer.
-    pub async fn discover(issuer: &str, cooldown: Duration) -> reqwest::Result<Self> {
+    pub async fn discover(issuer: &str, timing: Timing) -> reqwest::Result<Self> {
         let discovery: Discovery = get_json(&format!("{issuer}/.well-known/openid-configuration")).await?;
         let fetches = Mutex::new(Fetches { next: Instant::now(), last_failed: false });
-        Ok(Self { url: discovery.jwks_uri, cooldown, current: RwLock::new(None), fetches })
+        Ok(Self { url: discovery.jwks_uri, timing, current: RwLock::new(None), fetches })
     }
 
     /// An unknown id causes a fetch, because the issuer may have rotated its keys.
     pub async fn find(&self, kid: &str) -> Result<Option<DecodingKey>, FetchFailed> {
-        if let Some(key) = self.cached(kid).await {
+        if let Some(key) = self.cached(kid, self.timing.refresh_after).await {
             return Ok(Some(key));
         }
-        let mut fetches = self.fetches.lock().await;
+        // While one request waits for the issuer, the others use the old keys.
+        let old = self.cached(kid, self.timing.keep_for).await;
+        let mut fetches = match self.fetches.try_lock() {
+            Ok(fetches) => fetches,
+            Err(_) if old.is_some() => return Ok(old),
+            Err(_) => self.fetches.lock().await,
+        };
         if Instant::now() >= fetches.next {
             let fetched = get_json::<JwkSet>(&self.url).await;
             let last_failed = fetched.is_err();
@@ -50,14 +67,15 @@ impl KeyCache {
                 Ok(keys) => *self.current.write().await = Some((Instant::now(), keys)),
                 Err(error) => eprintln!("cannot fetch the keys: {error}"),
             }
-            *fetches = Fetches { next: Instant::now() + self.cooldown, last_failed };
+            *fetches = Fetches { next: Instant::now() + self.timing.cooldown, last_failed };
         }
-        if fetches.last_failed { Err(FetchFailed) } else { Ok(self.cached(kid).await) }
+        let key = self.cached(kid, self.timing.keep_for).await;
+        if key.is_none() && fetches.last_failed { Err(FetchFailed) } else { Ok(key) }
     }
 
-    async fn cached(&self, kid: &str) -> Option<DecodingKey> {
+    async fn cached(&self, kid: &str, max_age: Duration) -> Option<DecodingKey> {
         let current = self.current.read().await;
-        let (_, keys) = current.as_ref().filter(|(fetched, _)| fetched.elapsed() < KEY_LIFETIME)?;
+        let (_, keys) = current.as_ref().filter(|(fetched, _)| fetched.elapsed() < max_age)?;
         DecodingKey::from_jwk(keys.find(kid)?).ok()
     }
 }

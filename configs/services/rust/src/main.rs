@@ -8,7 +8,6 @@ mod tests;
 use std::env;
 use std::error::Error;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::Router;
 use axum::extract::State;
@@ -17,7 +16,7 @@ use axum::routing::get;
 use tokio::net::TcpListener;
 
 use crate::auth::{Refusal, Verifier};
-use crate::keys::KeyCache;
+use crate::keys::{KeyCache, TIMING};
 
 fn routes(verifier: Verifier) -> Router {
     Router::new().route("/hello", get(hello)).with_state(Arc::new(verifier))
@@ -35,7 +34,7 @@ fn required(name: &str) -> Result<String, String> {
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     let (issuer, audience, tenant) = (required("ISSUER")?, required("AUDIENCE")?, required("TENANT")?);
-    let keys = KeyCache::discover(&issuer, Duration::from_secs(5)).await?;
+    let keys = KeyCache::discover(&issuer, TIMING).await?;
     let host = env::var("LISTEN_HOST").unwrap_or_else(|_| "127.0.0.1".to_owned());
     let port = env::var("PORT").map_or(Ok(3000), |port| port.parse::<u16>())?;
     let listener = TcpListener::bind((host, port)).await?;

@@ -65,6 +65,18 @@ async fn the_services_that_check_tokens() {
         expect_status(&services, &token, status).await;
     }
 
+    let templates: Vec<_> = services.iter().filter(|service| service.name != "Api.java").collect();
+    for alg in ["ES256", "RS256"] {
+        let settings = json!({"client_type": "public", "scopes": ["openid", "roles"], "resources": [RESOURCE],
+            "access_token_signed_response_alg": alg});
+        let client = stage.client(&alg.to_lowercase(), settings).await;
+        let token = access_token(&tokens(&stage, &client, &WITH_ROLES).await);
+        assert_eq!(format!("{:?}", jsonwebtoken::decode_header(&token).unwrap().alg), alg);
+        for service in &templates {
+            wait_until_accepted(std::slice::from_ref(*service), &token).await;
+        }
+    }
+
     wait_until_accepted(&services, &token_after_rotation(&stage, &client, &good).await).await;
     expect_status(&services, &good, 200).await;
     drop(services);
