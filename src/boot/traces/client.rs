@@ -3,42 +3,52 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use arc_swap::ArcSwapOption;
 use async_trait::async_trait;
 use hellojohn_config::Secret;
 use hellojohn_config::traces::TraceExport;
+use hellojohn_connectors::outbound::Egress;
 use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceResponse;
 use prost::Message as _;
 use reqwest::header::CONTENT_TYPE;
-use reqwest::redirect::Policy;
 use reqwest::{Client, RequestBuilder};
 use tokio::runtime::Handle;
 
 /// The rest of a longer response is not read.
 const MAX_RESPONSE: usize = 64 * 1024;
 
-fn build_client(export: &TraceExport) -> reqwest::Result<Client> {
-    let client = Client::builder().redirect(Policy::none()).no_proxy().timeout(export.timeout);
-    let client = if export.url.scheme() == "https" { client } else { client.tls_certs_only([]) };
-    client.build()
+fn build_client(export: &TraceExport, egress: &Egress) -> reqwest::Result<Client> {
+    egress.client_builder(export.url.scheme() == "https").timeout(export.timeout).build()
+}
+
+/// What the library does not return about the last call. Batches are sent one at a time.
+#[derive(Debug, Default)]
+pub(super) struct LastCall {
+    /// The spans that the last successful response refused.
+    pub(super) rejected: AtomicU64,
+    /// Why the call got no response.
+    pub(super) failure: ArcSwapOption<String>,
 }
 
 #[derive(Debug)]
 pub(super) struct CollectorClient {
     client: Client,
+    egress: Egress,
     headers: Vec<(String, Secret)>,
     runtime: Handle,
-    rejected: Arc<AtomicU64>,
+    last_call: Arc<LastCall>,
 }
 
 impl CollectorClient {
-    /// `rejected` receives the number of spans that the last successful response refused. The library does not return it.
     pub(super) fn new(
         export: &TraceExport,
+        egress: Egress,
         runtime: Handle,
-        rejected: Arc<AtomicU64>,
+        last_call: Arc<LastCall>,
     ) -> reqwest::Result<Self> {
-        Ok(Self { client: build_client(export)?, headers: export.headers.clone(), runtime, rejected })
+        let client = build_client(export, &egress)?;
+        Ok(Self { client, egress, headers: export.headers.clone(), runtime, last_call })
     }
 }
 
@@ -53,9 +63,11 @@ impl HttpClient for CollectorClient {
             post = post.header(name, value.expose());
         }
         // The exporting thread has no runtime.
-        let response = self.runtime.spawn(send(post)).await??;
+        let sent = self.runtime.spawn(send(post)).await?;
+        self.last_call.failure.store(sent.as_ref().err().map(|error| Arc::new(self.egress.explain(error))));
+        let response = sent?;
         if response.status().is_success() {
-            self.rejected.store(count_rejected(response.body()), Ordering::Relaxed);
+            self.last_call.rejected.store(count_rejected(response.body()), Ordering::Relaxed);
         }
         Ok(response)
     }

@@ -1,16 +1,17 @@
 //! Hands batches of spans to `opentelemetry-otlp`, and counts and logs the outcome.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use hellojohn_config::traces::TraceExport;
+use hellojohn_connectors::outbound::Egress;
 use opentelemetry_otlp::{Protocol, RetryPolicy, WithExportConfig as _, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{SpanData, SpanExporter};
 use tokio::runtime::Handle;
 
-use super::client::CollectorClient;
+use super::client::{CollectorClient, LastCall};
 use super::conventions;
 
 /// The queue fills while a batch is retried.
@@ -19,16 +20,15 @@ const RETRIES: usize = 3;
 #[derive(Debug)]
 pub(super) struct OtlpExporter {
     otlp: opentelemetry_otlp::SpanExporter,
-    /// The spans that the collector refused of the last batch that it took. Batches are sent one at a time.
-    rejected: Arc<AtomicU64>,
+    last_call: Arc<LastCall>,
     is_failing: AtomicBool,
 }
 
 impl OtlpExporter {
     /// The error names the cause and the remedy.
-    pub(super) fn new(export: &TraceExport, runtime: Handle) -> Result<Self, String> {
-        let rejected = Arc::new(AtomicU64::new(0));
-        let client = CollectorClient::new(export, runtime, Arc::clone(&rejected))
+    pub(super) fn new(export: &TraceExport, egress: Egress, runtime: Handle) -> Result<Self, String> {
+        let last_call = Arc::new(LastCall::default());
+        let client = CollectorClient::new(export, egress, runtime, Arc::clone(&last_call))
             .map_err(|error| format!("{error}; check that this machine has CA certificates"))?;
         let otlp = opentelemetry_otlp::SpanExporter::builder()
             .with_http()
@@ -39,7 +39,7 @@ impl OtlpExporter {
             .with_retry_policy(RetryPolicy::recommended().with_max_retries(RETRIES))
             .build()
             .map_err(|error| format!("{error}; correct the collector's URL"))?;
-        Ok(Self { otlp, rejected, is_failing: AtomicBool::new(false) })
+        Ok(Self { otlp, last_call, is_failing: AtomicBool::new(false) })
     }
 
     /// Logs the first failure and the recovery.
@@ -50,8 +50,13 @@ impl OtlpExporter {
         }
         match result {
             Err(error) => {
+                let cause = self
+                    .last_call
+                    .failure
+                    .load_full()
+                    .map_or_else(|| error.to_string(), Arc::unwrap_or_clone);
                 let error = format!(
-                    "{error}; check TRACES_HEADERS, and that TRACES_URL names the port of OTLP over HTTP, usually 4318"
+                    "{cause}; check TRACES_HEADERS, and that TRACES_URL names the port of OTLP over HTTP, usually 4318"
                 );
                 tracing::warn!(error, "the collector takes no traces");
             }
@@ -66,7 +71,8 @@ impl SpanExporter for OtlpExporter {
         let spans = batch.len() as u64;
         batch.iter_mut().for_each(conventions::translate);
         let result = self.otlp.export(batch).await;
-        let failed = if result.is_ok() { self.rejected.load(Ordering::Relaxed).min(spans) } else { spans };
+        let failed =
+            if result.is_ok() { self.last_call.rejected.load(Ordering::Relaxed).min(spans) } else { spans };
         for (outcome, count) in [("sent", spans - failed), ("failed", failed)] {
             metrics::counter!("hellojohn_trace_spans_total", "outcome" => outcome).increment(count);
         }

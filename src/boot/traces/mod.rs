@@ -7,6 +7,7 @@ mod exporter;
 use std::time::Duration;
 
 use hellojohn_config::Config;
+use hellojohn_connectors::outbound::Egress;
 use hellojohn_host::node::node_name;
 use opentelemetry::KeyValue;
 use opentelemetry::trace::TracerProvider as _;
@@ -31,7 +32,7 @@ impl Traces {
     /// `None` when traces are off. `runtime` drives the connections to the collector.
     pub(super) fn of(config: &Config, runtime: &Handle) -> Result<Option<Self>, String> {
         let Some(export) = &config.traces else { return Ok(None) };
-        let exporter = OtlpExporter::new(export, runtime.clone())?;
+        let exporter = OtlpExporter::new(export, Egress::new(&config.server), runtime.clone())?;
         // Later attributes replace earlier ones.
         let resource = Resource::builder()
             .with_service_name("hellojohn")
@@ -50,7 +51,7 @@ impl Traces {
     /// Fails where [`Self::of`] would, and starts no thread.
     pub(super) fn check(config: &Config, runtime: &Handle) -> Result<(), String> {
         let Some(export) = &config.traces else { return Ok(()) };
-        OtlpExporter::new(export, runtime.clone()).map(drop)
+        OtlpExporter::new(export, Egress::new(&config.server), runtime.clone()).map(drop)
     }
 
     /// Takes the spans of requests. Log lines stay out, because they name users.
