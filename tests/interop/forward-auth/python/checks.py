@@ -133,6 +133,7 @@ class Visitor:
     async def every_method_has_the_identity(self, site: Site) -> None:
         forged = FORGED | {
             "X-Hellojohn-Origin": "https://other.localhost",
+            "X-Hellojohn-Uri": "/_hellojohn/logout",
             "X-Forwarded-Uri": "/_hellojohn/logout",
         }
         # The response to HEAD has no body with a report.
