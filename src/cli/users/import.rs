@@ -1,14 +1,16 @@
 //! `hellojohn users import`: users of another system, from a file.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 
 use clap::Args;
 use hellojohn_api::operations::import::{LineProblem, LineStatus, MAX_IMPORT};
+use hellojohn_api::operations::tenants::GetTenant;
 use hellojohn_config::text_file;
-use hellojohn_control::Slug;
+use hellojohn_control::documents::{AttributeKind, Tenant, UserAttribute};
+use hellojohn_control::{Slug, field};
 use hellojohn_crypto::password::FirebaseProject;
 use hellojohn_import::user_file::{ColumnChoice, Columns, DryRunMemory, UserRecord, UserRecords};
 use serde_json::Value;
@@ -33,7 +35,8 @@ const BUFFER: usize = 256 * 1024;
 ///
 /// A user needs email or username. The other fields are id (or sub, a UUID), email_verified, password_hash,
 /// totp_secret (Base32), roles, groups, given_name, family_name, picture, locale, custom (an object), status (active,
-/// disabled, locked) and created_at. The groups must exist.
+/// disabled, locked) and created_at. The groups must exist. In CSV, a column can also be named after a declared
+/// attribute, or custom.NAME.
 /// The user's next login replaces the imported password hash.
 ///
 /// Existing users stay unchanged, so you can run the command again, for example after an interruption. A line that
@@ -80,6 +83,16 @@ fn most() -> u16 {
     u16::try_from(MAX_IMPORT).unwrap_or(u16::MAX)
 }
 
+/// The attributes that a tenant declares, with their types.
+fn declared_kinds(tenant: &Value) -> BTreeMap<String, AttributeKind> {
+    let declared = field!(Tenant.settings.attributes).of(tenant).as_object().into_iter().flatten();
+    let kinds = declared.map(|(name, attribute)| {
+        let kind = field!(UserAttribute.kind).of(attribute).clone();
+        (name.clone(), serde_json::from_value(kind).unwrap_or(AttributeKind::Text))
+    });
+    kinds.collect()
+}
+
 /// Users that are sent together.
 #[derive(Default)]
 struct UserBatch {
@@ -121,7 +134,11 @@ impl Import {
                     .because(error.to_string())
             })?;
             let report = ImportReport::new(self.report.as_deref(), &self.file)?;
-            let sender = BulkClient::new(&self.connection, context).await?;
+            let mut sender = BulkClient::new(&self.connection, context).await?;
+            if records.is_csv() {
+                let tenant = Box::pin(sender.get(&GetTenant::call(&self.tenant), context)).await?;
+                records.columns.attributes = declared_kinds(&tenant.json);
+            }
             let progress = ImportProgress::new(bytes, context);
             let mut run = ImportRun {
                 sender,

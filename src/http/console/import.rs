@@ -3,7 +3,6 @@
 use std::io::Cursor;
 
 use hellojohn_api::operations::import::{ImportBody, ImportUsers, LineStatus, MAX_IMPORT};
-use hellojohn_control::Timestamp;
 use hellojohn_import::user_file::{Columns, DryRunMemory, UserRecord, UserRecords};
 use hellojohn_service::{AdminTask, Error};
 use serde_json::{Value, json};
@@ -40,9 +39,17 @@ pub(super) async fn import(visit: Visit) -> Shown {
 }
 
 async fn run(visit: &Visit) -> Result<Value, ApiProblem> {
-    let (file, now) = (file_of(visit.value("file")), visit.app().clock.now());
+    let (file, entry) = (file_of(visit.value("file")), visit.read_tenant().await?);
+    let mut columns = Columns::new(Vec::new(), None, visit.app().clock.now());
+    columns.attributes = entry
+        .tenant
+        .settings
+        .attributes
+        .iter()
+        .map(|(name, attribute)| (name.clone(), attribute.kind))
+        .collect();
     let (records, left_out) =
-        tokio::task::spawn_blocking(move || read(file, now)).await.map_err(Error::internal)??;
+        tokio::task::spawn_blocking(move || read(file, columns)).await.map_err(Error::internal)??;
     let (mut lines, mut users, mut refused) = (Vec::new(), Vec::new(), Vec::new());
     for UserRecord { number, user, .. } in records {
         match user {
@@ -93,7 +100,7 @@ fn preview_of(user: &Value) -> Value {
 }
 
 /// The records of the file, and the columns that are no member.
-fn read(file: Vec<u8>, now: Timestamp) -> Result<(Vec<UserRecord>, Vec<String>), Error> {
+fn read(file: Vec<u8>, columns: Columns) -> Result<(Vec<UserRecord>, Vec<String>), Error> {
     let unusable = |why: String| Error::invalid_field("file", "unreadable", why);
     let too_large = || {
         let why = format!(
@@ -105,7 +112,7 @@ fn read(file: Vec<u8>, now: Timestamp) -> Result<(Vec<UserRecord>, Vec<String>),
     if file.len() > MAX_BYTES {
         return Err(too_large());
     }
-    let opened = UserRecords::open(Box::new(Cursor::new(file)), Columns::new(Vec::new(), None, now));
+    let opened = UserRecords::open(Box::new(Cursor::new(file)), columns);
     let (mut file, mut records) = (opened.map_err(|error| unusable(error.to_string()))?, Vec::new());
     while let Some(record) = file.next_record().map_err(|error| unusable(error.to_string()))? {
         records.push(record);

@@ -1,11 +1,12 @@
 //! Turns a row of CSV, or a record that another system has exported, into an account in our form.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hellojohn_api::operations::import::LineProblem;
 use hellojohn_control::Timestamp;
+use hellojohn_control::documents::AttributeKind;
 use hellojohn_crypto::password::FirebaseProject;
-use hellojohn_domain::exported_values::time;
+use hellojohn_domain::exported_values::{self, time};
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
@@ -89,6 +90,8 @@ pub struct Columns {
     now: Timestamp,
     /// Whether a record had one of the [`MARKS`].
     is_export: bool,
+    /// The attributes that the tenant declares. A column of CSV can be named after one.
+    pub attributes: BTreeMap<String, AttributeKind>,
     /// Names of the first columns that had a value and are no member, for the operator.
     pub left_out: BTreeSet<String>,
 }
@@ -100,7 +103,14 @@ pub(super) fn is_known_column(name: &str) -> bool {
 
 impl Columns {
     pub fn new(choices: Vec<ColumnChoice>, firebase: Option<FirebaseProject>, now: Timestamp) -> Self {
-        Self { choices, firebase, now, is_export: false, left_out: BTreeSet::new() }
+        Self {
+            choices,
+            firebase,
+            now,
+            is_export: false,
+            attributes: BTreeMap::new(),
+            left_out: BTreeSet::new(),
+        }
     }
 
     pub(super) fn note_form(&mut self, record: &Value) {
@@ -182,6 +192,12 @@ impl Columns {
             account.insert("password_hash".to_owned(), hash.into());
         }
         keycloak::convert_login(&mut cells, &mut account, |member| self.is_left_out(member))?;
+        cells.0.retain(|name, _| {
+            self.choices.iter().all(|choice| simplified(&choice.column) != simplified(name))
+        });
+        if is_row {
+            self.take_attributes(&mut cells, &mut custom);
+        }
         if !custom.is_empty() {
             let given = account.remove("custom").unwrap_or_else(|| Map::new().into());
             let given = given.as_str().and_then(|text| serde_json::from_str(text).ok()).unwrap_or(given);
@@ -189,11 +205,42 @@ impl Columns {
             let merged = given.as_object().cloned().map(|given| given.into_iter().chain(custom).collect());
             account.insert("custom".to_owned(), merged.map_or(given, Value::Object));
         }
-        let is_unused =
-            |name: &String| self.choices.iter().all(|choice| simplified(&choice.column) != simplified(name));
         let room = 64_usize.saturating_sub(self.left_out.len());
-        self.left_out.extend(cells.0.into_iter().map(|(name, _)| name).filter(is_unused).take(room));
+        self.left_out.extend(cells.0.into_iter().map(|(name, _)| name).take(room));
         Ok(account.into())
+    }
+
+    /// Takes the remaining cells that are named after attributes, and splits those of lists.
+    fn take_attributes(&self, cells: &mut Cells, custom: &mut Map<String, Value>) {
+        cells.0.retain(|column, value| match self.attribute_of(column) {
+            Some(name) if !custom.contains_key(name) && !self.is_chosen(&format!("custom.{name}")) => {
+                custom.insert(name.to_owned(), value.take());
+                false
+            }
+            _ => true,
+        });
+        for (name, value) in custom {
+            if self.attributes.get(name) == Some(&AttributeKind::List)
+                && let Some(items) = exported_values::names(value)
+            {
+                *value = items.into();
+            }
+        }
+    }
+
+    /// A column with the name of a member is no attribute, because it may hold a password.
+    fn attribute_of<'a>(&'a self, column: &'a str) -> Option<&'a str> {
+        let prefixed = column.strip_prefix("custom.");
+        let name = prefixed.or_else(|| (!is_known_column(column)).then_some(column))?;
+        if self.attributes.contains_key(name) {
+            return Some(name);
+        }
+        let simple = simplified(name);
+        self.attributes
+            .keys()
+            .map(String::as_str)
+            .find(|declared| simplified(declared) == simple)
+            .or(prefixed)
     }
 
     /// The hash of a system that exports it in several parts.
@@ -358,5 +405,24 @@ mod tests {
             account(&["roles=", "groups=", "totp_secret="], keycloak(8)),
             json!({"email": "ann@example.com"})
         );
+    }
+
+    #[test]
+    fn a_column_that_is_named_after_an_attribute_fills_it() {
+        let choices = ["custom.floor=", "password_hash=", "custom.tools=Apps"];
+        let choices = choices.into_iter().map(|choice| ColumnChoice::parse(choice).unwrap()).collect();
+        let mut columns = Columns::new(choices, None, Timestamp::default());
+        columns
+            .attributes
+            .extend(["costCenter", "floor", "password"].map(|name| (name.to_owned(), AttributeKind::Text)));
+        columns.attributes.extend(["tags", "tools"].map(|name| (name.to_owned(), AttributeKind::List)));
+        let row = json!({"email": "ann@example.com", "Cost Center": "a, b", "custom.tags": "a; b", "Apps": "c,d",
+            "custom.plan": "gold", "floor": "2", "password": "secret", "desk": "4"});
+        let custom = json!({"costCenter": "a, b", "tags": ["a", "b"], "tools": ["c", "d"], "plan": "gold"});
+        assert_eq!(
+            columns.account_of(row, true).unwrap(),
+            json!({"email": "ann@example.com", "custom": custom})
+        );
+        assert_eq!(Vec::from_iter(columns.left_out), ["desk", "floor", "password"]);
     }
 }

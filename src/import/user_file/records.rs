@@ -121,11 +121,15 @@ impl UserRecords {
         Ok(Self { format, ahead, columns, last: 0 })
     }
 
+    pub fn is_csv(&self) -> bool {
+        matches!(self.format, RecordFormat::Csv(..))
+    }
+
     pub fn next_record(&mut self) -> io::Result<Option<UserRecord>> {
         let record = if self.ahead.is_empty() { self.format.read()? } else { self.ahead.pop_front() };
         let Some(UserRecord { number, end, user }) = record else { return Ok(None) };
         self.last = number.max(self.last + 1);
-        let is_row = matches!(self.format, RecordFormat::Csv(..));
+        let is_row = self.is_csv();
         Ok(Some(UserRecord {
             number: self.last,
             end,

@@ -237,3 +237,18 @@ async fn an_import_gets_over_what_passes() {
     assert!(!cut.err.contains(&bearer));
     world.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_command_imports_the_columns_of_attributes() {
+    let world = World::new().await;
+    world.declare_attributes().await;
+    let ((url, _), root) = (serve(world.router.clone(), &[]).await, world.root());
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("a.csv"), "email,floor,tools\nann@example.com,2,Git;Wiki\n")
+        .unwrap();
+    let run =
+        ran(&url, directory.path(), "hellojohn users import DIR/a.csv --tenant acme", Some(&root)).await;
+    assert_eq!((run.code, run.err.as_str()), (0, ""));
+    assert_eq!(world.first_users_attributes().await, json!({"floor": 2, "tools": ["Git", "Wiki"]}));
+    world.end().await;
+}

@@ -1,5 +1,6 @@
 //! The import of a file in the console.
 
+use serde_json::json;
 use url::Url;
 
 use super::{CONSOLE, ROOT};
@@ -48,5 +49,16 @@ async fn a_preview_changes_nothing_and_the_import_does_what_it_showed() {
         .upload(&format!("email\n{}", "a@example.com\n".repeat(5001)))
         .await
         .says(422, "hellojohn users import");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_console_imports_the_columns_of_attributes() {
+    let world = World::with_console().await;
+    world.declare_attributes().await;
+    let (mut browser, _) = world.in_console("local", ROOT).await;
+    let preview = browser.upload("email,Floor,custom.tools\nann@example.com,2,Git;Wiki\n").await;
+    browser.send_to(IMPORT, &preview, &[("import", "1")]).await.says(200, "The file is imported");
+    assert_eq!(world.first_users_attributes().await, json!({"floor": 2, "tools": ["Git", "Wiki"]}));
     world.end().await;
 }
