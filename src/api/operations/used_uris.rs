@@ -25,8 +25,9 @@ operations! {
 
     /// Replace the wildcards of a client with the URIs in use
     ///
-    /// This adds the chosen URIs to the client, and removes all wildcards from its `exceptions`. Without a choice it adds all
-    /// recorded URIs. It then refuses a list that is full (`list_full`) or has a URI with parameters (`has_parameters`).
+    /// This adds the chosen URIs to the client, and removes the wildcards from its `exceptions`. The wildcards of logins
+    /// stay if no URI of a login is added, and so do those of logouts. Without a choice it adds all recorded URIs.
+    /// It then refuses a list that is full (`list_full`) or has a URI with parameters (`has_parameters`).
     AdoptUsedUris(slug: SLUG, client_id: CLIENT_ID) = Post "/v1/admin/tenants/{slug}/clients/{client_id}/used-uris/adopt" {
         tag: "clients", plane: Control, guard: Auth::MANAGE,
         parameters: [IF_MATCH, IDEMPOTENCY_KEY],

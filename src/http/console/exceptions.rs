@@ -52,6 +52,12 @@ pub(super) async fn list(visit: Visit) -> Shown {
     visit.show("exceptions", json!({"rows": rows, "page": {"next_cursor": next_cursor}}))
 }
 
+fn keeps_wildcards(client: &Value) -> bool {
+    let lists =
+        [field!(Client.exceptions.redirect_uris), field!(Client.exceptions.post_logout_redirect_uris)];
+    lists.iter().any(|list| texts_in(list.of(client)).any(|uri| uri.ends_with('*')))
+}
+
 pub(super) async fn show(visit: Visit) -> Shown {
     let chosen = ChosenUris {
         redirect_uris: Some(visit.values("redirect_uris").map(str::to_owned).collect()),
@@ -64,9 +70,10 @@ pub(super) async fn show(visit: Visit) -> Shown {
         let call = AdoptUsedUris::call(&visit.slug, &visit.id).optional_body(&chosen);
         let condition = WriteCondition::Revision(visit.value("revision").parse().unwrap_or(0));
         match visit.call(call.untyped, condition).await {
-            Ok(_) => {
+            Ok(reply) => {
+                let done = if keeps_wildcards(&reply.body) { "adopted_partly" } else { "adopted" };
                 return go_to(
-                    &visit.tenant_page(&format!("/applications/{}?done=adopted", segment(&visit.id))),
+                    &visit.tenant_page(&format!("/applications/{}?done={done}", segment(&visit.id))),
                 );
             }
             Err(refusal) => problem = Some(refusal),

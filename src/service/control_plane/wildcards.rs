@@ -31,7 +31,7 @@ impl ControlPlaneService {
         read_used_uris(stores, &entry.tenant, client).await
     }
 
-    /// Adds the chosen URIs to the client and removes its wildcards, in one write.
+    /// Adds the chosen URIs to the client and removes the wildcards of their kind, in one write.
     ///
     /// # Errors
     /// `validation_failed` for a choice that the record does not support, and those of [`Self::put_client`].

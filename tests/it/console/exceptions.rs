@@ -45,12 +45,15 @@ async fn the_ticked_uris_replace_the_wildcards_after_a_recent_login() {
     world.register("acme", "ann@example.com").await;
     let mut ann = world.visitor();
     ann.sit("ann@example.com").await;
-    for uri in [HOME, CART, "https://shop.example/search?q=1"] {
+    let mut log_in_at = async |uri: &str| {
         let redirect = [("redirect_uri", uri)];
         let granted = ann.open(&format!("/oauth2/authorize?{}", encoded(&with(&ASK, &redirect)))).await;
         let params = query(granted.answer.header("location").unwrap().split_once('?').unwrap().1);
         let tokens = world.redeem(value(&params, "code").unwrap(), &redirect).await;
         assert_eq!(tokens.status, 200, "{}", tokens.text());
+    };
+    for uri in [HOME, CART, "https://shop.example/search?q=1"] {
+        Box::pin(log_in_at(uri)).await;
     }
     let ticked = [("redirect_uris", CART)];
     let (mut late, _) = world.in_console("local", ROOT).await;
@@ -66,5 +69,12 @@ async fn the_ticked_uris_replace_the_wildcards_after_a_recent_login() {
     root.fill_in(TAB, &ticked).await.says(200, "have replaced the wildcards");
     let app = stored_app(&world);
     assert!(app.allows_redirect_uri(CART) && !app.allows_redirect_uri(HOME) && app.exceptions.is_none());
+
+    let both = json!({"redirect_uris": ["https://shop.example/*"], "post_logout_redirect_uris": ["https://shop.example/*"]});
+    world.put_client("acme", "app", json!({"exceptions": both})).await;
+    let pay = "https://shop.example/pay";
+    Box::pin(log_in_at(pay)).await;
+    root.fill_in(TAB, &[("redirect_uris", pay)]).await.says(200, "of logouts stay, because");
+    assert!(stored_app(&world).allows_post_logout_redirect_uri(HOME));
     world.end().await;
 }

@@ -181,6 +181,7 @@ async fn the_command_line_lists_and_adopts_the_used_uris() {
     let command = format!("hellojohn admin clients adopt-uris --tenant acme app --redirect-uri {CART}");
     let adopted = ran_with(&url, &directory, &command, &env).await;
     assert_eq!(adopted.code, 0, "{}", adopted.err);
+    assert_eq!(adopted.err.trim(), "the logout wildcards stay, because no logout URI was added");
     assert_eq!(stored_app(&world).redirect_uris, [CALLBACK, CART]);
     world.end().await;
 }

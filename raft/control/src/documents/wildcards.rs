@@ -50,7 +50,7 @@ impl Client {
         })
     }
 
-    /// The patch that removes all wildcards, and adds these exact URIs.
+    /// The patch that puts these exact URIs in the place of the wildcards. A kind without a URI keeps its wildcards.
     pub fn replace_wildcards(&self, logins: &[String], logouts: &[String]) -> ClientPatch {
         let (exact_logins, other_logins) = self.extended_lists(RedirectKind::Login, logins);
         let (exact_logouts, other_logouts) = self.extended_lists(RedirectKind::Logout, logouts);
@@ -73,12 +73,15 @@ impl Client {
         }
     }
 
-    /// The client's own list and its exceptions without wildcards, each with the added URIs that belong there.
+    /// The client's own list and its remaining exceptions, each with the added URIs that belong there.
     fn extended_lists(&self, kind: RedirectKind, added: &[String]) -> (Vec<String>, Vec<String>) {
         let mut usual = match kind {
             RedirectKind::Login => self.redirect_uris.clone(),
             RedirectKind::Logout => self.post_logout_redirect_uris.clone(),
         };
+        if added.is_empty() {
+            return (usual, self.exceptional_uris(kind).map(str::to_owned).collect());
+        }
         let mut exceptions: Vec<String> = self.exact_exceptions(kind).map(str::to_owned).collect();
         for uri in added {
             let mut errors = DocumentErrors::of_format(CLAIMS_FORMAT);
@@ -162,5 +165,23 @@ mod tests {
         let left = after.exceptions.unwrap();
         assert_eq!(left.redirect_uris, ["myapp://fixed", "myapp://cb/b"]);
         assert!(left.short_secret);
+    }
+
+    #[test]
+    fn a_kind_without_an_added_uri_keeps_its_wildcards() {
+        let patterns = ["https://app.example/*"];
+        let client = client_with(
+            json!({"exceptions": {"redirect_uris": patterns, "post_logout_redirect_uris": patterns}}),
+        );
+        let used = ["https://app.example/a".to_owned()];
+        for (patch, kept) in [
+            (client.replace_wildcards(&used, &[]), RedirectKind::Logout),
+            (client.replace_wildcards(&[], &used), RedirectKind::Login),
+        ] {
+            let after = client.merged(&patch, CLAIMS_FORMAT).unwrap();
+            for kind in [RedirectKind::Login, RedirectKind::Logout] {
+                assert_eq!(after.is_below_wildcard(kind, "https://app.example/b"), kind == kept);
+            }
+        }
     }
 }

@@ -83,7 +83,8 @@ pub enum ClientsCommand {
     UsedUris(ClientArgs),
     /// Replace a client's wildcards with the redirect URIs in use
     ///
-    /// The command adds all URIs that used-uris lists, or only those that you name. It removes all wildcards.
+    /// The command adds all URIs that used-uris lists, or only those that you name. The wildcards of logins or of
+    /// logouts stay if it adds no URI of that kind.
     #[command(after_long_help = "Examples:
   hellojohn admin clients adopt-uris --tenant acme shop
   hellojohn admin clients adopt-uris --tenant acme shop --redirect-uri https://shop.example.com/cb")]

@@ -2,6 +2,8 @@
 
 use clap::Args;
 use hellojohn_api::operations::used_uris::{AdoptUsedUris, ChosenUris, ListUsedUris, UsedUri};
+use hellojohn_control::documents::Client;
+use hellojohn_control::field;
 
 use super::{ClientArgs, show};
 use crate::context::CommandContext;
@@ -29,7 +31,16 @@ impl AdoptUrisArgs {
         };
         let api = self.client.connection.authorised(context).await?;
         let call = AdoptUsedUris::call(&self.client.tenant, &self.client.client_id).optional_body(&chosen);
-        show(&api.send(call).await?, context)
+        let response = api.send(call).await?;
+        for (kind, list) in [
+            ("login", field!(Client.exceptions.redirect_uris)),
+            ("logout", field!(Client.exceptions.post_logout_redirect_uris)),
+        ] {
+            if list.of(&response.json).as_array().into_iter().flatten().any(|uri| cell(uri).ends_with('*')) {
+                context.terminal.note(&format!("the {kind} wildcards stay, because no {kind} URI was added"));
+            }
+        }
+        show(&response, context)
     }
 }
 
