@@ -185,3 +185,17 @@ async fn the_command_line_lists_and_adopts_the_used_uris() {
     assert_eq!(stored_app(&world).redirect_uris, [CALLBACK, CART]);
     world.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_command_line_shows_exceptions_and_claims() {
+    let (world, _) = shop().await;
+    world.put_client("acme", "app", json!({"claims": {"dept": "custom.department"}})).await;
+    let ((url, _), root) = (serve(world.router.clone(), &[]).await, world.root());
+    let (directory, env) = (std::env::temp_dir(), [("HELLOJOHN_BEARER", root.as_str())]);
+    let shown = ran_with(&url, &directory, "hellojohn admin clients get --tenant acme app", &env).await.out;
+    for row in [" redirect_uris: https://shop.example/*\n", " dept: custom.department\n"] {
+        assert!(shown.contains(row), "{shown}");
+    }
+    assert!(!shown.contains("short_secret"), "{shown}");
+    world.end().await;
+}

@@ -332,7 +332,7 @@ fn describe(answer: &ApiAnswer<ShownClient>) -> String {
         names if names.is_empty() && field!(Client.access).of(body).is_object() => "(nobody)".to_owned(),
         names => names,
     };
-    let shown = pairs(&[
+    let mut rows = vec![
         ("client", cell(field!(Client.client_id).of(body))),
         ("name", cell(field!(Client.name).of(body))),
         ("type", cell(field!(Client.client_type).of(body))),
@@ -349,9 +349,27 @@ fn describe(answer: &ApiAnswer<ShownClient>) -> String {
         ("allows only", allowed),
         ("origins", cell(field!(Client.allowed_origins).of(body))),
         ("protects", cell(field!(Client.proxy.origins).of(body))),
-        ("revision", cell(field!(Client.revision).of(body))),
-        ("secret", cell(secret)),
-    ]);
+    ];
+    rows.extend(named_rows("exception", field!(Client.exceptions).of(body)));
+    rows.extend(named_rows("claim", field!(Client.claims).of(body)));
+    rows.extend(named_rows("service claim", field!(Client.service_claims).of(body)));
+    for (scope, claims) in field!(Client.claim_sources).of(body).as_object().into_iter().flatten() {
+        rows.extend(
+            named_rows("claim", claims).map(|(label, text)| (label, format!("{text} (scope {scope})"))),
+        );
+    }
+    rows.extend([("revision", cell(field!(Client.revision).of(body))), ("secret", cell(secret))]);
+    let shown = pairs(&rows);
     let once = if secret.is_string() { "the secret is shown this once\n" } else { "" };
     format!("{done}{shown}{once}")
+}
+
+/// A row for each entry of the object that is set.
+fn named_rows(label: &'static str, object: &Value) -> impl Iterator<Item = (&'static str, String)> {
+    let set = object
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(_, value)| value.as_bool() != Some(false) && !cell(*value).is_empty());
+    set.map(move |(name, value)| (label, format!("{name}: {}", cell(value))))
 }
