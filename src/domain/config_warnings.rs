@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use crate::first_factor::FirstFactor;
 use crate::role::Role;
+use crate::suggest::nearest;
 
 /// The installation can have this provider, which no tenant's document shows.
 const GOOGLE: &str = "google";
@@ -26,6 +27,8 @@ pub enum ConfigWarning<'a> {
     OpenGroup { value: &'a str },
     /// Users can change this attribute, and it fills a claim or a SAML attribute of the client.
     WritableAttribute { value: &'a str },
+    /// The client receives an attribute that the tenant neither declares nor maps, and `meant` has a similar name.
+    MistypedAttribute { value: &'a str, meant: &'a str },
     /// This workload issuer has pasted keys, although it publishes keys. Only a node can find that out.
     PastedKeys { value: &'a str },
 }
@@ -37,6 +40,7 @@ impl fmt::Display for ConfigWarning<'_> {
             Self::NoProvider { value } => write!(f, "'{value}' in providers is no login method of this tenant"),
             Self::OpenGroup { value } => write!(f, "anybody can register and so join the default group '{value}'; set the tenant's selfRegistration or registrationDomains"),
             Self::WritableAttribute { value } => write!(f, "users can change the attribute '{value}', which this application receives; base no identity or right on it, or set its user to read"),
+            Self::MistypedAttribute { value, meant } => write!(f, "the source 'custom.{value}' names no declared or mapped attribute; did you mean 'custom.{meant}'?"),
             Self::PastedKeys { value } => write!(f, "the pasted keys of the issuer '{value}' stop working when it changes its key; its URL publishes keys, so set jwks to null unless other clusters share that URL"),
             Self::OpenToStrangers => f.write_str(
                 "anybody can register and then use this application; allow only groups that new users do not join, \
@@ -65,9 +69,9 @@ pub fn find_warnings<'a>(
     let unknown = texts(&client["providers"]).filter(|name| !is_login_method(settings, name));
     warnings.extend(unknown.map(|value| ConfigWarning::NoProvider { value }));
     warnings.extend(is_open_to_strangers(settings, client).then_some(ConfigWarning::OpenToStrangers));
-    let writable = sent_attributes(client, scopes)
-        .into_iter()
-        .filter(|name| settings["attributes"][*name]["user"] == "write");
+    let sent = sent_attributes(client, scopes);
+    warnings.extend(find_mistyped(settings, &sent));
+    let writable = sent.into_iter().filter(|name| settings["attributes"][*name]["user"] == "write");
     warnings.extend(writable.map(|value| ConfigWarning::WritableAttribute { value }));
     warnings
 }
@@ -90,6 +94,21 @@ fn sent_attributes<'a>(client: &'a Value, scopes: &'a [Scope]) -> BTreeSet<&'a s
         }
     }
     sent
+}
+
+/// Attributes need no declaration, so only a name close to a known one counts as a mistake.
+fn find_mistyped<'a>(settings: &'a Value, sent: &BTreeSet<&'a str>) -> Vec<ConfigWarning<'a>> {
+    let sources = ["socialProviders", "directories", "scimSources"]
+        .into_iter()
+        .flat_map(|kind| values(&settings[kind]));
+    let maps = sources.chain([settings]).filter_map(|owner| owner["attributes"].as_object());
+    let known: BTreeSet<&str> = maps.flat_map(serde_json::Map::keys).map(String::as_str).collect();
+    let mistyped = sent.iter().copied().filter(|name| !known.contains(name)).filter_map(|value| {
+        let edits = if value.len() > 5 { 2 } else { 1 };
+        nearest(value, known.iter().copied(), edits)
+            .map(|meant| ConfigWarning::MistypedAttribute { value, meant })
+    });
+    mistyped.collect()
 }
 
 fn values(map: &Value) -> impl Iterator<Item = &Value> {
@@ -207,6 +226,16 @@ mod tests {
             ConfigWarning::NoRole { field: "two_factor_roles", value: "a, b" },
             ConfigWarning::NoProvider { value: "gogle" },
         ];
+        assert_eq!(find_warnings(&tenant, Some((&client, [].as_slice()))), expected);
+    }
+
+    #[test]
+    fn a_source_close_to_a_known_attribute_is_named() {
+        let tenant = json!({"settings": {"selfRegistration": false, "attributes": {"department": {}},
+            "directories": {"corp": {"attributes": {"floor": "roomNumber"}}}}});
+        let client = json!({"claims": {"a": "custom.departmnet", "b": "custom.flor", "c": "custom.floor", "d": "custom.plan"}});
+        let expected = [("departmnet", "department"), ("flor", "floor")]
+            .map(|(value, meant)| ConfigWarning::MistypedAttribute { value, meant });
         assert_eq!(find_warnings(&tenant, Some((&client, [].as_slice()))), expected);
     }
 }
