@@ -1,5 +1,7 @@
 //! Everything about one user.
 
+use std::collections::BTreeMap;
+
 use hellojohn_api::operations::audit::AuditListQuery;
 use hellojohn_api::operations::consents::{ConsentBody, ListUserConsents, UserConsentFilter};
 use hellojohn_api::operations::rbac::{
@@ -27,7 +29,7 @@ use super::offered_names::OfferedNames;
 use super::sentences::SentencePart;
 use super::users::UserLine;
 use super::visit::{Visit, VisitParts, go_to};
-use crate::pages::attribute_fields::{AttributeForm, AttributeOffer, read_attribute_patch};
+use crate::pages::attribute_fields::{AttributeForm, AttributeOffer, SHOWN, read_attribute_patch};
 
 /// Events and sessions on the page.
 const LATEST: usize = 15;
@@ -36,6 +38,7 @@ const LATEST: usize = 15;
 struct UserView<'a> {
     user: UserLine,
     attributes: AttributeForm<'a>,
+    attribute_labels: BTreeMap<String, &'a str>,
     /// The sessions.
     page: PageOf<SessionLine>,
     factors: Vec<String>,
@@ -59,7 +62,7 @@ struct SessionLine {
     session: SessionBody,
 }
 
-/// Shows a user, and takes the forms that change their profile and roles.
+/// Shows a user, and takes the forms that change their profile, attributes and roles.
 pub(super) async fn show(visit: Visit) -> Shown {
     let (id, mut problem) = (segment(&visit.id), None);
     let entry = visit.tenant_entry().await?;
@@ -78,7 +81,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
 }
 
 async fn change(visit: &Visit, id: &str, custom: &Map<String, Value>) -> Result<ApiReply, ApiProblem> {
-    if visit.values("email").next().is_none() {
+    if visit.values("email").next().is_none() && visit.value(SHOWN).is_empty() {
         // An old login is refused before a bad name.
         visit.check_write(&Value::Null).await?;
         let roles = |name| visit.parse_field(name, &json!(visit.role_names(name)));
@@ -134,6 +137,7 @@ async fn read_page<'a>(
         AttributeForm::new(&entry.tenant, offer, &user.account.custom, refused, visit.requester.language);
     Ok(UserView {
         user,
+        attribute_labels: attributes.labels(),
         attributes,
         page: PageOf {
             items: sessions.items.into_iter().map(line).collect(),

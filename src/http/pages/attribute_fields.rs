@@ -3,6 +3,8 @@
 //! A form carries a digest of what each field showed, and only a changed field enters the patch. So saving a form keeps
 //! the values that it lacks, those that another writer changed meanwhile, and old ones that do not fit their type.
 
+use std::collections::BTreeMap;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::documents::{AttributeKind, Tenant, UserAttribute};
@@ -13,7 +15,7 @@ use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 
 /// The hidden field with `NAME:DIGEST` for each editable field. It is one field, because a request has few parameters.
-const SHOWN: &str = "attributes_shown";
+pub(crate) const SHOWN: &str = "attributes_shown";
 
 /// The value `attributes` of the template `attribute_fields.html`.
 #[derive(Debug, Serialize)]
@@ -110,6 +112,11 @@ impl<'a> AttributeForm<'a> {
             });
         }
         Self { fields, shown: shown.join(" ") }
+    }
+
+    /// The label of each field, by its name in errors.
+    pub(crate) fn labels(&self) -> BTreeMap<String, &'a str> {
+        self.fields.iter().map(|field| (field.name.clone(), field.label)).collect()
     }
 }
 

@@ -18,9 +18,17 @@ async fn an_attribute_is_declared_filled_in_for_a_user_and_deleted() {
     root.visit("/tenants/acme/attributes").await.says(200, ">deskFloor<");
 
     let ann = format!("/tenants/acme/people/{id}");
-    let form = |floor: &'static str| [("email", "ann@example.com"), ("custom.deskFloor", floor)];
-    root.fill_in(&ann, &form("top")).await.says(422, "Enter a number");
-    root.fill_in(&ann, &form("3")).await.says(200, "<dt>Floor</dt><dd>3</dd>");
+    let refused = root.fill_in(&ann, &[("custom.deskFloor", "top")]).await;
+    for words in ["<h2>Attributes</h2>", "<strong>Floor</strong>: ", "Enter a number"] {
+        refused.says(422, words);
+    }
+    // A browser sends only the form of the attributes.
+    let mut fields = refused.hidden();
+    fields.retain(|(name, _)| name == "form_token" || name == "attributes_shown");
+    let fields: Vec<_> =
+        fields.iter().map(|(name, value)| (&**name, &**value)).chain([("custom.deskFloor", "3")]).collect();
+    let saved = root.post(&refused.url, &[], &fields).await;
+    root.settle(saved).await.says(200, "name=\"custom.deskFloor\" value=\"3\"");
     root.fill_in("/tenants/acme/do/delete_attribute?of=deskFloor", &[]).await.says(200, "No attributes yet");
     assert_eq!(world.first_users_attributes().await, json!({"deskFloor": 3}));
     world.end().await;
