@@ -35,6 +35,8 @@ struct AttributeField<'a> {
     options: Vec<String>,
     is_number: bool,
     is_required: bool,
+    /// Whether the browser refuses the form while the field is empty.
+    must_be_filled: bool,
     is_editable: bool,
     wrong: &'static str,
 }
@@ -66,7 +68,9 @@ impl AttributeControl {
 pub(crate) enum AttributeOffer {
     LeftOut,
     ReadOnly,
-    /// For its user, whom `required` binds.
+    /// At registration, where a required attribute must be filled in.
+    ToNewUser,
+    /// For its user, who cannot empty a required attribute.
     ToUser,
     ToAdministrator,
 }
@@ -87,9 +91,12 @@ impl<'a> AttributeForm<'a> {
                 continue;
             }
             let is_editable = offer != AttributeOffer::ReadOnly;
+            let before = texts_of(attribute, stored.get(name));
             if is_editable {
-                shown.push(mark(name, &texts_of(attribute, stored.get(name))));
+                shown.push(mark(name, &before));
             }
+            let is_required =
+                attribute.required && matches!(offer, AttributeOffer::ToNewUser | AttributeOffer::ToUser);
             let texts = texts_of(attribute, patch.get(name).or(stored.get(name)));
             let field = format!("custom.{name}");
             // The limit on all attributes together is reported at each changed field.
@@ -106,7 +113,8 @@ impl<'a> AttributeForm<'a> {
                 options: attribute.choices.iter().chain(others).cloned().collect(),
                 texts,
                 is_number: attribute.kind == AttributeKind::Number,
-                is_required: attribute.required && offer == AttributeOffer::ToUser,
+                is_required,
+                must_be_filled: is_required && (offer == AttributeOffer::ToNewUser || !before.is_empty()),
                 is_editable,
                 wrong,
             });

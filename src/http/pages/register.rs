@@ -130,7 +130,7 @@ fn values(
     let (tenant, none) = (form_page.tenant.document(), Map::new());
     let writable = WritableAttributes::of_new_user(tenant);
     let offer =
-        |name: &str| if writable.allows(name) { AttributeOffer::ToUser } else { AttributeOffer::LeftOut };
+        |name: &str| if writable.allows(name) { AttributeOffer::ToNewUser } else { AttributeOffer::LeftOut };
     let refused = (custom.unwrap_or(&none), wrong.others.as_slice());
     let attributes = AttributeForm::new(tenant, offer, &none, refused, form_page.request.language);
     context! {

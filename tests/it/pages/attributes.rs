@@ -15,6 +15,7 @@ async fn the_registration_page_asks_for_the_writable_attributes() {
     let mut ann = world.visitor();
     let page = ann.open_login(&with(&ASK, &[("prompt", "create")])).await;
     page.shows(200, "name=\"custom.department\" required");
+    page.shows(200, "Department (required)</label>");
     assert!(!page.text().contains("custom.badge") && !page.text().contains("custom.risk"));
     let shown = page.after(SHOWN);
     let mut fields = vec![
@@ -64,5 +65,23 @@ async fn the_profile_page_saves_only_the_attributes_that_the_user_changed() {
     ann.submit(&page, &form("top")).await.shows(200, "Your changes are saved");
     let saved = json!({"badge": "B7", "risk": 9, "plan": "gold", "floor": "top", "news": false, "department": "Finance"});
     assert_eq!(world.first_users_attributes().await, saved);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_newly_required_attribute_does_not_block_the_profile() {
+    let world = World::with_apps().await;
+    world.register("acme", ANN).await;
+    world.declare_attributes().await;
+    world.set(json!({"attributes": {"tags": {"kind": "list", "user": "write"}}})).await;
+    let mut ann = world.visitor();
+    ann.sit(ANN).await;
+    let page = ann.open("/account/profile").await;
+    for words in ["Department (required)</label>", "name=\"custom.department\">", ">One value per line</p>"] {
+        page.shows(200, words);
+    }
+    let shown = page.after(SHOWN);
+    let form = [("attributes_shown", shown.as_str()), ("custom.department", ""), ("family_name", "Roe")];
+    ann.submit(&page, &form).await.shows(200, "Your changes are saved");
     world.end().await;
 }
