@@ -19,7 +19,8 @@ pub(super) fn plan_text(plans: &[TenantPlan], verb: &str) -> String {
             };
             lines.push(format!("{sign} {slug}/{}", change.document));
             for field in fields {
-                lines.push(format!("    {}: {}", field.path.join("."), difference(field, change.fate)));
+                let what = renaming(plan, field).unwrap_or_else(|| difference(field, change.fate));
+                lines.push(format!("    {}: {what}", field.path.join(".")));
             }
         }
         lines.extend(plan.removed_groups.iter().map(|group| format!("! {slug}: {}", removal(group))));
@@ -32,6 +33,12 @@ pub(super) fn plan_text(plans: &[TenantPlan], verb: &str) -> String {
         count => format!("Tenants {verb}: {count} of {}.", plans.len()),
     });
     lines.iter().map(|line| printable(line) + "\n").collect()
+}
+
+fn renaming(plan: &TenantPlan, field: &ChangedMember) -> Option<String> {
+    let path = field.path.join(".");
+    let new = plan.renamed_groups.get(path.strip_prefix("settings.groups.")?)?;
+    Some(format!("renamed to {new}, and keeps its members"))
 }
 
 fn removal(RemovedGroup { name, members, added_group }: &RemovedGroup) -> String {

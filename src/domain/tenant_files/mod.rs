@@ -68,6 +68,9 @@ pub struct TenantPlan {
     /// The groups that are deleted with their memberships.
     #[serde(default)]
     pub removed_groups: Vec<RemovedGroup>,
+    /// The new name of each renamed group, by its former name. Such a group keeps its members.
+    #[serde(default)]
+    pub renamed_groups: BTreeMap<String, String>,
     /// A plan with a problem cannot be applied.
     pub problems: Vec<DocumentProblem>,
 }

@@ -100,6 +100,7 @@ impl ControlPlaneService {
             changes: Vec::new(),
             kept: Vec::new(),
             removed_groups: Vec::new(),
+            renamed_groups: BTreeMap::new(),
             problems: Vec::new(),
         };
         Ok(TenantDraft {

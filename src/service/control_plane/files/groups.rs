@@ -25,11 +25,16 @@ pub(super) fn follow_renames(file: &Map<String, Value>, stored: &mut Value) {
 }
 
 impl TenantDraft<'_> {
-    /// Adds the groups that the steps delete to the plan.
+    /// Adds the groups that the steps rename or delete to the plan.
     pub(super) async fn list_removed_groups(&mut self) -> Result<()> {
         let (Some(before), after) = (self.before.clone(), self.entry()?) else { return Ok(()) };
         let (old, new) = (&before.tenant.settings.groups, &after.tenant.settings.groups);
         let renames = &after.tenant.renamed_groups;
+        let renamed_groups = renames
+            .iter()
+            .filter(|(name, _)| old.contains_key(*name) && !new.contains_key(*name))
+            .map(|(name, renamed)| (name.clone(), renamed.to.clone()));
+        self.plan.renamed_groups = renamed_groups.collect();
         let removed: Vec<&String> =
             old.keys().filter(|name| !new.contains_key(*name) && !renames.contains_key(*name)).collect();
         if removed.is_empty() {

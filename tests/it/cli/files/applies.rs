@@ -217,6 +217,8 @@ async fn files_rename_a_group_with_its_members() {
     assert_has(&files.run("plan DIR", 2).await.err, &["the group staff was renamed to Staff"]);
 
     write("Staff: {renamedFrom: staff}", "Staff");
+    let planned = files.run("plan DIR", 6).await.out;
+    assert_has(&planned, &["settings.groups.staff: renamed to Staff, and keeps its members"]);
     let applied = files.run("apply DIR", 0).await.out;
     assert!(!applied.contains("drops") && !applied.contains("groups.staff is in no file"), "{applied}");
     files.run("plan DIR --prune", 0).await;
