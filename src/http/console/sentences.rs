@@ -137,4 +137,9 @@ mod tests {
             }
         }
     }
+
+    #[test]
+    fn a_demanded_password_has_words() {
+        assert_eq!(reason_text(Language::ENGLISH, "password_change_required"), "Must choose a new password");
+    }
 }
