@@ -248,6 +248,11 @@ fn realm_path(name: &str) -> Result<String, CommandError> {
                 "rename the realm in the files, or pass --fill-placeholders if the name is a placeholder",
             ));
     }
+    if name.trim() != name {
+        return Err(CommandError::usage(format!("the realm's name {name:?} begins or ends with a blank"))
+            .because("the blank would be part of the issuer")
+            .remedy("remove it from the field realm in the files"));
+    }
     Ok(format!("/realms/{}", utf8_percent_encode(name, ENCODED)))
 }
 
@@ -270,7 +275,7 @@ mod tests {
     fn a_realms_name_gives_a_slug_and_a_path() {
         assert_eq!(slug_of("My Shop").unwrap().as_str(), "my-shop");
         assert_eq!(realm_path("My Shop").ok().as_deref(), Some("/realms/My%20Shop"));
-        for bad in ["${REALM}", "a;b", "a\nb", "a%20b"] {
+        for bad in ["${REALM}", "a;b", "a\nb", "a%20b", " shop", "shop "] {
             assert!(realm_path(bad).is_err(), "{bad:?}");
         }
     }
