@@ -30,7 +30,9 @@ pub struct CollectorBatch<'a> {
 impl CollectorBatch<'_> {
     /// The media type and the body of a request at `now`.
     pub fn render(&self, now: Timestamp) -> (&'static str, String) {
-        let rows = self.rows.iter();
+        // A tenant's own database can hold any time, and Loki cannot read a request with one in the far future.
+        let rows: Vec<_> = self.rows.iter().map(|row| BatchRow { at: row.at.min(now), ..*row }).collect();
+        let rows = rows.iter();
         match self.format {
             CollectorFormat::JsonLines => {
                 ("application/x-ndjson", rows.flat_map(|row| [row.text, "\n"]).collect())
@@ -41,12 +43,12 @@ impl CollectorBatch<'_> {
                 ("application/json", json!(entries).to_string())
             }
             CollectorFormat::Elasticsearch => ("application/x-ndjson", rows.map(bulk_action).collect()),
-            CollectorFormat::Loki => ("application/json", self.loki_stream(now)),
+            CollectorFormat::Loki => ("application/json", self.loki_stream(rows.as_slice(), now)),
         }
     }
 
     /// Loki refuses rows that lag behind their stream, so each collector has its own stream, and late rows another.
-    fn loki_stream(&self, now: Timestamp) -> String {
+    fn loki_stream(&self, rows: &[BatchRow<'_>], now: Timestamp) -> String {
         let mut labels = json!({"service_name": "hellojohn", "tenant": self.tenant, "webhook": self.webhook});
         if self.is_late {
             labels["late"] = json!("true");
@@ -55,7 +57,7 @@ impl CollectorBatch<'_> {
             let at = if self.is_late { now } else { row.at };
             json!([format!("{}000000", at.millis()), row.text])
         };
-        let values: Vec<_> = self.rows.iter().map(entry).collect();
+        let values: Vec<_> = rows.iter().map(entry).collect();
         json!({"streams": [{"stream": labels, "values": values}]}).to_string()
     }
 }
@@ -135,6 +137,23 @@ mod tests {
             (Loki, "k", "authorization", "Bearer k"),
         ] {
             assert_eq!(collector_credential(format, given), (name, sent.to_owned()));
+        }
+    }
+
+    #[test]
+    fn a_row_from_the_future_is_sent_with_the_present_time() {
+        let rows =
+            batch_rows(r#"{"id":"00000000-0000-0000-0000-000000000001","at":"9999-01-01T00:00:00.000Z"}"#);
+        for (format, time) in [
+            (Splunk, r#""time":7.000,"#),
+            (Datadog, r#""timestamp":7000"#),
+            (Elasticsearch, r#""@timestamp":"1970-01-01T00:00:07.000Z""#),
+            (Loki, r#"["7000000000","#),
+        ] {
+            let batch =
+                CollectorBatch { format, tenant: "acme", webhook: "siem", rows: &rows, is_late: false };
+            let (_, body) = batch.render(Timestamp::from_secs(7));
+            assert!(body.contains(time) && body.contains("9999-01-01"), "{body}");
         }
     }
 
