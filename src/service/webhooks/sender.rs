@@ -39,6 +39,8 @@ const OVERLOADED: [u16; 4] = [429, 502, 503, 504];
 const PATIENCE: Duration = Duration::from_hours(3 * 24);
 /// The lanes that receivers can hold which needed a rest last time. The others stay free for the healthy ones.
 const SILENT_LANES: usize = 32;
+/// After so many failed rows without a delivery, the fault is taken to be the collector's.
+const MAX_FAILED_ROWS: u32 = 10;
 
 #[derive(Debug)]
 pub(super) struct WebhookSender {
@@ -95,7 +97,8 @@ impl WebhookReceiver {
         Ok(())
     }
 
-    /// Replaces a batch by parts of these sizes. If that fails, the whole batch is sent again.
+    /// Replaces a batch by parts of these sizes. If that fails, or the collector refuses everything, the whole batch is
+    /// sent again.
     async fn divide(
         &self,
         taken: &Taken<WebhookMessage>,
@@ -103,6 +106,16 @@ impl WebhookReceiver {
         why: String,
         now: Timestamp,
     ) -> Failure {
+        if sizes.iter().all(|(fate, _)| *fate == RowFate::Failed) {
+            match self.database.follows_failed_rows(&self.queue, taken.message.id, MAX_FAILED_ROWS).await {
+                Ok(false) => {}
+                Ok(true) => return Failure::Refused(why),
+                Err(error) => {
+                    tracing::warn!(?error, "the messages before a refused batch were not read");
+                    return Failure::Refused(why);
+                }
+            }
+        }
         let rows = batch_rows(&taken.message.body);
         let (mut parts, mut rest) = (Vec::new(), rows.as_slice());
         for &(fate, size) in sizes {

@@ -94,6 +94,12 @@ const DIVIDE: &str = "WITH whole AS (SELECT webhook, seq, history FROM webhook_o
     FROM parts WHERE o.tenant = $1 AND o.webhook = (SELECT webhook FROM whole) AND o.seq = parts.seq \
         AND o.seq = ANY(ARRAY(SELECT seq FROM parts)) AND (SELECT sum(size) FROM parts) = $5";
 
+const FOLLOWS_FAILURES: &str = "WITH earlier AS (SELECT seq, state, size FROM webhook_outbox \
+        WHERE tenant = $1 AND webhook = $2 AND state <> 'batched' \
+        AND seq < (SELECT seq FROM webhook_outbox WHERE tenant = $1 AND webhook = $2 AND id = $3) \
+        ORDER BY seq DESC LIMIT $4) \
+    SELECT COALESCE(sum(size), 0) >= $4 FROM earlier WHERE seq > ALL(SELECT seq FROM earlier WHERE state <> 'failed')";
+
 const NOTE_ATTEMPT: &str = "UPDATE webhook_outbox SET history = (jsonb_build_array($4) || history) - 20 \
     WHERE tenant = $1 AND webhook = $2 AND id = $3";
 
@@ -190,6 +196,18 @@ impl Database {
             })
             .await?;
         Ok(since.flatten().map(from_db))
+    }
+
+    /// Whether at least `rows` rows directly before a batch have failed.
+    pub async fn follows_failed_rows(
+        &self,
+        queue: &WebhookQueue,
+        batch: Uuid,
+        rows: u32,
+    ) -> Result<bool, StoreError> {
+        let query = query_scalar(FOLLOWS_FAILURES).persistent(false).bind(queue.tenant.as_str());
+        let query = query.bind(&queue.webhook).bind(batch).bind(i64::from(rows));
+        self.run("webhooks.follows_failures", async |connection| query.fetch_one(connection).await).await
     }
 
     /// Replaces a batch by its parts. False if another sender has taken it meanwhile, or some of its rows have expired.

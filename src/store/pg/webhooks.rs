@@ -48,7 +48,7 @@ const QUEUE: &str = "WITH added AS (INSERT INTO webhook_outbox \
     gone AS (DELETE FROM webhook_outbox WHERE tenant = $1 AND webhook = $2 AND seq = ANY(ARRAY( \
         SELECT seq FROM webhook_outbox WHERE tenant = $1 AND webhook = $2 AND seq <= (SELECT max(seq) FROM added) - $7 \
         ORDER BY seq LIMIT 5000 FOR UPDATE SKIP LOCKED)) RETURNING state, size), \
-    lost AS (SELECT COALESCE(sum(COALESCE(size, 1)), 0) AS total FROM gone WHERE state = 'waiting') \
+    lost AS (SELECT COALESCE(sum(COALESCE(size, 1)), 0) AS total FROM gone WHERE state IN ('waiting', 'failed')) \
     UPDATE webhook_states SET last_seq = COALESCE((SELECT max(seq) FROM added), last_seq), dropped = dropped + total \
     FROM lost WHERE tenant = $1 AND webhook = $2 RETURNING total";
 
@@ -75,7 +75,7 @@ const ENABLE: &str = "UPDATE webhook_states SET disabled_reason = NULL, failing_
     WHERE tenant = $1 AND webhook = $2";
 
 impl WebhookRows<'_> {
-    /// Adds the messages whose ids are new, and keeps the newest `most`. Returns how many waiting ones had to go.
+    /// Adds the messages whose ids are new, and keeps the newest `most`. Returns how many undelivered ones had to go.
     pub async fn queue(
         &mut self,
         webhook: &str,

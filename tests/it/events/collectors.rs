@@ -119,3 +119,35 @@ async fn after_an_outage_each_format_gets_its_rows_in_order_and_a_refused_row_is
     world.send_webhooks_until("the refused row", has_arrived).await;
     outage.world.end().await;
 }
+
+#[tokio::test]
+async fn a_collector_that_refuses_everything_fails_ten_rows_and_holds_the_others() {
+    const FAILED: &str = "SELECT count(*) FROM webhook_outbox WHERE state = 'failed'";
+    const HELD: &str = "SELECT count(*) FROM webhook_outbox WHERE state = 'waiting' AND refusals > 0";
+    const WAITING: &str = "SELECT count(*) FROM webhook_outbox WHERE state = 'waiting'";
+    let world = World::new().await;
+    let collector = FakeCollector::start(JsonLines, Arc::clone(&world.clock)).await;
+    collector.state().outage = Some(422);
+    world.set_webhooks("acme", json!({"siem": collector.webhook()})).await;
+    let id = world.plane.view().tenant(&slug("acme")).unwrap().tenant.webhook_id("siem");
+    let now = world.clock.now().to_string();
+    let add = sqlx::query(ADD_ROWS).bind(id).bind(16_i32).bind(&now).bind(&now).bind(POISON);
+    add.execute(&mut world.db.connection().await).await.unwrap();
+    world.send_webhooks_until("a held row", async || world.count(HELD).await > 0).await;
+    assert_eq!(world.count(FAILED).await, 10);
+
+    collector.state().outage = None;
+    let is_sent = async || {
+        world.clock.advance(Duration::from_secs(5));
+        world.count(WAITING).await == 0
+    };
+    world.send_webhooks_until("the held rows", is_sent).await;
+    assert_eq!(world.count(FAILED).await, 10);
+
+    world.sql("UPDATE webhook_states SET last_seq = 2000000").await;
+    world.send(call("POST", "/v1/admin/tenants/acme/webhooks/siem/test", Some(&world.root()), "")).await;
+    let dropped = async || world.count("SELECT dropped FROM webhook_states").await;
+    world.send_webhooks_until("the audit row of the test", async || dropped().await > 0).await;
+    assert_eq!(dropped().await, 10);
+    world.end().await;
+}
