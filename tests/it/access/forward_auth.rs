@@ -297,6 +297,7 @@ async fn a_check_treats_every_method_alike_and_a_preflight_needs_the_switch() {
     for (method, target, status) in [
         ("OPTIONS", ext_authz.clone(), 200),
         ("GET", format!("{ENDPOINTS}/check?method=OPTIONS"), 200),
+        ("GET", format!("{ENDPOINTS}/auth-request?method=OPTIONS"), 200),
         ("GET", format!("{ENDPOINTS}/forwarded"), 200),
         ("GET", ext_authz.clone(), 401),
         ("GET", format!("{ENDPOINTS}/check?method=GET"), 401),

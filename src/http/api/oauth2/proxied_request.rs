@@ -31,10 +31,9 @@ impl<'a> ProxiedRequest<'a> {
         let (form, rest) = (segments.next()?, segments.nth(1));
         if form == "proxy" {
             // Without a suffix the query is not read, because some proxies append that of the site.
-            let uri = match (rest, header("x-hellojohn-uri")) {
-                (Some(suffix), _) => format!("/{suffix}{query}"),
-                (None, "") => header("x-forwarded-uri").to_owned(),
-                (None, uri) => uri.to_owned(),
+            let uri = match rest {
+                Some(suffix) => format!("/{suffix}{query}"),
+                None => header("x-forwarded-uri").to_owned(),
             };
             return Some(Self {
                 origin: header("x-hellojohn-origin").to_owned(),
@@ -45,10 +44,11 @@ impl<'a> ProxiedRequest<'a> {
         }
         let (scheme, rest) = rest?.split_once('/')?;
         let (host, endpoint) = rest.split_once('/')?;
+        let named_method = query.strip_prefix("?method=").unwrap_or(method);
         let (method, uri) = match endpoint {
-            "check" => {
-                (query.strip_prefix("?method=").unwrap_or(method), header("x-hellojohn-uri").to_owned())
-            }
+            "check" => (named_method, header("x-hellojohn-uri").to_owned()),
+            // ingress-nginx passes a caller's own `X-Hellojohn-Uri` on.
+            "auth-request" => (named_method, String::new()),
             "forwarded" => (header("x-forwarded-method"), header("x-forwarded-uri").to_owned()),
             // Envoy appends the caller's path and query as they are.
             "ext-authz" => (method, query.strip_prefix("?uri=").unwrap_or_default().to_owned()),
@@ -69,6 +69,19 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn each_form_of_a_check_reads_only_the_uri_header_that_its_proxy_replaces() {
+        for (form, expected) in [
+            ("proxy/wiki", "x-forwarded-uri"),
+            ("site/wiki/https/wiki.example/forwarded", "x-forwarded-uri"),
+            ("site/wiki/https/wiki.example/check?method=GET", "x-hellojohn-uri"),
+            ("site/wiki/https/wiki.example/auth-request?method=GET", ""),
+        ] {
+            let target = format!("/t/acme/oauth2/{form}");
+            assert_eq!(ProxiedRequest::read("GET", &target, |name| name).unwrap().uri, expected, "{form}");
+        }
+    }
 
     proptest! {
         #[test]
