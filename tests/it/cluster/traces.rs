@@ -46,11 +46,22 @@ fn find_text<'a>(attributes: &'a [KeyValue], name: &str) -> Option<&'a str> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_grpc_span_reaches_the_platforms_busy_collector() {
+    Box::pin(check_span_export(false)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_span_goes_through_the_egress_proxy() {
+    Box::pin(check_span_export(true)).await;
+}
+
+/// With `has_proxy`, the collector plays the egress proxy. The proxy of the environment is always dead.
+async fn check_span_export(has_proxy: bool) {
     let (received, listener) = (Received::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
-    let endpoint = format!("http://{}/otlp", listener.local_addr().unwrap());
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let endpoint = if has_proxy { "http://collector.invalid/otlp".to_owned() } else { format!("{url}/otlp") };
     let collector = Router::new().route("/otlp/v1/traces", post(collect)).with_state(Arc::clone(&received));
     tokio::spawn(async move { axum::serve(listener, collector).await.unwrap() });
-    let [http, grpc] = [free_port(), free_port()].map(|port| format!("127.0.0.1:{port}"));
+    let [http, grpc, dead] = [free_port(), free_port(), free_port()].map(|port| format!("127.0.0.1:{port}"));
     let node = SingleNode::new()
         .with("SERVER_ADDR", &http)
         .with("GRPC_ADDR", &grpc)
@@ -61,7 +72,10 @@ async fn a_grpc_span_reaches_the_platforms_busy_collector() {
         .with("OTEL_SERVICE_NAME", "login")
         .with("OTEL_RESOURCE_ATTRIBUTES", "service.name=other,team=red%20team")
         .with("OTEL_TRACES_SAMPLER", "always_on")
-        .with("OTEL_BSP_SCHEDULE_DELAY", "50");
+        .with("OTEL_BSP_SCHEDULE_DELAY", "50")
+        .with("HTTP_PROXY", &format!("http://{dead}"))
+        .with("HTTPS_PROXY", &format!("http://{dead}"));
+    let node = if has_proxy { node.with("SERVER_OUTBOUND_PROXY", &url) } else { node };
     let process = node.start();
     let api = NodeApi::new(&format!("http://{http}"));
     let is_ready =
