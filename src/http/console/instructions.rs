@@ -2,6 +2,7 @@
 
 use hellojohn_api::operations::discovery::{GetOpenidConfiguration, GetTenantOpenidConfiguration};
 use hellojohn_control::documents::{Client, ClientType, GrantType, IssuerMode};
+use hellojohn_control::format::CLAIMS_FORMAT;
 use hellojohn_control::{ScopeName, TenantEntry};
 use hellojohn_domain::applications::{
     APPLICATIONS, Application, ApplicationValues, PROXY_PRESETS, ProviderMetadata, SAML_PRESETS, SECRET,
@@ -123,7 +124,8 @@ pub(super) async fn show(visit: Visit) -> Shown {
             .map(|preset| (preset.title, preset.steps(origin, &visit.id, &headers, &provider)));
         sites.push((origin, proxies.collect::<Vec<_>>()));
     }
-    let values = json!({"instructions": instructions, "sites": sites, "warnings": warnings});
+    let is_upgrading = visit.app().control_plane.plane().view().format() < CLAIMS_FORMAT;
+    let values = json!({"instructions": instructions, "sites": sites, "warnings": warnings, "is_upgrading": is_upgrading});
     open.show_tab(&visit, "setup", values, None)
 }
 

@@ -1,5 +1,7 @@
 //! `clients put --for`.
 
+use axum::routing::get;
+use axum::{Json, Router};
 use serde_json::json;
 
 use super::import::{ran_with, serve};
@@ -43,6 +45,23 @@ async fn a_preset_leaves_the_password_api_only_to_a_proxy_or_an_existing_client(
         let run = ran_with(&url, scratch.path(), &command, &[("HELLOJOHN_BEARER", admin.as_str())]).await;
         let shown = run.out.lines().find_map(|line| line.strip_prefix("password API")).map(str::trim);
         assert_eq!((run.code, shown), (0, (!is_on).then_some("false")), "{}", run.out);
+    }
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_lines_of_a_proxy_come_with_a_warning_during_an_upgrade() {
+    let (world, scratch) = (Box::pin(World::with(Choice::default())).await, tempfile::tempdir().unwrap());
+    world.wait_for_newest_format().await;
+    let upgrading: Router = Router::new()
+        .route("/v1/admin/cluster", get(async || Json(json!({"format": 6}))))
+        .fallback_service(world.router.clone());
+    let admin = world.admin().await;
+    let command = "hellojohn admin clients put --tenant acme wiki --for istio --url https://wiki.example";
+    for (router, is_warned) in [(world.router.clone(), false), (upgrading, true)] {
+        let url = serve(router, &[]).await.0;
+        let run = ran_with(&url, scratch.path(), command, &[("HELLOJOHN_BEARER", admin.as_str())]).await;
+        assert_eq!((run.code, run.err.contains("OPTIONS")), (0, is_warned), "{}", run.err);
     }
     world.end().await;
 }

@@ -1,8 +1,10 @@
 //! `clients put --for` with a reverse proxy.
 
 use hellojohn_api::operations::clients::GetClient;
+use hellojohn_api::operations::cluster::GetCluster;
 use hellojohn_control::documents::{Client, ClientProxy};
 use hellojohn_control::field;
+use hellojohn_control::format::CLAIMS_FORMAT;
 use hellojohn_domain::applications::{PROXY_SCOPES, ProxyPreset, proxy_client};
 use serde_json::{Map, Value, json};
 
@@ -10,6 +12,9 @@ use super::application::fetch_metadata;
 use super::{PutClientArgs, describe, scopes};
 use crate::context::CommandContext;
 use crate::error::CommandError;
+
+const UPGRADE_WARNING: &str = "warning: use these lines only when the upgrade from version 0.2 is final. A node of that version \
+    lacks their URLs, and lets every OPTIONS request of Envoy's ext_authz pass without a login.";
 
 impl PutClientArgs {
     pub(super) async fn put_proxy_preset(
@@ -57,6 +62,10 @@ impl PutClientArgs {
         let mut body = answer.json.clone();
         body["application"]["steps"] =
             steps.iter().map(|(place, lines)| json!({"place": place, "lines": lines})).collect();
+        // A caller who may not read the cluster's format is warned too.
+        if !api.read(GetCluster::call()).await.is_ok_and(|cluster| cluster.format >= CLAIMS_FORMAT) {
+            context.terminal.note(UPGRADE_WARNING);
+        }
         context.terminal.show(&body, || {
             let steps: Vec<_> =
                 steps.iter().map(|(place, lines)| format!("\n# {place}\n\n{lines}\n")).collect();
