@@ -1,7 +1,9 @@
 //! `hellojohn admin webhooks …`: the webhooks of a tenant, and their messages.
 
 use std::path::PathBuf;
+use std::sync::LazyLock;
 
+use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use hellojohn_api::operations::tenants::{GetTenant, PutTenant};
 use hellojohn_api::operations::webhooks::{
@@ -9,7 +11,7 @@ use hellojohn_api::operations::webhooks::{
     WebhookMessageQuery, WebhookQueued, WebhookResend, WebhookStatus, complete_secret,
 };
 use hellojohn_api::{ApiCall, Operation};
-use hellojohn_control::documents::{Tenant, Webhook, WebhookKind};
+use hellojohn_control::documents::{SchemaSide, Schemas, Tenant, Webhook, WebhookKind};
 use hellojohn_control::{Slug, field};
 use hellojohn_domain::webhook::WebhookDelivery;
 use serde_json::{Value, json};
@@ -97,7 +99,7 @@ pub struct PutWebhookArgs {
     #[arg(long = "event", value_name = "TYPE")]
     events: Vec<String>,
     /// Send the audit to a log collector in this format
-    #[arg(long, value_name = "FORMAT", value_parser = ["json_lines", "splunk", "datadog", "elasticsearch", "loki"])]
+    #[arg(long, value_name = "FORMAT", value_parser = collector_formats())]
     format: Option<String>,
     /// File with the collector's key or the value of the Authorization header, or - for standard input
     #[arg(long, value_name = "FILE")]
@@ -107,6 +109,16 @@ pub struct PutWebhookArgs {
     file: Option<PathBuf>,
     #[command(flatten)]
     webhook: WebhookArgs,
+}
+
+fn collector_formats() -> PossibleValuesParser {
+    static SCHEMAS: LazyLock<Value> = LazyLock::new(|| {
+        let mut schemas = Schemas::default();
+        Webhook::describe(SchemaSide::Patch, &mut schemas);
+        Value::Object(schemas.0)
+    });
+    let names = SCHEMAS.pointer("/CollectorFormat/enum").and_then(Value::as_array);
+    PossibleValuesParser::new(names.into_iter().flatten().filter_map(Value::as_str))
 }
 
 impl WebhooksCommand {
