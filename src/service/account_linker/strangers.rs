@@ -14,7 +14,7 @@ use hellojohn_store::pg::identities::ProviderLink;
 
 use super::{AccountLinker, unlink_provider};
 use crate::declared_attributes::{WritableAttributes, exclude_provisioned, maps};
-use crate::second_factors::remove_second_factors;
+use crate::second_factors::{has_own_factor, remove_second_factors};
 use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Error, Result};
 
@@ -184,7 +184,5 @@ async fn remove_attributes_of_links(
 
 pub(super) async fn has_factor_or_link(work: &mut UnitOfWork, user: UserId) -> Result<bool> {
     let links = work.identities().links(user).await?;
-    Ok(links.iter().any(|link| !link.is_ended)
-        || work.passkeys().has_key_or_number(user).await?
-        || work.totp().find(user).await?.is_some())
+    Ok(links.iter().any(|link| !link.is_ended) || has_own_factor(work, user).await?)
 }

@@ -15,9 +15,9 @@ use hellojohn_store::UnitOfWork;
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::authenticator::TokenUser;
-use crate::second_factors::SecondFactor;
 use crate::second_factors::both_factors::has_both_factors;
 use crate::second_factors::recovery_code::RecoveryCodeKind;
+use crate::second_factors::{SecondFactor, has_own_factor};
 use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Principal, Result};
 
@@ -40,7 +40,7 @@ impl OwnAccountService {
         let (token_user, mut work) = self.begin(principal).await?;
         let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
         let user = work.users().find_for_update(token_user.user).await?.ok_or(Code::InvalidToken)?;
-        let had_factor = self.has_factor(&mut work, &entry.tenant, &user).await?;
+        let had_factor = has_own_factor(&mut work, user.id).await?;
         self.require_fresh_login(&mut work, &token_user, had_factor).await?;
         Ok(FreshAccount { work, entry, token_user, user, had_factor })
     }
@@ -138,7 +138,7 @@ impl OwnAccountService {
         events: &[AccountEvent<'_>],
     ) -> Result<()> {
         self.end_other_logins(&mut work, token_user).await?;
-        let has_another = self.has_factor(&mut work, tenant, user).await?;
+        let has_another = has_own_factor(&mut work, user.id).await?;
         if !has_another {
             // The first factor alone could then set up the next one.
             if tenant.settings.requires_mfa() {
@@ -169,15 +169,6 @@ impl OwnAccountService {
         let (now, reason) = (self.0.clock.now(), RevocationReason::MfaChanged);
         work.refresh_tokens().revoke_others_of_user(token_user.user, token_user.session, now, reason).await?;
         drop_pending_logins_and_trust(work, token_user.user).await
-    }
-
-    pub(super) async fn has_factor(
-        &self,
-        work: &mut UnitOfWork,
-        tenant: &Tenant,
-        user: &User,
-    ) -> Result<bool> {
-        self.0.factors.of_account(work, tenant, user).await?.has_own_factor().await
     }
 
     async fn new_recovery_codes(

@@ -16,9 +16,9 @@ use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, Grant
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::TokenUser;
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::second_factors::SecondFactor as _;
 use crate::second_factors::passkey::PasskeyKind;
 use crate::second_factors::totp::{NewTotpSecret, TotpKind};
+use crate::second_factors::{SecondFactor as _, has_own_factor};
 use crate::sessions::BrowserUser;
 use crate::{Code, Result, client_ip};
 
@@ -142,7 +142,7 @@ impl OwnAccountService {
         let now = self.0.clock.now();
         // The session may have ended while this waited for the lock.
         self.0.factors.session_authentication(&mut work, &token_user, now).await?;
-        let had_factor = self.has_factor(&mut work, &entry.tenant, &user).await?;
+        let had_factor = has_own_factor(&mut work, user.id).await?;
         let request = login.access_request(AccessPoint::BrowserLogin, &entry, client);
         let step = if self.0.access.check(FactSource::Work(&mut work), request).await?
             != Err(AccessRefusal::MfaRequired)

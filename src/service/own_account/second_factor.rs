@@ -17,7 +17,9 @@ use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::parse_password;
 use crate::second_factors::recovery_code::RecoveryCodeKind;
 use crate::second_factors::totp::{NewTotpSecret, TotpKind};
-use crate::second_factors::{SecondFactor as _, SecondFactorProof, VerifiedFactor, events_with_factor};
+use crate::second_factors::{
+    SecondFactor as _, SecondFactorProof, VerifiedFactor, events_with_factor, has_own_factor,
+};
 use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Principal, Result};
 
@@ -210,7 +212,7 @@ impl OwnAccountService {
         // Sessions before devices, in the same order as all other code, to prevent deadlocks.
         let reason = RevocationReason::MfaChanged;
         work.refresh_tokens().revoke_others_of_user(user.id, token_user.session, now, reason).await?;
-        if completes_login && !self.has_factor(&mut work, tenant, &user).await? {
+        if completes_login && !has_own_factor(&mut work, user.id).await? {
             Box::pin(self.add_factor_to_session(&mut work, token_user, &user, TotpKind::AMR)).await?;
         }
         work.totp().activate(user.id, enrolment.id, &enrolment.secret, step, now).await?;

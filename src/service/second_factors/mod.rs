@@ -196,13 +196,14 @@ kinds!(
     RecoveryCodeKind => None
 );
 
-impl FactorAccount<'_> {
-    /// Whether the account has a factor that recovery codes stand in for. An administrator's number is one, and so is a
-    /// kind that the tenant has switched off: the password alone must not become enough.
-    pub(crate) async fn has_own_factor(&mut self) -> Result<bool> {
-        Ok(self.totp.is_some() || self.work.passkeys().has_key_or_number(self.user.id).await?)
-    }
+/// Whether the account has a factor that recovery codes stand in for. An administrator's number is one, and so is a
+/// kind that the tenant has switched off: the password alone must not become enough.
+pub(crate) async fn has_own_factor(work: &mut UnitOfWork, user: UserId) -> Result<bool> {
+    let (totp, has_others) = work.totp().find_with_others(user).await?;
+    Ok(totp.is_some() || has_others)
+}
 
+impl FactorAccount<'_> {
     /// Verifies a second factor and marks it as used. Returns the reason if it is wrong.
     ///
     /// # Errors

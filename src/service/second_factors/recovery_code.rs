@@ -7,7 +7,7 @@ use hellojohn_domain::mfa::{AMR_MFA, RECOVERY_CODES};
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 
-use super::{FactorAccount, FactorVerdict, SecondFactor};
+use super::{FactorAccount, FactorVerdict, SecondFactor, has_own_factor};
 use crate::Result;
 use crate::audit::AccountAction;
 use crate::second_factors::SecondFactorProof;
@@ -29,7 +29,7 @@ impl SecondFactor for RecoveryCodeKind {
     async fn is_enrolled(account: &mut FactorAccount<'_>) -> Result<bool> {
         match &account.totp {
             Some(factor) => Ok(factor.recovery_codes > 0),
-            None => account.has_own_factor().await,
+            None => has_own_factor(account.work, account.user.id).await,
         }
     }
 

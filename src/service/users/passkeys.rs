@@ -12,6 +12,7 @@ use uuid::Uuid;
 use super::{UserService, find_user, lock_user};
 use crate::Result;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::second_factors::has_own_factor;
 use crate::sessions::drop_pending_logins_and_trust;
 
 /// Names a passkey in a URL. It is derived from the credential id, which can have 1,023 bytes.
@@ -84,8 +85,7 @@ impl UserService {
             .revoke_all_of_user(id, self.0.clock.now(), RevocationReason::MfaChanged)
             .await?;
         drop_pending_logins_and_trust(&mut work, id).await?;
-        let has_another =
-            self.0.factors.of_account(&mut work, &entry.tenant, &user).await?.has_own_factor().await?;
+        let has_another = has_own_factor(&mut work, id).await?;
         if !has_another {
             work.recovery_codes().delete(id).await?;
         }

@@ -6,7 +6,6 @@ use hellojohn_domain::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
 
-use super::factor_tables::other_factors;
 use super::rows::{moment, optional_moment, to_db};
 use super::statement::statement;
 use super::unproven::no_unproven_factor;
@@ -39,8 +38,6 @@ const INSERT: &str = concat!(
 );
 const NOTE_OPENED: &str =
     "UPDATE passkeys SET opened_alone = true WHERE tenant = $1 AND id = $2 AND NOT opened_alone";
-const HAS_KEY_OR_NUMBER: &str =
-    concat!("SELECT EXISTS (", other_factors!("1", "WHERE tenant = $1 AND user_id = $2"), ")");
 const OPENS_ALONE: &str =
     "SELECT EXISTS (SELECT 1 FROM passkeys WHERE tenant = $1 AND user_id = $2 AND opened_alone)";
 const NOTE_USE: &str = "UPDATE passkeys SET sign_count = $3, last_used_at = $4 WHERE tenant = $1 AND id = $2";
@@ -72,11 +69,6 @@ impl Passkeys<'_> {
     /// The account's passkeys, oldest first.
     pub async fn of_user(&mut self, user: UserId) -> Result<Vec<Passkey>, StoreError> {
         statement!(self.0, "passkeys.of_user", query_as(OF_USER), [user.0], fetch_all)
-    }
-
-    /// Whether the account has a passkey or a phone number.
-    pub async fn has_key_or_number(&mut self, user: UserId) -> Result<bool, StoreError> {
-        statement!(self.0, "passkeys.has_key_or_number", query_scalar(HAS_KEY_OR_NUMBER), [user.0], fetch_one)
     }
 
     /// The account that has the credential.

@@ -72,6 +72,23 @@ async fn no_takeover_keeps_a_passkey_that_may_be_a_strangers() {
 }
 
 #[tokio::test]
+async fn totp_and_a_phone_number_stop_a_takeover_as_a_passkey_does() {
+    let (mailing, _) = Mailing::with_company(&[]).await;
+    let (world, source) = (&mailing.world, Source::new(&mailing.world, "acme", "hr").await);
+    source.set(json!({"linkByEmail": true, "domains": ["company.example"]})).await;
+    let add_totp = "INSERT INTO totp_factors (tenant, user_id, id, secret, last_step, created_at, address_verified) \
+        SELECT tenant, id, id, 'GCMV1-MFA:', 0, now(), true FROM users WHERE email = 'totp@company.example'";
+    let add_number = "INSERT INTO phone_numbers \
+        SELECT tenant, id, '+15550100', true, now() FROM users WHERE email = 'sms@company.example'";
+    for (email, add_factor) in [("totp@company.example", add_totp), ("sms@company.example", add_number)] {
+        register_and_confirm(&mailing, email).await;
+        assert_eq!(world.sql(add_factor).await, 1, "{email}");
+        source.expect(409, "POST", "Users", &json!({"userName": email})).await;
+    }
+    mailing.end().await;
+}
+
+#[tokio::test]
 async fn a_login_with_a_mailed_code_keeps_the_password() {
     let mailing = Mailing::with_ways(json!({"logins": {"mailCode": true}})).await;
     let (world, mut owner) = (&mailing.world, mailing.world.visitor());
