@@ -15,8 +15,7 @@ use hellojohn_store::pg::refresh_tokens::RevokedSessions;
 use super::client_secrets::{SECRET, allows_short_secret_after, check_strength};
 use super::new_documents::{complete_client, protect_public_client, share_usernames};
 use super::token_revocation::{
-    DeletedDocument, TokenCleanup, revoke_all, revoke_before_change, revoke_client_tokens,
-    wait_for_revocation,
+    DeletedDocument, TokenCleanup, revoke_all, revoke_client_tokens, wait_for_revocation,
 };
 use super::{CHECKED_ATTEMPTS, ControlPlaneService, errors, tenant_admin_rules, unexpected};
 use crate::access::passes_tokens_on;
@@ -188,7 +187,8 @@ impl ControlPlaneService {
             && let Ok(entry) = self.tenant(slug)
         {
             for id in closed {
-                let revocation = Box::pin(revoke_client_tokens(stores, &entry.tenant, *id, self.plane.now()));
+                let (all, now) = (RevokedSessions::OfClient, self.plane.now());
+                let revocation = Box::pin(revoke_client_tokens(stores, &entry.tenant, *id, all, now));
                 if matches!(wait_for_revocation(revocation).await, TokenCleanup::Pending) {
                     // The job does the rest.
                     break;
@@ -222,11 +222,11 @@ impl ControlPlaneService {
         let (tenant, now) = (&before.tenant, self.plane.now());
         // These would get all rights of their user once the client is no proxy, agent or SAML client.
         if passes_tokens_on(old) && !passes_tokens_on(&new) {
-            Box::pin(revoke_before_change(stores, tenant, old.id, RevokedSessions::WithUserRights, now))
+            Box::pin(revoke_client_tokens(stores, tenant, old.id, RevokedSessions::WithUserRights, now))
                 .await?;
         }
         if old.allows_password_grant() && !new.allows_password_grant() {
-            Box::pin(revoke_before_change(stores, tenant, old.id, RevokedSessions::OfPasswordGrant, now))
+            Box::pin(revoke_client_tokens(stores, tenant, old.id, RevokedSessions::OfPasswordGrant, now))
                 .await?;
         }
         let (changes_access, mut after) =
@@ -444,9 +444,9 @@ impl ControlPlaneService {
                 if let Some(client) = entry.clients.get(client_id) {
                     stores.forget_used_uris(&entry.tenant, client).await;
                 }
+                let (all, now) = (RevokedSessions::OfClient, self.plane.now());
                 let cleanup =
-                    wait_for_revocation(revoke_client_tokens(stores, &entry.tenant, id, self.plane.now()))
-                        .await;
+                    wait_for_revocation(revoke_client_tokens(stores, &entry.tenant, id, all, now)).await;
                 Ok(DeletedDocument { index: written.index, cleanup })
             }
             // The deletion was done before; the job revokes the tokens that are left.

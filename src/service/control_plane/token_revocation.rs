@@ -61,24 +61,11 @@ pub(super) async fn wait_for_revocation(revocation: impl Future<Output = Result<
     }
 }
 
-/// Revokes every live family of the client with this document id. Does nothing without a database.
+/// Revokes these `families` of the client with this document id. Does nothing without a database.
 ///
 /// # Errors
 /// `storage_unavailable` or `tenant_db_error` if the database cannot be used.
 pub(super) async fn revoke_client_tokens(
-    stores: &UserStores,
-    tenant: &Tenant,
-    client: Uuid,
-    now: Timestamp,
-) -> Result<()> {
-    if stores.has_no_database(tenant) {
-        return Ok(());
-    }
-    revoke_client(stores, &stores.database(tenant)?, &tenant.slug, client, now).await
-}
-
-/// Revokes those `families` of the client that must not outlast a change of it. Does nothing without a database.
-pub(super) async fn revoke_before_change(
     stores: &UserStores,
     tenant: &Tenant,
     client: Uuid,
@@ -88,10 +75,7 @@ pub(super) async fn revoke_before_change(
     if stores.has_no_database(tenant) {
         return Ok(());
     }
-    let (database, slug) = (stores.database(tenant)?, &tenant.slug);
-    let families = revoke_all(stores, &database, slug, families(client), now).await?;
-    tracing::info!(target: "audit", action = "client.tokens.revoke", tenant = %slug, %client, families, "tokens revoked");
-    Ok(())
+    revoke_client(stores, &stores.database(tenant)?, &tenant.slug, client, families, now).await
 }
 
 /// Revokes every live family of the tenant. If the tenant is `deleted`, its database records that. Does nothing without a
@@ -127,9 +111,10 @@ async fn revoke_client(
     database: &Database,
     slug: &Slug,
     client: Uuid,
+    families: fn(Uuid) -> RevokedSessions,
     now: Timestamp,
 ) -> Result<()> {
-    let families = revoke_all(stores, database, slug, RevokedSessions::OfClient(client), now).await?;
+    let families = revoke_all(stores, database, slug, families(client), now).await?;
     tracing::info!(target: "audit", action = "client.tokens.revoke", tenant = %slug, %client, families, "tokens revoked");
     Ok(())
 }
@@ -212,7 +197,7 @@ impl ControlPlaneService {
             for gone in live.iter().filter(|pair| is_orphan(&view, pair, only)) {
                 // hellojohn writes only valid slugs.
                 let Ok(slug) = Slug::parse(&gone.tenant) else { continue };
-                revoke_client(stores, database, &slug, gone.client, now).await?;
+                revoke_client(stores, database, &slug, gone.client, RevokedSessions::OfClient, now).await?;
             }
             after = Some(last);
         }

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::{ACME, ADA};
 use crate::api::tenant_roles::AUDITOR;
+use crate::events::audit::capture;
 use crate::oauth::with;
 use crate::world::mailing::Mailing;
 use crate::world::{PASSWORD, TestAnswer, TokenPair, World};
@@ -161,5 +162,21 @@ async fn switching_the_password_grant_off_ends_its_sessions_for_good() {
         assert_eq!(world.refresh(&by_password.refresh).await.status, 401);
     }
     assert!(world.accepts(&by_code.access).await);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_change_of_a_client_logs_how_many_sessions_it_revokes() {
+    let world = World::with_apps().await;
+    world.make_user(ADA, true).await;
+    for change in [json!({"exceptions": null}), json!({"enabled": false})] {
+        world.put_client("acme", "app", json!({"exceptions": {"password_grant": true}})).await;
+        assert_eq!(password_grant(&world, &[("client_id", "app")]).await.status, 200);
+        let (logs, guard) = capture();
+        world.put_client("acme", "app", change).await;
+        drop(guard);
+        let is_logged = |line: &Value| line["action"] == "client.tokens.revoke" && line["families"] == 1;
+        assert!(logs.lines().iter().any(is_logged), "{}", logs.text());
+    }
     world.end().await;
 }
