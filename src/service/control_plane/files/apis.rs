@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use hellojohn_control::Command;
 use hellojohn_control::documents::{ClientPatch, Patch, is_same_resource};
 use hellojohn_domain::tenant_files::{TENANT_DOCUMENT, client_document};
 use serde_json::{Map, Value};
@@ -28,17 +27,8 @@ impl TenantDraft<'_> {
                         .any(|own| is_same_resource(own, url))
             });
             if resources != client.resources {
-                let written = self.add_step(Command::PutClient {
-                    slug: self.slug.clone(),
-                    client_id: name.clone(),
-                    patch: Box::new(ClientPatch {
-                        resources: Patch::Set(resources),
-                        ..ClientPatch::default()
-                    }),
-                    new_id: client.id,
-                    new_secret: self.control_plane.sealing.new_client_secret().1,
-                });
-                self.report(&client_document(name.as_str()), written)?;
+                let patch = ClientPatch { resources: Patch::Set(resources), ..ClientPatch::default() };
+                self.patch_client(client, patch)?;
             }
         }
         Ok(())

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::audit::Difference;
-use hellojohn_control::documents::{Client, ScopeCatalogue, Tenant, TenantPatch};
+use hellojohn_control::documents::{Client, ClientPatch, ScopeCatalogue, Tenant, TenantPatch};
 use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{Command, Reject, Slug, TenantEntry, View, for_each_difference, limits};
 use hellojohn_domain::tenant_files::{
@@ -182,6 +182,18 @@ impl TenantDraft<'_> {
             self.steps.push(command);
         }
         Ok(changes)
+    }
+
+    /// Adds a step for a client that exists. A refusal becomes a problem of the client's file.
+    pub(super) fn patch_client(&mut self, client: &Client, patch: ClientPatch) -> Result<()> {
+        let written = self.add_step(Command::PutClient {
+            slug: self.slug.clone(),
+            client_id: client.client_id.clone(),
+            patch: Box::new(patch),
+            new_id: client.id,
+            new_secret: self.control_plane.sealing.new_client_secret().1,
+        });
+        self.report(&client_document(client.client_id.as_str()), written).map(drop)
     }
 
     /// One step stays free for the console's mark.

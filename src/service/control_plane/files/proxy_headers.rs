@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use hellojohn_control::documents::{ClaimSource, Client, ClientPatch, ClientProxyPatch, Patch};
-use hellojohn_control::{Command, field};
-use hellojohn_domain::tenant_files::client_document;
+use hellojohn_control::field;
 use serde_json::{Map, Value, json};
 
 use super::draft::TenantDraft;
@@ -29,14 +28,7 @@ impl TenantDraft<'_> {
                 continue;
             }
             let proxy = ClientProxyPatch { headers: Patch::Set(removals), ..ClientProxyPatch::default() };
-            let written = self.add_step(Command::PutClient {
-                slug: self.slug.clone(),
-                client_id: name.clone(),
-                patch: Box::new(ClientPatch { proxy: Patch::Set(proxy), ..ClientPatch::default() }),
-                new_id: client.id,
-                new_secret: self.control_plane.sealing.new_client_secret().1,
-            });
-            self.report(&client_document(name.as_str()), written)?;
+            self.patch_client(client, ClientPatch { proxy: Patch::Set(proxy), ..ClientPatch::default() })?;
         }
         Ok(())
     }
