@@ -13,6 +13,8 @@ use super::visit::VisitParts;
 
 /// Long, so that no form is saved without a secret that it shows as kept. The end of the session limits it too.
 const KEPT_SECRET_LIFE: Duration = Duration::from_secs(90 * 24 * 60 * 60);
+/// The secret that has several lines. A password control would join pasted lines.
+const SECRET_WITH_LINES: &str = "webhook.headers";
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct FieldView {
@@ -71,7 +73,7 @@ impl FieldViewer<'_> {
         match &field.control {
             FormControl::Remove => FieldView { kind: "remove", ..bare },
             FormControl::Secret => FieldView {
-                kind: "secret",
+                kind: if field.id == SECRET_WITH_LINES { "secret_lines" } else { "secret" },
                 is_stored: *values.stored == true,
                 kept: shown
                     .as_str()

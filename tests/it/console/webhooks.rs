@@ -1,6 +1,7 @@
 //! The pages of webhooks.
 
 use axum::http::StatusCode;
+use serde_json::json;
 
 use super::ROOT;
 use crate::harness::sms_gateway::FakeSmsGateway as FakeReceiver;
@@ -30,5 +31,25 @@ async fn a_webhook_is_added_tested_switched_on_and_deleted() {
     root.fill_in(PAGE, &[("do", "enable")]).await.says(200, "Send a test event");
     root.fill_in(PAGE, &[("do", "resend")]).await.says(200, "queued again");
     root.fill_in("/tenants/acme/do/delete_webhook?of=crm", &[]).await.says(200, "No webhooks yet");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_collectors_headers_are_typed_in_lines_and_never_shown() {
+    const SETTINGS: &str = "/tenants/acme/webhooks/siem/settings";
+    let (world, receiver) = (World::with_console().await, FakeReceiver::start().await);
+    world.wait_for_newest_format().await;
+    let collector = json!({"url": receiver.url, "kind": "audit", "format": "loki"});
+    world.put_tenant("acme", json!({"settings": {"webhooks": {"siem": collector}}})).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let refused = root.fill_in(SETTINGS, &[("headers", "X-Key: planted\r\nX-Key: b")]).await;
+    refused.says(422, "has a header twice");
+    root.fill_in(SETTINGS, &[("headers", "X-Key: planted\r\nX-Team: b")])
+        .await
+        .says(200, "Your changes are saved");
+    let saved = root.visit(SETTINGS).await;
+    saved.says(200, "<textarea id=\"headers\"");
+    saved.says(200, "name=\"remove.headers\"");
+    assert!(!refused.text().contains("planted") && !saved.text().contains("planted"));
     world.end().await;
 }
