@@ -158,6 +158,14 @@ mod tests {
     }
 
     #[test]
+    fn each_part_of_a_kubernetes_recipe_begins_a_yaml_document() {
+        for name in ["envoy-gateway", "istio", "ingress-nginx", "traefik-middleware"] {
+            let preset = PROXY_PRESETS.iter().find(|preset| preset.name == name).unwrap();
+            assert!(preset.steps.iter().all(|step| step.lines.starts_with("---\n")), "{name}");
+        }
+    }
+
+    #[test]
     fn every_proxy_preset_replaces_each_configured_header() {
         let discovery = json!({"issuer": "", "userinfo_endpoint": "https://id.example/userinfo"});
         let provider = ProviderMetadata::new(&json!({"slug": "acme"}), &discovery).unwrap();
