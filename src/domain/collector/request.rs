@@ -10,6 +10,7 @@ use serde_json::json;
 use url::Url;
 
 use super::BatchRow;
+use crate::pasted::{is_quoted, trim};
 
 /// Datadog responds with 202 to a row that is older than 18 hours, and discards it.
 const DATADOG_MAX_AGE: Duration = Duration::from_hours(17);
@@ -104,6 +105,8 @@ pub fn collector_url(format: CollectorFormat, url: &str) -> String {
 
 /// The header for a webhook's `authorization`. A value without a scheme is sent as the format's product expects it.
 pub fn collector_credential(format: CollectorFormat, value: &str) -> (&'static str, String) {
+    // Version 0.2 has only JSON Lines, and sends the value as it is.
+    let value = if format == CollectorFormat::JsonLines { value } else { bare_credential(value) };
     let value = match format {
         CollectorFormat::JsonLines => value.to_owned(),
         _ if value.contains(' ') => value.to_owned(),
@@ -116,9 +119,23 @@ pub fn collector_credential(format: CollectorFormat, value: &str) -> (&'static s
     ("authorization", value)
 }
 
+/// Removes the quotes and the header's name, which come along from a vendor's example.
+fn bare_credential(pasted: &str) -> &str {
+    let is_header =
+        |name: &str| ["authorization", "dd-api-key"].iter().any(|own| name.eq_ignore_ascii_case(own));
+    let text = unquote(pasted);
+    text.split_once(':').filter(|(name, _)| is_header(name)).map_or(text, |(_, value)| unquote(value))
+}
+
+fn unquote(text: &str) -> &str {
+    let text = trim(text);
+    if is_quoted(text) { trim(&text[1..text.len() - 1]) } else { text }
+}
+
 #[cfg(test)]
 mod tests {
     use hellojohn_control::documents::CollectorFormat::{Datadog, Elasticsearch, JsonLines, Loki, Splunk};
+    use proptest::prelude::*;
     use serde_json::Value;
 
     use super::*;
@@ -170,5 +187,21 @@ mod tests {
         assert_eq!(body(Loki, 18)["streams"][0]["values"][0][0], "1005000000");
         assert_eq!(body(Datadog, 16)[0]["timestamp"], 1005);
         assert!(body(Datadog, 18)[0]["timestamp"].is_null());
+    }
+
+    proptest! {
+        #[test]
+        fn a_pasted_key_loses_its_quotes_and_header_name_except_in_json_lines(
+            key in "(Bearer |ann:)?[a-z0-9=]{1,20}",
+            name in "(Authorization: |authorization:|DD-API-KEY: )?",
+            quote in "[\"']?",
+        ) {
+            for pasted in [format!("{quote}{name}{key}{quote}"), format!("{name}{quote}{key}{quote}")] {
+                for format in [Splunk, Datadog, Elasticsearch, Loki] {
+                    prop_assert_eq!(collector_credential(format, &pasted), collector_credential(format, &key));
+                }
+                prop_assert_eq!(collector_credential(JsonLines, &pasted).1, pasted.as_str());
+            }
+        }
     }
 }

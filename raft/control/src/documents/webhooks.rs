@@ -72,7 +72,7 @@ object! {
         /// `user:password` is enough.
         RecentLogin authorization: Option<Sealed>
             [(|name| SecretField::WebhookAuthorization(name), "Bearer secret")] = None, shown "authorizationSet";
-        /// Further headers, each as `Name: value`, with commas or line breaks between them.
+        /// Further headers, one in each line, as `Name: value`.
         RecentLogin headers: Option<Sealed>
             [(|name| SecretField::WebhookHeaders(name), "X-Scope-OrgID: acme")]
             = None, since CLAIMS_FORMAT, shown "headersSet";
