@@ -32,6 +32,14 @@ const WAITING: usize = 32;
 const MOST: usize = 1024;
 /// Stands for the organisation in the issuer of Microsoft Entra ID for several of them.
 const ORGANIZATION: &str = "{tenantid}";
+const NO_KEY_SET: &str = "no JWK set";
+
+impl ProviderError {
+    /// Whether the URL of the keys responded with something else. A cached failure ends with its first cause.
+    pub fn is_no_key_set(&self) -> bool {
+        matches!(self, Self::InvalidAnswer { why, .. } if why.ends_with(NO_KEY_SET))
+    }
+}
 
 /// The part of a discovery document that is used.
 #[derive(Debug, Clone, Deserialize)]
@@ -262,7 +270,7 @@ impl ProviderClient {
         const WHAT: &str = "keys";
         let fetch = async {
             IssuerKeys::parse(&self.fetch(WHAT, &metadata.jwks_uri).await?)
-                .ok_or_else(|| ProviderError::invalid_answer(WHAT, "no JWK set"))
+                .ok_or_else(|| ProviderError::invalid_answer(WHAT, NO_KEY_SET))
         };
         let place = self.documents.keys.place(provider.tenant.as_ref(), &metadata.jwks_uri);
         place.get(WHAT, self.clock.as_ref(), useless, fetch).await
@@ -288,7 +296,7 @@ impl ProviderClient {
                 Some(url) => IssuerKeys::parse_bundle(&self.fetch("keys", url).await?),
                 None => IssuerKeys::parse(&self.discover_key_set(&issuer.url).await?),
             };
-            keys.ok_or_else(|| ProviderError::invalid_answer("keys", "no JWK set"))
+            keys.ok_or_else(|| ProviderError::invalid_answer("keys", NO_KEY_SET))
         };
         place.get("keys", self.clock.as_ref(), useless, fetch).await
     }

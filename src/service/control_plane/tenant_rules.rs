@@ -52,6 +52,7 @@ impl TenantRules<'_> {
             check_tokens(settings)?;
             check_webhooks(settings, self.admin_tenants.contains(slug))?;
             check_directories(settings, current)?;
+            check_trust_domains(settings, current)?;
             self.check_issuer(settings.issuer_override.as_set())?;
         }
         let traits = TenantTraits {
@@ -249,6 +250,25 @@ fn check_networks(settings: &SettingsPatch<SecretString>) -> Result<()> {
     }
 }
 
+/// The state machine refuses these issuers too, but must keep the words of version 0.2, which ask for an https URL.
+fn check_trust_domains(settings: &SettingsPatch<SecretString>, current: Option<&Tenant>) -> Result<()> {
+    for (name, patch) in changed(&settings.workload_issuers) {
+        let stored = current.and_then(|tenant| tenant.settings.workload_issuers.get(name));
+        let mut issuer = stored.cloned().unwrap_or_default();
+        patch.url.clone().apply_or_default(&mut issuer.url);
+        patch.jwks.clone().apply_option(&mut issuer.jwks);
+        patch.bundle_url.clone().apply_option(&mut issuer.bundle_url);
+        if issuer.trust_domain().is_some() && !issuer.is_spiffe() {
+            return Err(Error::invalid_field(
+                format!("settings.workloadIssuers.{name}.url"),
+                "bundle_required",
+                "is a SPIFFE trust domain, which needs its bundle; set bundleUrl, or paste the bundle as jwks",
+            ));
+        }
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
@@ -375,5 +395,16 @@ mod tests {
     fn an_algorithm_is_named_once() {
         let twice = json!({"settings": {"signingAlgs": ["EdDSA", "EdDSA"]}});
         assert_eq!(refusal("acme", twice), Some(("settings.signingAlgs".to_owned(), "duplicate".to_owned())));
+    }
+
+    #[test]
+    fn a_trust_domain_needs_its_bundle() {
+        let with =
+            |issuer: Value| refusal("acme", json!({"settings": {"workloadIssuers": {"spire": issuer}}}));
+        assert_eq!(
+            with(json!({"url": "spiffe://example.org"})),
+            Some(("settings.workloadIssuers.spire.url".to_owned(), "bundle_required".to_owned()))
+        );
+        assert_eq!(with(json!({"url": "spiffe://example.org", "bundleUrl": "https://spire.example"})), None);
     }
 }

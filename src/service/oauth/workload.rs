@@ -83,7 +83,11 @@ impl OAuthService {
             tracing::warn!(%tenant, issuer = issuer.url.as_str(), ?error, "cannot fetch the keys of a workload issuer; using its last keys");
             return Ok(keys);
         }
-        let detail = "the keys of the workload's issuer cannot be fetched: try again, or check that the nodes reach its URL";
+        let detail = if error.is_no_key_set() {
+            "the response of the workload's issuer is no key set: check that its bundleUrl or jwks_uri returns the keys as JSON"
+        } else {
+            "the keys of the workload's issuer cannot be fetched: try again, or check that the nodes reach its URL"
+        };
         Err(Error::new(Code::ProviderFailed).detail(detail).context(error))
     }
 }

@@ -47,8 +47,8 @@ impl SvidSigner<'_> {
         }
     }
 
-    /// The status for a token with only the claims that the standard demands, and these changes.
-    async fn grant(&self, world: &World, header: &Value, changes: &Value) -> u16 {
+    /// A token with only the claims that the standard demands, and these changes.
+    fn token(&self, world: &World, header: &Value, changes: &Value) -> String {
         let mut claims = json!({"sub": ID, "aud": [ISSUER], "exp": world.clock.now().secs() + 300});
         claims.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
         let message = [header, &claims].map(|part| URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
@@ -60,7 +60,11 @@ impl SvidSigner<'_> {
                 signed
             }
         };
-        let token = format!("{message}.{}", URL_SAFE_NO_PAD.encode(signed));
+        format!("{message}.{}", URL_SAFE_NO_PAD.encode(signed))
+    }
+
+    async fn grant(&self, world: &World, header: &Value, changes: &Value) -> u16 {
+        let token = self.token(world, header, changes);
         world.form(TOKEN, &[], &parameters(&token)).await.status.as_u16()
     }
 }
@@ -142,6 +146,15 @@ async fn a_spiffe_issuer_takes_the_standards_tokens_and_other_issuers_do_not() {
     assert_eq!(p384.grant(&world, &json!({"alg": "ES384"}), &same).await, 200);
     for signer in [p256, &authority] {
         assert_eq!(signer.grant(&world, &es256, &same).await, 401);
+    }
+
+    // A web page in place of the bundle. The second request finds the cached failure.
+    let (url, _) = serve(Router::new().route("/", get(|| std::future::ready("<html>"))), &[]).await;
+    world.put_tenant("acme", issuer(&json!({"bundleUrl": url}))).await;
+    let token = p256.token(&world, &es256, &same);
+    for _ in 0..2 {
+        let failed = world.form(TOKEN, &[], &parameters(&token)).await;
+        assert!(failed.status == 502 && failed.text().contains("is no key set"), "{}", failed.text());
     }
     world.end().await;
 }
