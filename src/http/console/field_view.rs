@@ -93,7 +93,10 @@ impl FieldViewer<'_> {
                         ControlValues { shown, stored, default: &of.default },
                     )
                 };
-                FieldView { kind: "cells", parts: fields.iter().map(cell).collect(), ..bare }
+                // The fields come in alphabetical order, but the URL says what the row is about.
+                let mut fields: Vec<&FormField> = fields.iter().collect();
+                fields.sort_by_key(|of| of.path != "url");
+                FieldView { kind: "cells", parts: fields.into_iter().map(cell).collect(), ..bare }
             }
             FormControl::Number { unit: Some(unit), .. } => duration(language, *unit, values, bare),
             FormControl::Time => {

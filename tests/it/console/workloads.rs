@@ -23,6 +23,10 @@ async fn the_key_set_of_a_cluster_is_pasted_again_with_a_new_key() {
     let keys = json!({"keys": [public_key("old"), public_key("new")]});
     let pasted = keys.to_string();
     let fields = [("settings.workloadIssuers.0.value.jwks.pem", pasted.as_str())];
+    let form = root.visit("/tenants/acme").await.text();
+    let place = |name: &str| form.find(&format!("for=\"settings.workloadIssuers.0.value.{name}\"")).unwrap();
+    assert!(place("url") < place("bundleUrl"));
+    assert!(form[..place("jwks.pem")].ends_with("<label class=\"hint\" "));
     root.fill_in("/tenants/acme", &fields).await.says(200, "Your changes are saved");
     assert_eq!(stored(&world, "").await["settings"]["workloadIssuers"]["cluster"]["jwks"], keys);
     world.end().await;
