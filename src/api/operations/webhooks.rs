@@ -1,6 +1,6 @@
 //! The state and the messages of webhooks. Their settings are part of the tenant.
 
-use hellojohn_control::documents::WebhookKind;
+use hellojohn_control::documents::{CollectorFormat, WebhookKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::webhook_signature::new_webhook_secret;
 use hellojohn_domain::rng::Rng;
@@ -82,6 +82,9 @@ pub struct WebhookStatus {
     pub name: String,
     pub url: String,
     pub kind: WebhookKind,
+    /// The protocol of a log collector. It is null for the kind `events`.
+    #[serde(default)]
+    pub format: Option<CollectorFormat>,
     #[schemars(extend("enum" = ["active", "failing", "disabled"]))]
     pub state: String,
     #[serde(flatten)]

@@ -186,10 +186,15 @@ fn api_table(items: &[Value]) -> String {
             cell(field!(TenantApi.everybody).of(api)),
             cell(field!(TenantApi.agents).of(api)),
             cell(field!(TenantApi.clients).of(api)),
+            cell(field!(TenantApi.signing_alg).of(api)),
         ]
     };
     let rows: Vec<_> = items.iter().map(row).collect();
-    table(&["API", "RESOURCE", "SCOPES", "ALLOWS", "EVERYBODY", "AGENTS", "CLIENTS"], &rows, "no APIs")
+    table(
+        &["API", "RESOURCE", "SCOPES", "ALLOWS", "EVERYBODY", "AGENTS", "CLIENTS", "ALGORITHM"],
+        &rows,
+        "no APIs",
+    )
 }
 
 #[cfg(test)]
@@ -199,6 +204,12 @@ mod tests {
     #[test]
     fn the_table_shows_the_clients_of_an_api() {
         let text = api_table(&[field!(TenantApi.clients).patch(json!(["orders", "billing"]))]);
-        assert!(text.contains("  CLIENTS\n") && text.ends_with("  orders billing\n"), "{text}");
+        assert!(text.contains("  CLIENTS  ") && text.ends_with("  orders billing\n"), "{text}");
+    }
+
+    #[test]
+    fn the_table_shows_the_algorithm_of_an_api() {
+        let text = api_table(&[field!(TenantApi.signing_alg).patch(json!("RS256"))]);
+        assert!(text.contains("  ALGORITHM\n") && text.ends_with("  RS256\n"), "{text}");
     }
 }

@@ -236,10 +236,11 @@ fn webhook_table(items: &[WebhookStatus]) -> String {
             cell(&webhook.health.backlog),
             cell(&webhook.health.dropped),
             cell(&webhook.url),
+            cell(&webhook.format),
         ]
     };
     let rows: Vec<_> = items.iter().map(row).collect();
-    table(&["WEBHOOK", "KIND", "STATE", "BACKLOG", "DROPPED", "URL"], &rows, "no webhooks")
+    table(&["WEBHOOK", "KIND", "STATE", "BACKLOG", "DROPPED", "URL", "FORMAT"], &rows, "no webhooks")
 }
 
 fn message_table(items: &[WebhookDelivery]) -> String {
@@ -254,4 +255,25 @@ fn message_table(items: &[WebhookDelivery]) -> String {
     };
     let rows: Vec<_> = items.iter().map(row).collect();
     table(&["ID", "TYPE", "STATE", "LAST ATTEMPT", "ERROR"], &rows, "no messages")
+}
+
+#[cfg(test)]
+mod tests {
+    use hellojohn_control::documents::CollectorFormat;
+    use hellojohn_domain::webhook::WebhookHealth;
+
+    use super::*;
+
+    #[test]
+    fn the_table_shows_the_format_of_a_collector() {
+        let text = webhook_table(&[WebhookStatus {
+            name: "siem".to_owned(),
+            url: "https://logs.example".to_owned(),
+            kind: WebhookKind::Audit,
+            format: Some(CollectorFormat::Loki),
+            state: "active".to_owned(),
+            health: WebhookHealth::default(),
+        }]);
+        assert!(text.contains("  FORMAT\n") && text.ends_with("  loki\n"), "{text}");
+    }
 }

@@ -43,6 +43,7 @@ impl WebhookService {
                 name: name.clone(),
                 url: webhook.url.clone(),
                 kind: webhook.kind,
+                format: webhook.is_collector().then_some(webhook.format),
                 state: state.to_owned(),
                 health,
             });

@@ -42,6 +42,7 @@ async fn a_collectors_headers_are_typed_in_lines_and_never_shown() {
     let collector = json!({"url": receiver.url, "kind": "audit", "format": "loki"});
     world.put_tenant("acme", json!({"settings": {"webhooks": {"siem": collector}}})).await;
     let (mut root, _) = world.in_console("local", ROOT).await;
+    root.visit("/tenants/acme/webhooks").await.says(200, "Loki (push API)");
     let refused = root.fill_in(SETTINGS, &[("headers", "X-Key: planted\r\nX-Key: b")]).await;
     refused.says(422, "has a header twice");
     root.fill_in(SETTINGS, &[("headers", "X-Key: planted\r\nX-Team: b")])

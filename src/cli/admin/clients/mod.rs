@@ -350,6 +350,7 @@ fn describe(answer: &ApiAnswer<ShownClient>) -> String {
         ("origins", cell(field!(Client.allowed_origins).of(body))),
         ("protects", cell(field!(Client.proxy.origins).of(body))),
     ];
+    rows.extend(workload_rows(body));
     rows.extend(named_rows("exception", field!(Client.exceptions).of(body)));
     rows.extend(named_rows("claim", field!(Client.claims).of(body)));
     rows.extend(named_rows("service claim", field!(Client.service_claims).of(body)));
@@ -364,6 +365,15 @@ fn describe(answer: &ApiAnswer<ShownClient>) -> String {
     format!("{done}{shown}{once}")
 }
 
+fn workload_rows(client: &Value) -> Vec<(&'static str, String)> {
+    let mut rows = vec![
+        ("workload issuer", cell(field!(Client.workload.issuer).of(client))),
+        ("workload subject", cell(field!(Client.workload.subject).of(client))),
+    ];
+    rows.extend(named_rows("workload claim", field!(Client.workload.claims).of(client)));
+    rows
+}
+
 /// A row for each entry of the object that is set.
 fn named_rows(label: &'static str, object: &Value) -> impl Iterator<Item = (&'static str, String)> {
     let set = object
@@ -372,4 +382,20 @@ fn named_rows(label: &'static str, object: &Value) -> impl Iterator<Item = (&'st
         .flatten()
         .filter(|(_, value)| value.as_bool() != Some(false) && !cell(*value).is_empty());
     set.map(move |(name, value)| (label, format!("{name}: {}", cell(value))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_shows_its_workload() {
+        let client = field!(Client.workload)
+            .patch(json!({"issuer": "ci", "subject": "job", "claims": {"ref": "main"}}));
+        assert_eq!(
+            pairs(&workload_rows(&client)),
+            "workload issuer   ci\nworkload subject  job\nworkload claim    ref: main\n"
+        );
+        assert_eq!(pairs(&workload_rows(&json!({}))), "");
+    }
 }
