@@ -162,7 +162,9 @@ pub fn load(inputs: &Inputs) -> Result<Loaded, ConfigErrors> {
             *variables = AwsVariables::among(inputs.variables()?);
         }
     }
-    config.traces = TraceExport::resolve(&config.observability, &inputs.variables()?, &mut resolved);
+    let variables = inputs.variables()?;
+    config.server.warn_of_missing_proxy(&variables, &mut resolved);
+    config.traces = TraceExport::resolve(&config.observability, &variables, &mut resolved);
     let sources = shown(&resolved);
     Ok(Loaded { config, sources, warnings: resolved.warnings })
 }

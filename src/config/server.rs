@@ -1,5 +1,6 @@
 //! `server`: the public listener and the addresses that users and proxies use.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use super::layers::Resolved;
@@ -80,6 +81,26 @@ impl ServerConfig {
     /// is not.
     pub(super) fn lacks_trusted_proxy(&self) -> bool {
         self.public_url.is_https() && self.tls().is_none() && self.trusted_proxies.is_empty()
+    }
+
+    /// Warns of settings that suggest an egress proxy while the node uses none.
+    pub(super) fn warn_of_missing_proxy(
+        &self,
+        variables: &BTreeMap<String, String>,
+        resolved: &mut Resolved,
+    ) {
+        if self.outbound_proxy.is_some() {
+            return;
+        }
+        let is_set = |name: &&str| variables.get(*name).is_some_and(|value| !value.trim().is_empty());
+        if let Some(name) = ["HTTPS_PROXY", "https_proxy"].into_iter().find(is_set) {
+            let text = format!("the node ignores {name}; to use that proxy, set SERVER_OUTBOUND_PROXY");
+            resolved.warn("server.outbound_proxy", text);
+        }
+        if !self.outbound_no_proxy.is_empty() {
+            let text = "has no effect without a proxy; set SERVER_OUTBOUND_PROXY, or remove this setting";
+            resolved.warn("server.outbound_no_proxy", text.to_owned());
+        }
     }
 
     pub(super) fn validate(&self, intake: &mut SectionReader<'_>) {

@@ -223,6 +223,22 @@ fn binary_in_the_environment_is_refused_rather_than_mangled() {
 }
 
 #[test]
+fn signs_of_an_egress_proxy_without_one_are_a_warning() {
+    let proxy = "http://ann:planted@proxy.example:3128";
+    for variable in
+        [("HTTPS_PROXY", proxy), ("https_proxy", proxy), ("SERVER_OUTBOUND_NO_PROXY", "corp.example")]
+    {
+        let warnings = format!("{:?}", loaded(&[variable]).warnings);
+        assert!(
+            warnings.contains("set SERVER_OUTBOUND_PROXY") && !warnings.contains("planted"),
+            "{warnings}"
+        );
+        let warnings = loaded(&[variable, ("SERVER_OUTBOUND_PROXY", "http://proxy.example:3128")]).warnings;
+        assert!(warnings.is_empty(), "{warnings:?}");
+    }
+}
+
+#[test]
 fn a_variable_one_letter_off_is_told() {
     let warnings = loaded(&[("CLUSTER_NODE", "x"), ("HOME", "/root"), ("HTTP_PROXY", "x")]).warnings;
     let told: Vec<_> = warnings.iter().filter(|warning| warning.key.is_none()).collect();
