@@ -34,7 +34,7 @@ struct AttributeField<'a> {
     /// The declared choices, then the values that are none of them.
     options: Vec<String>,
     is_number: bool,
-    is_required: bool,
+    is_optional: bool,
     /// Whether the browser refuses the form while the field is empty.
     must_be_filled: bool,
     is_editable: bool,
@@ -95,8 +95,8 @@ impl<'a> AttributeForm<'a> {
             if is_editable {
                 shown.push(mark(name, &before));
             }
-            let is_required =
-                attribute.required && matches!(offer, AttributeOffer::ToNewUser | AttributeOffer::ToUser);
+            let is_for_user = matches!(offer, AttributeOffer::ToNewUser | AttributeOffer::ToUser);
+            let is_required = attribute.required && is_for_user;
             let texts = texts_of(attribute, patch.get(name).or(stored.get(name)));
             let field = format!("custom.{name}");
             // The limit on all attributes together is reported at each changed field.
@@ -113,7 +113,7 @@ impl<'a> AttributeForm<'a> {
                 options: attribute.choices.iter().chain(others).cloned().collect(),
                 texts,
                 is_number: attribute.kind == AttributeKind::Number,
-                is_required,
+                is_optional: is_for_user && !attribute.required,
                 must_be_filled: is_required && (offer == AttributeOffer::ToNewUser || !before.is_empty()),
                 is_editable,
                 wrong,

@@ -15,7 +15,8 @@ async fn the_registration_page_asks_for_the_writable_attributes() {
     let mut ann = world.visitor();
     let page = ann.open_login(&with(&ASK, &[("prompt", "create")])).await;
     page.shows(200, "name=\"custom.department\" required");
-    page.shows(200, "Department (required)</label>");
+    page.shows(200, ">Department</label>");
+    page.shows(200, ">floor (optional)</label>");
     assert!(!page.text().contains("custom.badge") && !page.text().contains("custom.risk"));
     let shown = page.after(SHOWN);
     let mut fields = vec![
@@ -77,7 +78,13 @@ async fn a_newly_required_attribute_does_not_block_the_profile() {
     let mut ann = world.visitor();
     ann.sit(ANN).await;
     let page = ann.open("/account/profile").await;
-    for words in ["Department (required)</label>", "name=\"custom.department\">", ">One value per line</p>"] {
+    for words in [
+        ">Department</label>",
+        ">tags (optional)</label>",
+        ">badge</label>",
+        "name=\"custom.department\">",
+        ">One value per line</p>",
+    ] {
         page.shows(200, words);
     }
     let shown = page.after(SHOWN);
