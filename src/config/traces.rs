@@ -32,6 +32,10 @@ const OFF: [(&str, &str); 2] = [("OTEL_SDK_DISABLED", "true"), ("OTEL_TRACES_EXP
 pub struct TraceExport {
     /// Where batches are posted.
     pub url: Url,
+    /// The variable that sets `url`, for messages.
+    pub url_variable: &'static str,
+    /// The variable that sets `headers`, for messages.
+    pub headers_variable: &'static str,
     /// The headers of each request.
     pub headers: Vec<(String, Secret)>,
     /// The limit for one request, and for the start of a batch's last retry.
@@ -70,6 +74,13 @@ impl TraceExport {
                 (with_traces_path(base.url()), otel.is_meant_for(base.url()))
             }
         };
+        let url_variable = match collector {
+            TraceCollector::Platform => otel.find(&ENDPOINT).map_or(ENDPOINT[1], |(name, _)| name),
+            TraceCollector::Url(_) => "TRACES_URL",
+        };
+        let injected =
+            otel.find(&HEADERS).filter(|_| is_their_collector && settings.traces_headers.is_none());
+        let headers_variable = injected.map_or("TRACES_HEADERS", |(name, _)| name);
         let headers = match &settings.traces_headers {
             Some(own) => own.clone(),
             None if is_their_collector => otel.read(&HEADERS, headers).unwrap_or_default(),
@@ -83,7 +94,15 @@ impl TraceExport {
         if let Some((_, name)) = otel.find(&["OTEL_SERVICE_NAME"]) {
             resource.push(("service.name".to_owned(), name.to_owned()));
         }
-        Some(Self { url, headers, timeout: Duration::from_millis(timeout), sampling, resource })
+        Some(Self {
+            url,
+            url_variable,
+            headers_variable,
+            headers,
+            timeout: Duration::from_millis(timeout),
+            sampling,
+            resource,
+        })
     }
 }
 
@@ -257,6 +276,19 @@ mod tests {
             (("TRACES_URL", "https://own.example/v1/traces"), "https://own.example/v1/traces"),
         ] {
             assert_eq!(export(&[PLATFORM, variable]).unwrap().url.as_str(), url);
+        }
+    }
+
+    #[test]
+    fn advice_names_the_variables_in_force() {
+        for (variable, names) in [
+            (PLATFORM, (ENDPOINT[1], HEADERS[1])),
+            ((ENDPOINT[0], "https://spans.example/in"), (ENDPOINT[0], HEADERS[1])),
+            (("TRACES_HEADERS", "a=own"), (ENDPOINT[1], "TRACES_HEADERS")),
+            (OWN, ("TRACES_URL", "TRACES_HEADERS")),
+        ] {
+            let export = export(&[PLATFORM, variable]).unwrap();
+            assert_eq!((export.url_variable, export.headers_variable), names);
         }
     }
 

@@ -22,6 +22,8 @@ pub(super) struct OtlpExporter {
     otlp: opentelemetry_otlp::SpanExporter,
     last_call: Arc<LastCall>,
     is_failing: AtomicBool,
+    /// What the log advises after a failure.
+    remedy: String,
 }
 
 impl OtlpExporter {
@@ -39,7 +41,11 @@ impl OtlpExporter {
             .with_retry_policy(RetryPolicy::recommended().with_max_retries(RETRIES))
             .build()
             .map_err(|error| format!("{error}; correct the collector's URL"))?;
-        Ok(Self { otlp, last_call, is_failing: AtomicBool::new(false) })
+        let remedy = format!(
+            "check {}, and that {} names the port of OTLP over HTTP, usually 4318",
+            export.headers_variable, export.url_variable
+        );
+        Ok(Self { otlp, last_call, is_failing: AtomicBool::new(false), remedy })
     }
 
     /// Logs the first failure and the recovery.
@@ -55,9 +61,7 @@ impl OtlpExporter {
                     .failure
                     .load_full()
                     .map_or_else(|| error.to_string(), Arc::unwrap_or_clone);
-                let error = format!(
-                    "{cause}; check TRACES_HEADERS, and that TRACES_URL names the port of OTLP over HTTP, usually 4318"
-                );
+                let error = format!("{cause}; {}", self.remedy);
                 tracing::warn!(error, "the collector takes no traces");
             }
             Ok(()) if is_failing => tracing::warn!(spans = failed, "the collector rejects some spans"),
