@@ -117,10 +117,14 @@ fn check_requested(
         return Ok(registered);
     };
     if client.is_agent() {
-        return Ok(wanted
-            .into_iter()
-            .filter(|scope| allows_scope_at_any(entry, client, resources, scope))
-            .collect());
+        let is_allowed = |scope: &&ScopeName| allows_scope_at_any(entry, client, resources, scope);
+        let allowed: Vec<ScopeName> = wanted.iter().filter(is_allowed).cloned().collect();
+        // A request for nothing but the scopes of other APIs names the wrong resource.
+        let apis = &entry.tenant.settings.apis;
+        let is_of_an_api = |scope: &ScopeName| apis.values().any(|api| api.scopes.contains(scope));
+        if !allowed.is_empty() || !wanted.iter().all(is_of_an_api) {
+            return Ok(allowed);
+        }
     }
     match wanted.iter().find(|scope| !allows_scope_at_any(entry, client, resources, scope)) {
         None => Ok(wanted),

@@ -224,6 +224,22 @@ async fn an_agent_gets_the_scopes_that_it_may_have_and_reads_userinfo() {
 }
 
 #[tokio::test]
+async fn an_agent_that_asks_only_for_another_apis_scopes_is_refused() {
+    let (world, host) = world_with_local_agents().await;
+    let api =
+        json!({"resource": "https://pay.example", "scopes": ["payroll"], "everybody": true, "agents": true});
+    world.set(json!({"apis": {"pay": api}})).await;
+    let mut ada = world.visitor();
+    ada.sit(ADA).await;
+    let refused = ada.open(&authorization_path(&host.url, &[("scope", "payroll")])).await;
+    assert_eq!(refused.sent("error").as_deref(), Some("invalid_scope"));
+    let narrowed = TokenPair::of(&connect(&world, &mut ada, "local", "openid payroll").await);
+    assert_eq!(narrowed.claims().scope, "openid");
+    drop(ada);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn an_unlisted_document_gets_the_client_of_local_agents_without_a_fetch() {
     let (world, host) = world_with_local_agents().await;
     world.put_client("acme", "cursor", preset_client("cursor")).await;
