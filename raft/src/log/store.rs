@@ -229,11 +229,13 @@ struct OpenedLog {
 }
 
 fn open_and_check(dir: &Path, durability: LogDurability) -> Result<OpenedLog, LogError> {
+    // Not on the thread that opens sled, which asks for over 20 MiB of zeroed memory and never uses it. mimalloc leaves
+    // such pages untouched only while the thread has freed no buffer.
+    if durability == LogDurability::Synced {
+        files::rewrite_files(dir)?;
+    }
     let owned = dir.to_owned();
     catch_panic(dir, move || {
-        if durability == LogDurability::Synced {
-            files::rewrite_files(&owned)?;
-        }
         let mut backend = Backend::open(&owned, durability)?;
         let mut watermark = Watermark::open(&owned)?;
         let found = recover(&mut backend, &mut watermark)?;
