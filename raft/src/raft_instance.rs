@@ -304,6 +304,8 @@ fn config(settings: &NodeSettings) -> Result<Config, NodeStartError> {
         enable_heartbeat: false,
         enable_elect: false,
         install_snapshot_timeout: 10_000,
+        // The leader holds each chunk twice, beside the whole snapshot.
+        snapshot_max_chunk_size: 512 * 1024,
         // See `compaction`.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: KEEP_BEHIND_SNAPSHOT,
