@@ -45,9 +45,9 @@ async fn saved(names: &[&str]) -> (TestCluster, u64) {
 }
 
 /// Restores the disks of these nodes from `before`, lets the first one be elected in this term, and writes these
-/// tenants, one entry each. The entries then have the log ids that the lost entries had. `None`, with all nodes
-/// stopped, if the elections did not go that way.
-async fn go_on(cluster: &mut TestCluster, names: &[&str], term: u64, slugs: &[&str]) -> Option<()> {
+/// tenants, one entry each. The entries then have the log ids that the lost entries had. Returns the last index, or
+/// `None`, with all nodes stopped, if the elections did not go that way.
+async fn go_on(cluster: &mut TestCluster, names: &[&str], term: u64, slugs: &[&str]) -> Option<u64> {
     let leader = names[0];
     for _ in 0..8 {
         restore(cluster, names, "before");
@@ -64,7 +64,7 @@ async fn go_on(cluster: &mut TestCluster, names: &[&str], term: u64, slugs: &[&s
             }
             let status = cluster.nodes[leader].status().await;
             if (status.term, status.raft.last_log_index) == (term, first + slugs.len() as u64) {
-                return Some(());
+                return Some(status.raft.last_log_index);
             }
         }
         cluster.stop_all().await;
@@ -88,10 +88,15 @@ async fn arranged(arrange: impl AsyncFn() -> Option<TestCluster>) -> TestCluster
 async fn two_restored(leader: &str) -> TestCluster {
     arranged(async || {
         let (mut cluster, term) = saved(&NAMES).await;
-        go_on(&mut cluster, &NAMES, term + 1, &["old-a", "old-b"]).await?;
+        let old_end = go_on(&mut cluster, &NAMES, term + 1, &["old-a", "old-b"]).await?;
         cluster.stop_all().await;
         let other = if leader == "n1" { "n2" } else { "n1" };
-        go_on(&mut cluster, &[leader, other], term + 1, &["new-a", "new-b"]).await?;
+        let new_end = go_on(&mut cluster, &[leader, other], term + 1, &["new-a", "new-b"]).await?;
+        // An unplanned entry can make the old log longer. As a leader, n3 would append its rest to the new one.
+        if old_end > new_end {
+            cluster.stop_all().await;
+            return None;
+        }
         Some(cluster)
     })
     .await
