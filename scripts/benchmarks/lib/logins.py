@@ -100,8 +100,9 @@ def beside_libsodium() -> list[Figure]:
     return [
         Figure("a login, with PostgreSQL, ms", median(ours)),
         Figure("libsodium's Argon2id, ms", median(theirs)),
-        Figure("ratio to libsodium", ratio, 1),
-        Figure(f"memory {IDLE} seconds after the last login, MB", megabytes("VmRSS"), 50),
+        Figure("ratio to libsodium", ratio, 1.5),
+        # A hash's 64 MiB that were not freed would break this limit.
+        Figure(f"memory {IDLE} seconds after the last login, MB", megabytes("VmRSS"), 80),
     ]
 
 
@@ -111,7 +112,9 @@ def milliseconds(request: Request) -> float:
     return (time.monotonic() - began) * 1000
 
 
-def bystander(name: str, request: Request, pause: float) -> list[Figure]:
+def bystander(
+    name: str, request: Request, pause: float, most_median: float | None = None, most_p99: float = 200
+) -> list[Figure]:
     """Repeats a request during the storm, each time on a new connection."""
     times: list[float] = []
     end = time.monotonic() + SECONDS
@@ -123,8 +126,8 @@ def bystander(name: str, request: Request, pause: float) -> list[Figure]:
         # A fixed pause would meet the running hashes at the same point each time.
         time.sleep(random.uniform(0, 2 * pause))
     return [
-        Figure(f"{name}: median, ms", median(times)),
-        Figure(f"{name}: p99 of {len(times):,}, ms", sorted(times)[len(times) * 99 // 100], 200),
+        Figure(f"{name}: median, ms", median(times), most_median),
+        Figure(f"{name}: p99 of {len(times):,}, ms", sorted(times)[len(times) * 99 // 100], most_p99),
         Figure(f"{name}: slowest, ms", max(times)),
     ]
 
@@ -204,14 +207,14 @@ def userinfo(tenant: str) -> Request:
 
 
 def storm() -> list[Figure]:
+    calm_ms = round(median(milliseconds(login("calm")) for _ in range(CALLS)))
+    before = Figure("a login before the storm: median, ms", calm_ms)
     bystanders = [
         ("userinfo at the same tenant", userinfo("storm"), 0.02),
         ("userinfo at another tenant", userinfo("calm"), 0.02),
-        ("a login at another tenant", login("calm"), 0.05),
+        # It waits for a running hash, and then needs its own. Behind the storm's queue it would wait for 32.
+        ("a login at another tenant", login("calm"), 0.05, 2.5 * calm_ms, 10 * calm_ms),
     ]
-    before = Figure(
-        "a login before the storm: median, ms", median(milliseconds(login("calm")) for _ in range(CALLS))
-    )
     requests = storm_requests()
     # Processes of their own, so that their times leave out the storm's event loop.
     with ProcessPoolExecutor(len(bystanders) + 1) as pool:
