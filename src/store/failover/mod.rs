@@ -7,6 +7,7 @@ mod primary_search;
 mod queue;
 mod request_scope;
 mod status;
+mod waiting_line;
 mod watcher;
 
 pub use queue::{FailoverSettings, RepetitionTurn};

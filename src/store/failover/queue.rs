@@ -1,17 +1,15 @@
 //! The bounded queue in which requests wait for a new primary.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures::FutureExt as _;
-use futures::future::maybe_done;
 use hellojohn_control::Slug;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout_at;
 use tokio_util::sync::CancellationToken;
 
 use super::status::DatabaseWatch;
+use super::waiting_line::{PlaceInLine, WaitingLine};
 
 /// Places for one database. A request takes one, and a large request several.
 const PLACES: usize = 1024;
@@ -43,7 +41,7 @@ pub(super) struct FailoverQueue {
     settings: FailoverSettings,
     places: Semaphore,
     /// Keeps the order of arrival, because the end of an outage wakes the requests in any order.
-    line: Semaphore,
+    line: WaitingLine,
     first_turns: Arc<Semaphore>,
     turns: Arc<Semaphore>,
 }
@@ -51,13 +49,13 @@ pub(super) struct FailoverQueue {
 impl FailoverQueue {
     pub(super) fn new(settings: &FailoverSettings) -> Self {
         let (places, turns) = (Semaphore::new(PLACES), Arc::new(Semaphore::new(TURNS)));
-        let (line, first_turns) = (Semaphore::new(1), Arc::new(Semaphore::new(FIRST_TURNS)));
+        let (line, first_turns) = (WaitingLine::default(), Arc::new(Semaphore::new(FIRST_TURNS)));
         Self { settings: settings.clone(), places, line, first_turns, turns }
     }
 
-    async fn next_turn(&self, front_of_line: impl Future) -> RepetitionTurn {
+    async fn next_turn(&self, place: PlaceInLine<'_>) -> RepetitionTurn {
         let warm = Instant::now() + WARM_UP;
-        front_of_line.await;
+        place.reach_front().await;
         let first = timeout_at(warm.into(), Arc::clone(&self.first_turns).acquire_owned()).await;
         let turn = Arc::clone(&self.turns).acquire_owned().await;
         RepetitionTurn { _permits: [first.ok().and_then(Result::ok), turn.ok()] }
@@ -109,11 +107,8 @@ impl DatabaseWatch {
             return None;
         };
         let (_waiting, deadline) = (WaitingRequest::count(), (arrived + *wait).into());
-        let mut line = pin!(maybe_done(self.queue.line.acquire()));
-        // The first poll takes a place. A closed tenant takes it later, so that it holds up no other.
-        if tenant.is_none() {
-            line.as_mut().now_or_never();
-        }
+        // A closed tenant takes its place later, so that it holds up no other.
+        let place = tenant.is_none().then(|| self.queue.line.join(arrived));
         let recovered =
             self.stop.run_until_cancelled(timeout_at(deadline, self.recovers_after(failed, tenant))).await;
         // The pool of a tenant's own database ends when the tenant has left it.
@@ -123,8 +118,9 @@ impl DatabaseWatch {
             return None;
         }
         count("resumed");
+        let place = place.unwrap_or_else(|| self.queue.line.join(arrived));
         // A request that runs out of time goes ahead of the others.
-        Some(timeout_at(deadline, self.queue.next_turn(line)).await.unwrap_or_default())
+        Some(timeout_at(deadline, self.queue.next_turn(place)).await.unwrap_or_default())
     }
 
     async fn recovers_after(&self, failed: Instant, tenant: Option<&Slug>) -> bool {
@@ -185,6 +181,20 @@ mod tests {
         assert!(poll!(&mut *newest).is_pending());
         turns.pop();
         assert!(poll!(newest).is_ready());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_that_hung_at_the_old_primary_keeps_its_place() {
+        let watch = in_outage(&FailoverSettings::new(WAIT, CancellationToken::new()));
+        let (earlier, later) = (Instant::now(), Instant::now() + Duration::from_secs(1));
+        let mut newer = Box::pin(watch.wait(later, earlier, 1, None));
+        let mut older = Box::pin(watch.wait(earlier, earlier, 1, None));
+        assert!(poll!(&mut newer).is_pending());
+        assert!(poll!(&mut older).is_pending());
+        watch.open(None);
+        assert!(poll!(&mut newer).is_pending());
+        assert!(poll!(older).is_ready());
+        assert!(poll!(newer).is_ready());
     }
 
     #[tokio::test]
