@@ -1,7 +1,10 @@
 //! Log in with a password.
 //!
 //! Every kind of wrong credentials gets the same answer after the same work: one query, one hash comparison, and one statement
-//! that counts the failure without waiting for the disk.
+//! that counts the failure without waiting for the disk. Finding a row takes longer than finding none, so a wait hides the time of
+//! the statements.
+
+use std::time::Duration;
 
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::GRANTS_FORMAT;
@@ -11,7 +14,9 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::organization::OrganizationRef;
 use hellojohn_domain::user::{PasswordHash, User};
+use tokio::time::Instant;
 
+use super::constant_time::hide_time_of_statements;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::typed_name::TypedName;
 use super::{LoginService, parse_password};
@@ -131,13 +136,15 @@ impl LoginService {
         typed: Password,
     ) -> Result<LoginOutcome> {
         let tenant = &target.entry().tenant;
-        let (user, verified) = self.compare(tenant, name, typed.clone()).await?;
+        let (user, verified, lookup_time) = self.compare(tenant, name, typed.clone()).await?;
         let user = match user {
             Some(user) if verified.ok => user,
             user => {
                 let why = if user.is_some() { "wrong_password" } else { "unknown_user" };
                 let event = event(requester, target, user.as_ref());
+                let begun = Instant::now();
                 self.count_failed_login(tenant, user.as_ref(), &event, why).await?;
+                hide_time_of_statements(lookup_time + begun.elapsed()).await;
                 return Err(Error::new(Code::InvalidCredentials).context(why));
             }
         };
@@ -147,18 +154,21 @@ impl LoginService {
     }
 
     /// Finds the account and compares the password. Holds no database connection while the hash is computed.
+    /// Also returns the time of the lookup.
     async fn compare(
         &self,
         tenant: &Tenant,
         name: &TypedName,
         typed: Password,
-    ) -> Result<(Option<User>, PasswordCheck)> {
+    ) -> Result<(Option<User>, PasswordCheck, Duration)> {
         let admitted = self.admit_to_hashing(tenant)?;
+        let begun = Instant::now();
         let mut work = self.0.stores.read(tenant).await?;
         let user = name.find_user(&mut work).await?;
         work.commit().await?;
+        let lookup_time = begun.elapsed();
         let verified = self.verify_password(admitted, user.as_ref(), typed).await?;
-        Ok((user, verified))
+        Ok((user, verified, lookup_time))
     }
 
     /// Continues after the right password.

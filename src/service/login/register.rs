@@ -12,6 +12,7 @@ use hellojohn_domain::rng;
 use hellojohn_domain::user::{PasswordHash, User, UserId};
 use serde_json::{Map, Value};
 
+use super::constant_time::with_constant_time;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
 use crate::access::{check_password_api, is_in_sso_only_domain};
@@ -134,7 +135,8 @@ impl LoginService {
         let mut user = User { given_name, family_name, custom, must_confirm_email, ..new };
 
         if settings.enumeration_safe {
-            return self.register_without_revealing(requester, input, &tenant_client, &mut user).await;
+            let registered = self.register_without_revealing(requester, input, &tenant_client, &mut user);
+            return with_constant_time(Box::pin(registered)).await;
         }
         let first = self.first_login_target(&tenant_client, &input.first_session);
         user.last_login_at = (first.is_some() && tenant.settings.terms.is_none()).then_some(now);
