@@ -21,3 +21,6 @@ missed() {
     exit 3
   fi
 }
+
+# with_commas NUMBER: 1,000,000.
+with_commas() { sed -E ':again;s/([0-9])([0-9]{3})($|,)/\1,\2\3/;t again' <<<"$1"; }

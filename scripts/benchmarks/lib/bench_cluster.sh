@@ -85,9 +85,6 @@ bench_section() {
   echo
 }
 
-# with_commas NUMBER: 1,000,000.
-with_commas() { sed -E ':again;s/([0-9])([0-9]{3})($|,)/\1,\2\3/;t again' <<<"$1"; }
-
 # record_miss MESSAGE: keeps a missed bound for report_misses.
 record_miss() { MISSED_BOUNDS+=${MISSED_BOUNDS:+; }$1; }
 
