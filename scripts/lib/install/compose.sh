@@ -73,6 +73,8 @@ judge_logins() {
 
 lose_the_leader_under_logins() {
   local leader logins process from to began
+  # It is counted at once, perhaps before the job has opened it.
+  : >"$work/logins"
   python3 "$HJ_ROOT/scripts/lib/install/logins.py" "$HJ_INSTALL_PORT" "$work/login.json" "$login_connections" \
     >"$work/logins" &
   logins=$!
