@@ -40,6 +40,18 @@ const MIX: [Errand; 20] = [
 /// There are idle sessions for so many seconds without any response.
 const STOCK_SECONDS: usize = 45;
 const LATE: Duration = Duration::from_secs(1);
+/// Without `--rate`, the first of these that the machine can carry.
+const RATES: [u16; 3] = [20, 10, 5];
+/// The servers of six hosts share this machine, and the logins that waited need spare processor time after an outage.
+const MOST_SHARE_OF_HASHES: f64 = 0.25;
+
+/// The highest rate at which password hashes leave most of the processors to the rest.
+pub(super) fn fitting_rate(hash_time: Duration, cores: usize) -> u16 {
+    let hashing = MIX.iter().filter(|errand| matches!(errand, FormLogin | ApiLogin | Registration)).count();
+    let share_of_one = hash_time.as_secs_f64() * hashing as f64 / MIX.len() as f64 / cores as f64;
+    let [higher @ .., lowest] = RATES;
+    higher.into_iter().find(|rate| f64::from(*rate) * share_of_one <= MOST_SHARE_OF_HASHES).unwrap_or(lowest)
+}
 
 /// Makes enough sessions to hold this rate through an outage.
 pub(super) async fn prepare(users: &DrillUsers, rate: u16) -> RequestResult<()> {
@@ -75,6 +87,21 @@ pub(super) async fn during<T>(
         }
         if let Some(outcome) = outcome.take_if(|_| running.is_empty()) {
             return (outcome, missed);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fewer_users_arrive_where_hashes_are_slow() {
+        for (milliseconds, cores, rate) in
+            [(1, 2, 20), (160, 2, 20), (170, 2, 10), (170, 4, 20), (330, 2, 10), (340, 2, 5), (9000, 1, 5)]
+        {
+            let fitting = fitting_rate(Duration::from_millis(milliseconds), cores);
+            assert_eq!(fitting, rate, "{milliseconds} ms on {cores} cores");
         }
     }
 }

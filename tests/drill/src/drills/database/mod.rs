@@ -17,6 +17,7 @@ use std::time::Duration;
 use clap::{ArgAction, Args, ValueEnum as _, value_parser};
 use hellojohn_harness::cluster::{NAMES, PATIENCE};
 use hellojohn_harness::until;
+use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
 use super::{proxied, setup, upgrade};
@@ -50,9 +51,9 @@ pub struct DatabaseDrill {
     /// Runs of each fault
     #[arg(long, default_value_t = 3, value_parser = value_parser!(u16).range(1..))]
     rounds: u16,
-    /// Users who arrive each second
-    #[arg(long, default_value_t = 20, value_parser = value_parser!(u16).range(1..))]
-    rate: u16,
+    /// Users who arrive each second [default: 20, or fewer if password hashes are slow here]
+    #[arg(long, value_parser = value_parser!(u16).range(1..))]
+    rate: Option<u16>,
     /// Where the picture is written
     #[arg(long)]
     svg: PathBuf,
@@ -62,6 +63,14 @@ pub struct DatabaseDrill {
     /// Judge no timing, and slow down Raft's timers
     #[arg(long)]
     busy_machine: bool,
+}
+
+/// One run in the file of `--json`.
+#[derive(Serialize)]
+struct FaultReport {
+    rate: u16,
+    #[serde(flatten)]
+    figures: FaultFigures,
 }
 
 impl DatabaseDrill {
@@ -75,10 +84,11 @@ impl DatabaseDrill {
         let client =
             RecordingClient::new(proxy.base(), &ca).map_err(|error| format!("no HTTP client: {error}"))?;
         let (users, mut runs) = (DrillUsers::new(client), Vec::new());
+        let rate = self.choose_rate(&users).await?;
         for &fault in &self.faults {
             for round in 1..=self.rounds {
                 let name = format!("{fault} {round}/{}", self.rounds);
-                let record = self.run_fault(&mut run.cluster, &users, &dsn, fault).await;
+                let record = self.run_fault(&mut run.cluster, &users, &dsn, fault, rate).await;
                 let record = record.map_err(|error| format!("{name}: {error}"))?;
                 let mut figures = FaultFigures::of(&record);
                 if self.busy_machine {
@@ -89,13 +99,26 @@ impl DatabaseDrill {
             }
         }
         run.cluster.end().await;
-        write_file(&self.svg, &picture::draw(&runs, self.rate))?;
+        write_file(&self.svg, &picture::draw(&runs, rate))?;
         println!("the picture is {}", self.svg.display());
-        let figures: Vec<FaultFigures> = runs.into_iter().map(|(_, figures)| figures).collect();
+        let reports: Vec<_> = runs.into_iter().map(|(_, figures)| FaultReport { rate, figures }).collect();
         if let Some(json) = json {
-            write_file(json, &format!("{:#}\n", serde_json::json!(figures)))?;
+            write_file(json, &format!("{:#}\n", serde_json::json!(reports)))?;
         }
-        Ok(figures.iter().all(FaultFigures::holds))
+        Ok(reports.iter().all(|report| report.figures.holds()))
+    }
+
+    async fn choose_rate(&self, users: &DrillUsers) -> Result<u16, String> {
+        if let Some(rate) = self.rate {
+            return Ok(rate);
+        }
+        let hash_time = users.time_hash().await.map_err(|failure| format!("before the faults: {failure}"))?;
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let (rate, milliseconds) = (arrivals::fitting_rate(hash_time, cores), hash_time.as_millis());
+        println!(
+            "{rate} users arrive each second: a password hash takes {milliseconds} ms on one of {cores} cores"
+        );
+        Ok(rate)
     }
 
     async fn start_cluster(&self, context: &DrillContext, dsn: &str) -> Result<DrillCluster, String> {
@@ -129,13 +152,12 @@ impl DatabaseDrill {
         users: &DrillUsers,
         dsn: &str,
         fault: DatabaseFault,
+        rate: u16,
     ) -> Result<FaultRecord, String> {
-        arrivals::prepare(users, self.rate)
-            .await
-            .map_err(|failure| format!("before the fault: {failure}"))?;
+        arrivals::prepare(users, rate).await.map_err(|failure| format!("before the fault: {failure}"))?;
         let writer = IndependentWriter::start(dsn)?;
         let scenario = self.break_and_heal(cluster, &writer, fault);
-        let (injected, missed_arrivals) = arrivals::during(users, self.rate, scenario).await;
+        let (injected, missed_arrivals) = arrivals::during(users, rate, scenario).await;
         let (injected, requests, commits) = (injected?, users.client.take_requests(), writer.commit_times());
         let mut damage = users.verify().await.map_err(|failure| format!("after the repair: {failure}"))?;
         let emails = users.emails.borrow().clone();

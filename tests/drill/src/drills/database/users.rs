@@ -76,6 +76,17 @@ impl DrillUsers {
         self.repeat_errand(Errand::Logout, 0..2).await
     }
 
+    /// The time of the fastest of a few registrations, which is nearly all the password hash.
+    pub(super) async fn time_hash(&self) -> RequestResult<Duration> {
+        let mut fastest = Duration::MAX;
+        for _ in 0..5 {
+            let began = Instant::now();
+            self.repeat_errand(Errand::Registration, 0..1).await?;
+            fastest = fastest.min(began.elapsed());
+        }
+        Ok(fastest)
+    }
+
     async fn repeat_errand(&self, errand: Errand, turns: std::ops::Range<usize>) -> RequestResult<()> {
         run_all(turns, async |turn| patiently(|| self.run_errand(errand, turn)).await.map(drop)).await
     }
