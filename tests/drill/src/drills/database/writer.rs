@@ -1,5 +1,6 @@
 //! Writes to PostgreSQL without hellojohn, to measure when the database itself took no writes.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;
 
@@ -31,15 +32,20 @@ struct WriterCommit {
 pub(super) struct IndependentWriter {
     dsns: Vec<String>,
     commits: watch::Sender<Vec<WriterCommit>>,
+    /// The last error of each host that had one.
+    errors: watch::Sender<BTreeMap<usize, String>>,
     _tasks: JoinSet<()>,
 }
 
 impl IndependentWriter {
     pub(super) fn start(dsn: &str) -> Result<Self, String> {
         let dsns = split_hosts(dsn).ok_or("the DSN must look like postgres://USER@HOST,HOST,HOST/NAME")?;
-        let commits = watch::Sender::default();
-        let tasks = dsns.iter().zip(1..).map(|(dsn, host)| keep_writing(dsn.clone(), host, commits.clone()));
-        Ok(Self { _tasks: tasks.collect(), dsns, commits })
+        let (commits, errors) = (watch::Sender::default(), watch::Sender::default());
+        let tasks = dsns
+            .iter()
+            .zip(1..)
+            .map(|(dsn, host)| keep_writing(dsn.clone(), host, commits.clone(), errors.clone()));
+        Ok(Self { _tasks: tasks.collect(), dsns, commits, errors })
     }
 
     /// Waits until a host other than `except` commits a new write, and returns its number.
@@ -48,7 +54,14 @@ impl IndependentWriter {
         let is_new = |commit: &WriterCommit| commit.sent >= now && Some(commit.host) != except;
         let found = timeout(FAILOVER_LIMIT, commits.wait_for(|all| all.last().is_some_and(is_new))).await;
         let host = found.ok().and_then(|all| Some(all.ok()?.last()?.host));
-        host.ok_or_else(|| format!("PostgreSQL had no primary within {FAILOVER_LIMIT:?}"))
+        host.ok_or_else(|| self.explain_no_primary())
+    }
+
+    fn explain_no_primary(&self) -> String {
+        let mut lines = vec![format!("PostgreSQL had no primary within {FAILOVER_LIMIT:?}")];
+        let errors = self.errors.borrow();
+        lines.extend(errors.iter().map(|(host, error)| format!("the last error at host {host}: {error}")));
+        lines.join("\n    ")
     }
 
     pub(super) async fn find_primary_dsn(&self) -> Result<&str, String> {
@@ -73,9 +86,15 @@ impl IndependentWriter {
 }
 
 /// Runs until the writer is dropped.
-async fn keep_writing(dsn: String, host: usize, commits: watch::Sender<Vec<WriterCommit>>) {
+async fn keep_writing(
+    dsn: String,
+    host: usize,
+    commits: watch::Sender<Vec<WriterCommit>>,
+    errors: watch::Sender<BTreeMap<usize, String>>,
+) {
     loop {
-        let _host_is_down = write_while_primary(&dsn, host, &commits).await;
+        let Err(error) = write_while_primary(&dsn, host, &commits).await;
+        errors.send_modify(|all| drop(all.insert(host, error.to_string())));
         sleep(PAUSE).await;
     }
 }
@@ -105,4 +124,20 @@ fn split_hosts(dsn: &str) -> Option<Vec<String>> {
     let (user, rest) = dsn.split_once('@')?;
     let (hosts, database) = rest.split_once('/')?;
     Some(hosts.split(',').map(|host| format!("{user}@{host}/{database}")).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_missing_primary_is_explained_by_the_error_of_each_host() {
+        let writer =
+            IndependentWriter::start("postgres://drill@127.0.0.1,127.0.0.2/drill?sslmode=mistyped").unwrap();
+        let mut errors = writer.errors.subscribe();
+        drop(timeout(PATIENCE, errors.wait_for(|all| all.len() == 2)).await.unwrap());
+        let text = writer.explain_no_primary();
+        assert!(text.contains("at host 1: ") && text.contains("at host 2: "), "{text}");
+        assert_eq!(text.matches("mistyped").count(), 2, "{text}");
+    }
 }
