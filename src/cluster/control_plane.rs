@@ -10,6 +10,7 @@ use hellojohn_control::{
     Command, Envelope, Idempotency, Outcome, Precondition, Sealed, Slug, Timestamp, View,
 };
 use hellojohn_domain::clock::Clock;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_raft::{Node, ProposeError};
 use tracing::Instrument as _;
 
@@ -73,14 +74,14 @@ impl AppliedWrite {
 /// The replicated control plane as this node sees it. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct ControlPlane {
-    node: Node,
+    node: OpaqueArc<Node>,
     clock: Arc<dyn Clock>,
 }
 
 impl ControlPlane {
     /// The control plane behind `node`.
     pub fn new(node: Node, clock: Arc<dyn Clock>) -> Self {
-        Self { node, clock }
+        Self { node: OpaqueArc::new(node), clock }
     }
 
     /// The newest view. Lock-free. At a tenant's own domain it has only that tenant, see [`host_tenant`].

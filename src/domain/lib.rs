@@ -32,6 +32,7 @@ pub mod mail;
 pub mod mail_log;
 pub mod mfa;
 mod named_schemas;
+pub mod opaque_arc;
 pub mod organization;
 pub mod password_policy;
 pub mod pasted;

@@ -10,6 +10,7 @@ use arc_swap::ArcSwapOption;
 use hellojohn_cluster::{ControlPlane, NodeStatus, Role, Sealing};
 use hellojohn_control::View;
 use hellojohn_crypto::signer::KeyOpener;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_store::{Outage, Pools, StoreError};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::timeout;
@@ -112,7 +113,7 @@ impl Schema {
 
 /// Checks the parts of the node. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct HealthService(Arc<HealthServiceParts>);
+pub struct HealthService(OpaqueArc<HealthServiceParts>);
 
 #[derive(Debug)]
 struct HealthServiceParts {
@@ -152,7 +153,7 @@ impl HealthService {
         leaving: CancellationToken,
     ) -> Self {
         let (looked, turn) = (ArcSwapOption::empty(), Semaphore::new(1));
-        Self(Arc::new(HealthServiceParts {
+        Self(OpaqueArc::new(HealthServiceParts {
             plane,
             pools,
             keys,
@@ -332,7 +333,7 @@ impl HealthService {
 
     /// Whose secrets were sealed with another master key than this node has. `None` if that cannot be found out now.
     async fn foreign_secrets(&self, database_works: bool) -> Option<Option<&'static str>> {
-        let HealthServiceParts { plane, pools, sealing, .. } = self.0.as_ref();
+        let HealthServiceParts { plane, pools, sealing, .. } = &*self.0;
         let view = plane.view();
         if view.global_keys().is_empty() {
             return None;

@@ -11,6 +11,7 @@ use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Sealed, Slug, TenantEntry, Timestamp, View};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::held_roles::HeldRoles;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_store::migrate::{self, MigrationError, TestedConnection};
 use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
 use hellojohn_store::{
@@ -30,7 +31,7 @@ use crate::webhooks::WebhookSignals;
 #[derive(Debug, Clone)]
 pub struct UserStores {
     plane: ControlPlane,
-    pools: Arc<Pools>,
+    pools: OpaqueArc<Arc<Pools>>,
     sealing: Sealing,
     logout_signal: Arc<OutboxSignal>,
     webhook_signals: Arc<WebhookSignals>,
@@ -43,7 +44,7 @@ impl UserStores {
     pub fn new(plane: ControlPlane, pools: Arc<Pools>, sealing: Sealing) -> Self {
         Self {
             plane,
-            pools,
+            pools: OpaqueArc::new(pools),
             sealing,
             logout_signal: Arc::default(),
             webhook_signals: Arc::default(),

@@ -82,13 +82,12 @@ mod webhooks;
 mod workload_steps;
 mod workloads;
 
-use std::sync::Arc;
-
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::response::Response;
 pub use debug_mails::with_debug_mails;
 use futures::FutureExt as _;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_service::{Code, Error};
 pub use node_report::with_node_report;
 
@@ -100,7 +99,7 @@ use crate::{Auth, Credential, CredentialFlow, Plane, Surface, Verb};
 
 /// The state of the console's routes. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct ConsoleState(Arc<ConsoleParts>);
+pub struct ConsoleState(OpaqueArc<ConsoleParts>);
 
 #[derive(Debug)]
 struct ConsoleParts {
@@ -115,7 +114,7 @@ impl ConsoleState {
     /// A console that calls `api`.
     pub fn new(app: AppState, api: Router) -> Self {
         let url = app.settings.console.public_url.clone().unwrap_or_default();
-        Self(Arc::new(ConsoleParts {
+        Self(OpaqueArc::new(ConsoleParts {
             app,
             api,
             origins: OwnOrigins::of_console(&url),

@@ -1,8 +1,8 @@
 //! A request to the console: who makes it and what it says, and the checks in front of every page.
 
 use std::ops::Deref;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::extract::{FromRequestParts as _, RawPathParams, Request};
@@ -12,6 +12,7 @@ use axum::response::Response;
 use futures::future::BoxFuture;
 use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_service::audit::{Administrator, Requester};
 use hellojohn_service::console::ConsoleUser;
 use hellojohn_service::{AdminRights, AdminTask, Code, Error};
@@ -84,7 +85,7 @@ pub(super) enum Cookie {
 
 /// A request to the console. Cheap to clone.
 #[derive(Debug, Clone)]
-pub(super) struct Visit(Arc<VisitParts>);
+pub(super) struct Visit(OpaqueArc<VisitParts>);
 
 #[derive(Debug)]
 pub(super) struct VisitParts {
@@ -168,7 +169,7 @@ pub(super) async fn answer(
             .and_then(|()| visit.resume_confirmed_form()),
         Err(error) => Err(error),
     };
-    let visit = Visit(Arc::new(visit));
+    let visit = Visit(OpaqueArc::new(visit));
     let shown = match admitted {
         Ok(()) => timeout_at(deadline, open(&visit, handler))
             .await

@@ -8,6 +8,7 @@ use std::time::Duration;
 use hellojohn_cluster::ControlPlane;
 use hellojohn_config::Config;
 use hellojohn_control::View;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::rng::Rng;
 use hellojohn_service::explain::RecentRefusals;
 use hellojohn_service::limits::RateLimiter;
@@ -108,7 +109,7 @@ pub struct EdgeParts {
 
 /// Shared by all middleware; cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Edge(Arc<EdgeInner>);
+pub struct Edge(OpaqueArc<EdgeInner>);
 
 #[derive(Debug)]
 struct EdgeInner {
@@ -123,7 +124,7 @@ impl Edge {
     /// An edge from its parts.
     pub fn new(parts: EdgeParts) -> Self {
         let permits = parts.settings.max_in_flight.min(Semaphore::MAX_PERMITS);
-        Self(Arc::new(EdgeInner {
+        Self(OpaqueArc::new(EdgeInner {
             parts,
             in_flight: Semaphore::new(permits),
             meters: Meters::default(),

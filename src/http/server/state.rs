@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::extract::FromRef;
 use hellojohn_config::Config;
 use hellojohn_domain::clock::Clock;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::rng::Rng;
 use hellojohn_service::console::{ConsoleService, NodeHistory};
 use hellojohn_service::control_plane::ControlPlaneService;
@@ -29,7 +30,7 @@ use crate::server::cookies::CookieRules;
 /// The state of all routes. Each group of routes is generic over a state that has the parts it needs ([`FromRef`]).
 /// This is one pointer, because axum clones it for every request.
 #[derive(Debug, Clone)]
-pub struct AppState(Arc<AppParts>);
+pub struct AppState(OpaqueArc<AppParts>);
 
 /// What [`AppState`] holds.
 #[derive(Debug)]
@@ -82,7 +83,7 @@ pub struct AppParts {
 
 impl From<AppParts> for AppState {
     fn from(parts: AppParts) -> Self {
-        Self(Arc::new(parts))
+        Self(OpaqueArc::new(parts))
     }
 }
 

@@ -12,9 +12,10 @@ mod switching_off;
 mod writing;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Mutex;
 
 use hellojohn_control::Slug;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -30,7 +31,7 @@ use crate::user_store::UserStores;
 
 /// The events of all tenants. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct EventFeed(Arc<FeedParts>);
+pub struct EventFeed(OpaqueArc<FeedParts>);
 
 #[derive(Debug)]
 struct FeedParts {
@@ -46,7 +47,7 @@ struct FeedParts {
 impl EventFeed {
     /// `stop` ends the waits of readers.
     pub fn new(stores: UserStores, stop: CancellationToken) -> Self {
-        Self(Arc::new(FeedParts {
+        Self(OpaqueArc::new(FeedParts {
             stores,
             stop,
             ends: Mutex::default(),

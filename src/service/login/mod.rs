@@ -53,6 +53,7 @@ use hellojohn_crypto::password::Password;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::consent::ConsentPolicy;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::password_policy::PasswordPolicy;
 use hellojohn_domain::rng::Rng;
 pub use hellojohn_store::pg::mail_tokens::ResetToken;
@@ -131,12 +132,12 @@ pub struct LoginParts {
 
 /// The use cases of logins. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct LoginService(pub(crate) Arc<LoginParts>);
+pub struct LoginService(pub(crate) OpaqueArc<LoginParts>);
 
 impl LoginService {
     /// The use cases over `parts`.
     pub fn new(parts: LoginParts) -> Self {
-        Self(Arc::new(parts))
+        Self(OpaqueArc::new(parts))
     }
 
     /// The tenant that a request names, else that of its client, else that of its access token.

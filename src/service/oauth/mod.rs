@@ -58,6 +58,7 @@ use hellojohn_crypto::sealed_state::StateSealer;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::signed_timestamp::TimestampSigner;
 use hellojohn_domain::clock::Clock;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::rng::Rng;
 pub use introspect::{Introspection, IntrospectionCaller};
 pub use logout::{LogoutInput, LogoutOutcome};
@@ -135,12 +136,12 @@ pub struct OAuthParts {
 
 /// The use cases of clients. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct OAuthService(Arc<OAuthParts>);
+pub struct OAuthService(OpaqueArc<OAuthParts>);
 
 impl OAuthService {
     /// A service made of `parts`.
     pub fn new(parts: OAuthParts) -> Self {
-        Self(Arc::new(parts))
+        Self(OpaqueArc::new(parts))
     }
 
     /// The signer of authorization requests' marks, under the secretbox master key.

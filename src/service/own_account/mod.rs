@@ -26,6 +26,7 @@ pub use factor_change::NewRecoveryCodes;
 use hellojohn_cluster::ControlPlane;
 use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_domain::clock::Clock;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_store::UnitOfWork;
 pub use hellojohn_store::pg::passkeys::Passkey;
 pub use mfa_setup::{MfaSetupGoal, MfaSetupStep};
@@ -85,12 +86,12 @@ pub struct OwnAccountParts {
 
 /// What users do with their own account. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct OwnAccountService(Arc<OwnAccountParts>);
+pub struct OwnAccountService(OpaqueArc<OwnAccountParts>);
 
 impl OwnAccountService {
     /// A service made of `parts`.
     pub fn new(parts: OwnAccountParts) -> Self {
-        Self(Arc::new(parts))
+        Self(OpaqueArc::new(parts))
     }
 
     /// The user behind a token, and a unit of work in the database of their tenant.

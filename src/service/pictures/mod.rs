@@ -17,6 +17,7 @@ use hellojohn_connectors::outbound::{S3Bucket, S3Error};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::ACCESS_FORMAT;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::shared_limit::SharedLimit;
 use hellojohn_store::pg::pictures::StoredPicture;
 use tokio::sync::Semaphore;
@@ -41,7 +42,7 @@ const BUSY_RETRY: Duration = Duration::from_secs(2);
 
 /// Takes and serves pictures. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct PictureService(Arc<PictureParts>);
+pub struct PictureService(OpaqueArc<PictureParts>);
 
 #[derive(Debug)]
 struct PictureParts {
@@ -68,7 +69,7 @@ pub fn picture_id(url: &str) -> Option<Uuid> {
 
 impl PictureService {
     pub fn new(config: Arc<Config>, stores: UserStores) -> std::result::Result<Self, S3Error> {
-        Ok(Self(Arc::new(PictureParts {
+        Ok(Self(OpaqueArc::new(PictureParts {
             bucket: S3Bucket::for_pictures(&config)?,
             config,
             stores,

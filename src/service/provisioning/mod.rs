@@ -17,6 +17,7 @@ use hellojohn_api::operations::provisioning::ProvisioningState;
 use hellojohn_cluster::Sealing;
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::shared_limit::SharedLimit;
 use hellojohn_store::pg::provisioning_targets::StartedTarget;
 use tokio_util::task::TaskTracker;
@@ -35,7 +36,7 @@ const SENDERS: (usize, usize) = (32, 8);
 
 /// Sends to the SCIM servers of applications. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct ProvisioningService(Arc<ProvisioningParts>);
+pub struct ProvisioningService(OpaqueArc<ProvisioningParts>);
 
 #[derive(Debug)]
 struct ProvisioningParts {
@@ -63,7 +64,7 @@ impl ProvisioningService {
     /// `sealing` opens the applications' tokens.
     pub fn new(stores: UserStores, access: AccessPolicy, sealing: Sealing, outbound: OutboundClient) -> Self {
         let tasks = TaskTracker::new();
-        Self(Arc::new(ProvisioningParts {
+        Self(OpaqueArc::new(ProvisioningParts {
             stores,
             access,
             sealing,

@@ -25,6 +25,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::mfa::{TotpCode, TotpFactor};
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_domain::rng::Rng;
 use hellojohn_domain::user::{User, UserId};
@@ -69,7 +70,7 @@ pub struct FactorParts {
 
 /// The second factors of all accounts. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct SecondFactors(Arc<FactorParts>);
+pub struct SecondFactors(OpaqueArc<FactorParts>);
 
 /// A presented second factor.
 #[derive(Debug, Clone)]
@@ -238,7 +239,7 @@ impl FactorAccount<'_> {
 impl SecondFactors {
     /// The service over `parts`.
     pub fn new(parts: FactorParts) -> Self {
-        Self(Arc::new(parts))
+        Self(OpaqueArc::new(parts))
     }
 
     /// The factors of a locked account.

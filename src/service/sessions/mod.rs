@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use hellojohn_cluster::ControlPlane;
 use hellojohn_domain::clock::Clock;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::rng::Rng;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
@@ -50,12 +51,12 @@ pub struct SessionParts {
 
 /// Starts, continues and ends sessions. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Sessions(Arc<SessionParts>);
+pub struct Sessions(OpaqueArc<SessionParts>);
 
 impl Sessions {
     /// The service over `parts`.
     pub fn new(parts: SessionParts) -> Self {
-        Self(Arc::new(parts))
+        Self(OpaqueArc::new(parts))
     }
 
     /// Drops opened signing keys that were deleted. Call it when the view has changed.

@@ -46,6 +46,7 @@ use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::clock::Clock;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::rng::Rng;
 use hellojohn_domain::role::Role;
@@ -109,12 +110,12 @@ pub struct UserServiceParts {
 
 /// What administrators do with the accounts of a tenant. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct UserService(Arc<UserServiceParts>);
+pub struct UserService(OpaqueArc<UserServiceParts>);
 
 impl UserService {
     /// A service made of `parts`.
     pub fn new(parts: UserServiceParts) -> Self {
-        Self(Arc::new(parts))
+        Self(OpaqueArc::new(parts))
     }
 
     /// An account.

@@ -5,6 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use hellojohn_domain::build_info::BuildInfo;
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_service::health::HealthService;
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio_util::sync::CancellationToken;
@@ -32,7 +33,7 @@ pub struct HealthParts {
 
 /// The state of the health routes. Cheap to clone.
 #[derive(Clone)]
-pub struct HealthState(Arc<HealthParts>, Arc<OtherNodes>);
+pub struct HealthState(OpaqueArc<HealthParts>, Arc<OtherNodes>);
 
 impl fmt::Debug for HealthState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -49,7 +50,7 @@ impl fmt::Debug for HealthParts {
 impl HealthState {
     /// The state of these parts.
     pub fn new(parts: HealthParts) -> Self {
-        Self(Arc::new(parts), Arc::new(OtherNodes::new()))
+        Self(OpaqueArc::new(parts), Arc::new(OtherNodes::new()))
     }
 
     pub(crate) fn build(&self) -> &BuildInfo {
@@ -77,7 +78,7 @@ impl HealthState {
     }
 
     pub(super) async fn render_process_metrics(&self) -> String {
-        let parts = Arc::clone(&self.0);
+        let parts = self.0.clone();
         tokio::task::spawn_blocking(move || (parts.process_metrics)()).await.unwrap_or_default()
     }
 

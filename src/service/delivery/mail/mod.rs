@@ -26,6 +26,7 @@ use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::mail::{MailKind, TokenPurpose};
+use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::rng::{self, Rng};
 use hellojohn_domain::sender::HeaderLine;
 use hellojohn_domain::sent_code::SENT_CODE_TTL;
@@ -168,7 +169,7 @@ const SHORT_USER_AGENT: usize = 80;
 
 /// Writes mails into outboxes. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct MailWriter(Arc<MailWriterParts>);
+pub struct MailWriter(OpaqueArc<MailWriterParts>);
 
 #[derive(Debug)]
 struct MailWriterParts {
@@ -183,7 +184,7 @@ impl MailWriter {
     /// Writes mails according to `settings`.
     pub fn new(settings: MailSettings, sealing: Sealing, rng: Arc<dyn Rng>) -> Self {
         let (signal, debug_mailbox) = (Arc::default(), DebugMailbox::default());
-        Self(Arc::new(MailWriterParts { settings, sealing, rng, signal, debug_mailbox }))
+        Self(OpaqueArc::new(MailWriterParts { settings, sealing, rng, signal, debug_mailbox }))
     }
 
     /// Whether the tenant's mails have a server. Without one no mail is written, because it might be sent much later.
@@ -238,7 +239,7 @@ impl MailWriter {
         content: MailContent,
         now: Timestamp,
     ) -> Result<MailedLink<'a>> {
-        let MailWriterParts { settings, rng, .. } = self.0.as_ref();
+        let MailWriterParts { settings, rng, .. } = &*self.0;
         let purpose =
             kind.purpose().ok_or_else(|| Error::internal(format_args!("{} has no link", kind.as_str())))?;
         let page = match purpose {
