@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::harness::api::NodeApi;
 use crate::harness::cluster::ProcessCluster;
-use crate::harness::postgres::short_directory;
+use crate::harness::memory_directory::memory_directory;
 use crate::harness::process::{BINARY, NodeProcess, free_port, pause, run, start_process};
 use crate::harness::silent_server::dead_dsn;
 
@@ -34,7 +34,7 @@ struct DevProcess {
 
 impl DevMachine {
     fn new() -> Self {
-        Self { directory: short_directory(), port: free_port(), starts: 0, settings: Vec::new() }
+        Self { directory: memory_directory(), port: free_port(), starts: 0, settings: Vec::new() }
     }
 
     fn data(&self) -> PathBuf {

@@ -14,8 +14,8 @@ use tokio::task::JoinHandle;
 use super::{login, make_acme, person, wait_everywhere};
 use crate::harness::api::{NodeAnswer, NodeApi};
 use crate::harness::cluster::{NAMES, PATIENCE, ProcessCluster};
+use crate::harness::memory_directory::memory_directory;
 use crate::harness::node::until;
-use crate::harness::postgres::short_directory;
 use crate::harness::process::{copy_dir, run};
 
 /// People who register at the same time.
@@ -144,7 +144,7 @@ impl Registrations {
 /// afterwards every node serves them by itself.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_acknowledged_registration_is_lost_when_postgresql_is_killed_under_load() {
-    let directory = short_directory();
+    let directory = memory_directory();
     let first = server(directory.path()).await;
     let load = Registrations::start(&first.dsn("postgres")).await;
     let before = counted(&first, PEOPLE, 30).await;
@@ -188,7 +188,7 @@ async fn replicated(
 /// The DSN names a primary and its synchronous standby. The primary is killed, and the standby promoted.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn f27_logins_go_on_at_the_promoted_standby_and_nothing_acknowledged_is_lost() {
-    let (here, there) = (short_directory(), short_directory());
+    let (here, there) = (memory_directory(), memory_directory());
     let (primary, standby) = replicated(&here, &there).await;
 
     // The standby comes first, and is passed over.
@@ -220,7 +220,7 @@ async fn f27_logins_go_on_at_the_promoted_standby_and_nothing_acknowledged_is_lo
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn operators_learn_when_no_standby_is_synchronous() {
     const WARNING: &str = "commits wait for none of them";
-    let (here, there) = (short_directory(), short_directory());
+    let (here, there) = (memory_directory(), memory_directory());
     let (primary, _standby) = replicated(&here, &there).await;
     ask(&primary, "CREATE ROLE app LOGIN; GRANT ALL ON SCHEMA public TO app").await;
     let mut cluster = ProcessCluster::prepare_without_database();

@@ -10,6 +10,7 @@ use nix::unistd::{Pid, geteuid};
 use reqwest::{Client, Method};
 use serde_json::{Value, json};
 
+use super::memory_directory::memory_directory;
 use super::process::{NodeProcess, free_port, pause, start_process};
 
 /// Keys, as WebDriver names them.
@@ -57,7 +58,7 @@ impl Browser {
             println!("SKIPPED: {missing} is not installed; {untested}");
             return None;
         }
-        let (home, port) = (tempfile::tempdir().unwrap(), free_port());
+        let (home, port) = (memory_directory(), free_port());
         let environment = [("PATH", path), ("HOME", home.path().display().to_string())]
             .map(|(name, value)| (name.to_owned(), value))
             .into();

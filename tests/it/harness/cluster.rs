@@ -16,6 +16,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::api::{NodeAnswer, NodeApi};
+use super::memory_directory::memory_directory;
 use super::node::until;
 use super::postgres::TestDb;
 use super::process::{BINARY, free_port, pause, start_group};
@@ -56,7 +57,7 @@ impl ProcessCluster {
 
     /// A cluster that is not started yet, for the control plane only.
     pub(crate) fn prepare_without_database() -> Self {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = memory_directory();
         let inner = NodeCluster::new(Path::new(BINARY), dir.path());
         let mut cluster = Self { inner, dir, links: BTreeMap::new(), db: None };
         NAMES.into_iter().for_each(|name| cluster.expect_node(name));

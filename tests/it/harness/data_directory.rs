@@ -8,7 +8,7 @@
 use std::fs::Metadata;
 use std::path::{Path, PathBuf};
 
-use super::postgres::short_directory;
+use super::memory_directory::memory_directory;
 use super::process::copy_dir;
 
 /// A directory with the same content as its template.
@@ -28,7 +28,7 @@ impl PostgresCopy {
     }
 
     fn from_spares(template: &Path, spares: Option<PathBuf>) -> Self {
-        let directory = short_directory();
+        let directory = memory_directory();
         let spares = spares.map(|all| all.join(template.file_name().unwrap()));
         let left = spares.as_ref().and_then(|spares| std::fs::read_dir(spares).ok());
         // Of the processes that want the same one, only one can rename it.
@@ -75,7 +75,7 @@ fn remove_changed(copy: &Path, template: &Path) {
 
 #[test]
 fn a_spare_directory_keeps_nothing_of_its_last_test() {
-    let (template, spares) = (short_directory(), short_directory());
+    let (template, spares) = (memory_directory(), memory_directory());
     std::fs::create_dir(template.path().join("base")).unwrap();
     let files = ["base/kept", "base/removed", "base/written"];
     for name in files {

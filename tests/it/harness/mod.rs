@@ -12,6 +12,7 @@ pub(crate) mod install;
 pub(crate) mod log_collector;
 pub(crate) mod logs;
 pub(crate) mod markup;
+pub(crate) mod memory_directory;
 pub(crate) mod minio;
 pub(crate) mod node;
 pub(crate) mod pgbouncer;

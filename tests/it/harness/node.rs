@@ -27,6 +27,7 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 
 use super::cluster::PATIENCE;
+use super::memory_directory::memory_directory;
 use crate::openapi::checked::Exchange;
 
 pub(crate) const SIGNING_KEY: &str = "0123456789abcdef0123456789abcdef";
@@ -165,7 +166,7 @@ impl TestNode {
 
     /// A node with these additional settings, ready to write.
     pub(crate) async fn with(extra: &[(&str, &str)]) -> Self {
-        let root = tempfile::tempdir().unwrap();
+        let root = memory_directory();
         let process = process_handles();
         let stop = process.stop.clone();
         let assembled = assemble(Arc::new(config(root.path(), extra)), &process).await.unwrap();

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, TcpStream};
 use std::time::{Duration, Instant};
 
-use super::postgres::short_directory;
+use super::memory_directory::memory_directory;
 use super::process::{NodeProcess, free_port, pause, start_process};
 
 const PATH: &str = "/usr/local/bin:/usr/sbin:/usr/bin:/bin:/opt/homebrew/bin";
@@ -23,7 +23,7 @@ impl PgBouncer {
     pub(crate) fn start(dsn: &str, mode: &str) -> Self {
         let url = url::Url::parse(dsn).unwrap();
         let socket = url.query_pairs().find(|(name, _)| name == "host").unwrap().1.into_owned();
-        let (directory, port) = (short_directory(), free_port());
+        let (directory, port) = (memory_directory(), free_port());
         let settings = format!(
             "[databases]\n* = host={socket} port={} user=postgres\n[pgbouncer]\nlisten_addr = 127.0.0.1\n\
              listen_port = {port}\nunix_socket_dir =\nauth_type = any\npool_mode = {mode}\nmax_client_conn = 300\n",

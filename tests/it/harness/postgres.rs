@@ -20,6 +20,7 @@ use sha2::{Digest as _, Sha256};
 use tokio::sync::{Mutex, OnceCell};
 
 use super::data_directory::PostgresCopy;
+use super::memory_directory::memory_directory;
 use super::pgbouncer::PgBouncer;
 use super::process::copy_dir;
 
@@ -162,18 +163,6 @@ impl TestDb {
     }
 }
 
-/// A directory that the server's user can reach and whose socket path is short, wherever the build is.
-pub(crate) fn short_directory() -> tempfile::TempDir {
-    // In memory if there is enough, because creating and removing thousands of files takes most of a short test.
-    let free = nix::sys::statvfs::statvfs("/dev/shm").map(|fs| fs.blocks_available() * fs.fragment_size());
-    let root = if free.is_ok_and(|bytes| bytes > 2 << 30) { "/dev/shm" } else { "/tmp" };
-    let directory = tempfile::Builder::new().prefix("hj-").tempdir_in(root).unwrap();
-    // The server's user may pass through; the contents are private.
-    let open = std::os::unix::fs::PermissionsExt::from_mode(0o755);
-    std::fs::set_permissions(directory.path(), open).unwrap();
-    directory
-}
-
 async fn start(directory: &Path) -> PrivatePostgres {
     let options = PrivatePostgresOptions::throw_away(directory.join("pg"));
     PrivatePostgres::start(options).await.unwrap_or_else(|error| panic!("{error}"))
@@ -196,7 +185,7 @@ async fn template() -> PathBuf {
     // Another process may be making it. Waiting for the lock blocks, so it happens on a thread of its own.
     let lock: File = tokio::task::spawn_blocking(move || lock.lock().map(|()| lock)).await.unwrap().unwrap();
     if !place.exists() {
-        let building = short_directory();
+        let building = memory_directory();
         start(building.path()).await.stop();
         // Shut down cleanly, so that a copy needs no recovery.
         let options = PrivatePostgresOptions::kept(building.path().join("pg"));

@@ -12,7 +12,8 @@ use nix::unistd::Pid;
 use tokio::net::{UnixListener, UnixStream};
 
 use super::{eventually, life, registered, tenant, user};
-use crate::harness::postgres::{TestDb, short_directory};
+use crate::harness::memory_directory::memory_directory;
+use crate::harness::postgres::TestDb;
 use crate::harness::silent_server::dead_port;
 
 fn settings() -> PoolSettings {
@@ -34,7 +35,7 @@ fn unavailable<T: std::fmt::Debug>(result: Result<T, StoreError>) -> StoreError 
 /// The server is down before the pool is made, then up, crashes in use, and is up again.
 #[tokio::test]
 async fn a_dead_database_is_unavailable_quickly_and_is_found_again_without_help() {
-    let directory = short_directory();
+    let directory = memory_directory();
     let first = server(directory.path()).await;
     let dsn = Dsn::parse(&first.dsn("postgres")).unwrap();
     first.stop();
@@ -76,7 +77,7 @@ async fn a_dead_database_is_unavailable_quickly_and_is_found_again_without_help(
 /// Connections are accepted, but nothing answers.
 #[tokio::test]
 async fn a_frozen_database_costs_its_own_callers_the_time_out_and_nobody_else_anything() {
-    let directory = short_directory();
+    let directory = memory_directory();
     let frozen = server(directory.path()).await;
     let db = TestDb::new().await;
     let patient = Duration::from_secs(4);
@@ -143,7 +144,7 @@ fn only_the_first(server: &Path, directory: &Path) -> Arc<AtomicUsize> {
 /// The server works but accepts new connections slowly. A waiting caller takes the next connection that comes back.
 #[tokio::test]
 async fn connections_that_cannot_be_had_do_not_shut_out_those_that_work() {
-    let (directory, way) = (short_directory(), short_directory());
+    let (directory, way) = (memory_directory(), memory_directory());
     let server = server(directory.path()).await;
     let sockets = directory.path().join("pg/run");
     let mut socket = std::fs::read_dir(&sockets).unwrap().map(|entry| entry.unwrap().path());

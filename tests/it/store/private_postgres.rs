@@ -6,7 +6,7 @@ use hellojohn::boot::private_postgres::{PrivatePostgres, PrivatePostgresError, P
 use hellojohn_store::migrate::test_connection;
 use hellojohn_store::{Dsn, Outage, StoreError};
 
-use crate::harness::postgres::short_directory;
+use crate::harness::memory_directory::memory_directory;
 
 fn free_port() -> u16 {
     std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
@@ -14,7 +14,7 @@ fn free_port() -> u16 {
 
 #[tokio::test]
 async fn data_is_kept_over_a_restart_and_tcp_asks_for_the_password() {
-    let directory = short_directory();
+    let directory = memory_directory();
     let mut options = PrivatePostgresOptions::kept(directory.path().join("pg"));
     let server = PrivatePostgres::start(options.clone()).await.unwrap();
     assert!(server.ensure_database("app", None).await.unwrap());
@@ -40,7 +40,7 @@ async fn data_is_kept_over_a_restart_and_tcp_asks_for_the_password() {
 
 #[tokio::test]
 async fn a_directory_serves_one_process_at_a_time() {
-    let directory = short_directory();
+    let directory = memory_directory();
     let options = PrivatePostgresOptions::throw_away(directory.path().join("pg"));
     let _server = PrivatePostgres::start(options.clone()).await.unwrap();
     match PrivatePostgres::start(options).await {
@@ -52,7 +52,7 @@ async fn a_directory_serves_one_process_at_a_time() {
 /// What a killed `hellojohn dev` leaves behind: a running server and no lock.
 #[tokio::test]
 async fn a_server_that_was_left_behind_is_stopped_and_replaced() {
-    let directory = short_directory();
+    let directory = memory_directory();
     let place = directory.path().join("pg");
     let options = PrivatePostgresOptions::throw_away(place.clone());
     let orphan = PrivatePostgres::start(options.clone()).await.unwrap();
@@ -68,7 +68,7 @@ async fn a_server_that_was_left_behind_is_stopped_and_replaced() {
 
 #[tokio::test]
 async fn a_start_that_fails_tells_what_the_server_said() {
-    let directory = short_directory();
+    let directory = memory_directory();
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mut options = PrivatePostgresOptions::throw_away(directory.path().join("pg"));
     options.tcp_port = Some(taken.local_addr().unwrap().port());

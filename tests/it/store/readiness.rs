@@ -11,7 +11,8 @@ use hellojohn_store::{Database, Dsn, Outage, PoolSettings, Pools, StoreError};
 use uuid::Uuid;
 
 use super::{after, eventually, life, registered, tenant};
-use crate::harness::postgres::{TestDb, short_directory};
+use crate::harness::memory_directory::memory_directory;
+use crate::harness::postgres::TestDb;
 use crate::harness::silent_server::dead_dsn;
 
 const SOON: Duration = Duration::from_secs(5);
@@ -42,7 +43,7 @@ struct SmallDatabaseDisk(tempfile::TempDir);
 impl SmallDatabaseDisk {
     /// `None` if the test may not mount.
     fn mount() -> Option<Self> {
-        let directory = short_directory();
+        let directory = memory_directory();
         let mount = ["-t", "tmpfs", "-o", "size=128m,mode=755", "tmpfs"];
         let done = Command::new("mount").args(mount).arg(directory.path()).output();
         done.is_ok_and(|done| done.status.success()).then_some(Self(directory))

@@ -11,7 +11,7 @@ use hellojohn_store::migrate::test_connection;
 use hellojohn_store::{Dsn, Outage, PoolSettings, Pools};
 
 use super::eventually;
-use crate::harness::postgres::short_directory;
+use crate::harness::memory_directory::memory_directory;
 use crate::harness::process::free_port;
 
 const SOON: Duration = Duration::from_secs(5);
@@ -46,7 +46,7 @@ async fn serve_tls(server: &PrivatePostgres, data: &Path, certificates: &Path) {
 /// node runs.
 #[tokio::test]
 async fn certificates_of_a_connection_url_are_read_as_people_save_them_and_anew_for_each_connection() {
-    let home = short_directory();
+    let home = memory_directory();
     let (ours, other) = (home.path().join("ours"), home.path().join("other"));
     certify(&ours);
     certify(&other);

@@ -12,7 +12,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::{eventually, registered, tenant};
 use crate::harness::database_link::{DatabaseLink, watched_pools};
-use crate::harness::postgres::{TestDb, short_directory};
+use crate::harness::memory_directory::memory_directory;
+use crate::harness::postgres::TestDb;
 
 const SOON: Duration = Duration::from_secs(1);
 
@@ -104,7 +105,7 @@ async fn a_request_that_has_committed_waits_half_way_and_never_runs_again() {
 
 #[tokio::test]
 async fn stalled_commits_are_an_outage_and_do_not_count_against_overlaps() {
-    let directory = short_directory();
+    let directory = memory_directory();
     let server =
         PrivatePostgres::start(PrivatePostgresOptions::kept(directory.path().join("pg"))).await.unwrap();
     let database = watched(&server.dsn("postgres")).await;

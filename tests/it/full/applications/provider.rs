@@ -9,8 +9,9 @@ use reqwest::{Certificate, Client, Method};
 use serde_json::{Value, json};
 
 use crate::harness::cluster::{PATIENCE, SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY};
+use crate::harness::memory_directory::memory_directory;
 use crate::harness::node::WRITE_TIMEOUT_MS;
-use crate::harness::postgres::{TestDb, short_directory};
+use crate::harness::postgres::TestDb;
 use crate::harness::process::{BINARY, NodeProcess, free_port, run, start_process};
 use crate::harness::user_agent::UserAgent;
 
@@ -36,7 +37,7 @@ impl ProviderNode {
 
     /// The same with further settings.
     pub(super) async fn start_with(roles: &[&str], settings: &[(&str, &str)]) -> Self {
-        let (directory, db, port) = (short_directory(), TestDb::new().await, free_port());
+        let (directory, db, port) = (memory_directory(), TestDb::new().await, free_port());
         let file = |name: &str| directory.path().join(name).display().to_string();
         let made =
             run(&["cluster", "certs", "--out", &file("certs"), "--node", "localhost"], &BTreeMap::new());

@@ -14,7 +14,7 @@ use super::{PASSWORD, PATIENCE};
 use crate::harness::api::NodeApi;
 use crate::harness::browser::Browser;
 use crate::harness::cluster::{NAMES, ProcessCluster};
-use crate::harness::postgres::short_directory;
+use crate::harness::memory_directory::memory_directory;
 use crate::harness::process::{NodeProcess, free_port, start_group};
 use crate::harness::round_robin::RoundRobin;
 
@@ -34,7 +34,7 @@ struct Intranet {
 impl Intranet {
     /// It starts later: the node needs its address first.
     fn prepare() -> Self {
-        let (root, port) = (short_directory(), free_port());
+        let (root, port) = (memory_directory(), free_port());
         for (file, heading) in [("index.html", "Intranet"), ("bye.html", "Good bye")] {
             std::fs::write(root.path().join(file), format!("{HEAD}<h1>{heading}</h1>")).unwrap();
         }

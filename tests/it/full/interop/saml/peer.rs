@@ -15,7 +15,7 @@ use crate::full::interop::fixture::site;
 use crate::full::interop::runtimes::ProgramRuntime;
 use crate::harness::api::NodeApi;
 use crate::harness::install::{run, skip};
-use crate::harness::postgres::short_directory;
+use crate::harness::memory_directory::memory_directory;
 use crate::harness::process::start_group;
 
 /// A directory of `tests/interop`.
@@ -106,7 +106,7 @@ impl Peer {
 
 /// A directory with a new key, its certificate, and metadata.
 fn files(name: &str, metadata: &[(&str, &str)]) -> tempfile::TempDir {
-    let files = short_directory();
+    let files = memory_directory();
     let (certificate, key) = CertifiedKey::generate(name, SystemClock.now()).unwrap();
     for (file, text) in [("cert.pem", certificate.as_str()), ("key.pem", key.expose())].iter().chain(metadata)
     {
