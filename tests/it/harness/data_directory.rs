@@ -11,6 +11,12 @@ use std::path::{Path, PathBuf};
 use super::memory_directory::memory_directory;
 use super::process::copy_dir;
 
+/// Where the tests of one run of `scripts/test` leave files for each other.
+#[expect(clippy::disallowed_methods, reason = "a switch of the test run, not a setting of the product")]
+pub(crate) fn spares_of_this_run() -> Option<PathBuf> {
+    std::env::var_os("HJ_TEST_SPARES").map(PathBuf::from)
+}
+
 /// A directory with the same content as its template.
 pub(super) struct PostgresCopy {
     directory: tempfile::TempDir,
@@ -19,12 +25,7 @@ pub(super) struct PostgresCopy {
 
 impl PostgresCopy {
     pub(super) fn copy_of(template: &Path) -> Self {
-        #[expect(
-            clippy::disallowed_methods,
-            reason = "a switch of the test run, not a setting of the product"
-        )]
-        let spares = std::env::var_os("HJ_TEST_SPARES").map(PathBuf::from);
-        Self::from_spares(template, spares)
+        Self::from_spares(template, spares_of_this_run())
     }
 
     fn from_spares(template: &Path, spares: Option<PathBuf>) -> Self {

@@ -4,7 +4,7 @@ pub(crate) mod api;
 pub(crate) mod audit_rows;
 pub(crate) mod browser;
 pub(crate) mod cluster;
-mod data_directory;
+pub(crate) mod data_directory;
 pub(crate) mod database_link;
 pub(crate) mod directory;
 pub(crate) mod identity_provider;

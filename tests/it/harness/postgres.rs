@@ -28,6 +28,10 @@ use super::process::copy_dir;
 const FIRST: &str = "test_first";
 const TEMPLATE: &str = "hellojohn_template";
 
+/// Every test starts a server, which first fills these tables.
+const SMALL_SHARED_MEMORY: &str =
+    "shared_buffers = 32MB\nmax_locks_per_transaction = 16\nmax_pred_locks_per_transaction = 10\n";
+
 static SHARED: Mutex<Weak<TestServer>> = Mutex::const_new(Weak::new());
 static COUNTER: AtomicU32 = AtomicU32::new(0);
 
@@ -192,6 +196,8 @@ async fn template() -> PathBuf {
         let server = PrivatePostgres::start(options).await.unwrap();
         create_migrated(&server, FIRST).await;
         server.stop();
+        let settings = building.path().join("pg/data/postgresql.auto.conf");
+        std::fs::write(settings, SMALL_SHARED_MEMORY).unwrap();
         let half = home.join("half");
         if half.exists() {
             std::fs::remove_dir_all(&half).unwrap();
@@ -220,7 +226,7 @@ fn migrations_hash() -> String {
     let mut versions: Vec<_> =
         installed.into_iter().flatten().map(|entry| entry.unwrap().file_name()).collect();
     versions.sort();
-    hash.update(format!("{versions:?}"));
+    hash.update(format!("{versions:?}{SMALL_SHARED_MEMORY}"));
     hash.update(include_str!("../../../src/boot/private_postgres/server.rs"));
     hash.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect()
 }

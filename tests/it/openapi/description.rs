@@ -1,20 +1,41 @@
 //! Reads the OpenAPI document.
 
 use std::collections::HashMap;
+use std::fs;
 use std::sync::{Arc, LazyLock, Mutex};
 
 use hellojohn_http::api::openapi::OpenApiDocument;
 use jsonschema::{Draft, Validator};
 use serde_json::{Map, Value, json};
 
+use crate::harness::data_directory::spares_of_this_run;
+
+const SPARE: &str = "openapi.json";
+
 /// The document of an installation.
 pub(crate) static DESCRIBED: LazyLock<Description> = LazyLock::new(|| {
-    let mut document = OpenApiDocument::describe("https://id.example").unwrap();
-    close(&mut document);
+    let document = document_of_this_run();
     let split = |path: &String| (path.clone(), path.split('/').map(str::to_owned).collect());
     let paths = document["paths"].as_object().unwrap().keys().map(split).collect();
     Description { document, paths, validators: Mutex::default() }
 });
+
+/// Nearly every test needs the document, and each is a process. So the first one leaves it for the others.
+fn document_of_this_run() -> Value {
+    let spares = spares_of_this_run();
+    if let Some(text) = spares.as_ref().and_then(|spares| fs::read_to_string(spares.join(SPARE)).ok()) {
+        return text.parse().unwrap();
+    }
+    let mut document = OpenApiDocument::describe("https://id.example").unwrap();
+    close(&mut document);
+    if let Some(spares) = spares {
+        fs::create_dir_all(&spares).unwrap();
+        let file = tempfile::NamedTempFile::new_in(&spares).unwrap();
+        fs::write(&file, document.to_string()).unwrap();
+        file.persist(spares.join(SPARE)).unwrap();
+    }
+    document
+}
 
 /// Refuses other members in every object that does not say whether it has some. Clients must accept new members in
 /// answers, but the document must have all members of this release.
