@@ -8,10 +8,17 @@ SAME_FEATURES=(-p hellojohn-test-features)
 # load, and those that try every combination, route or field.
 SKIP_LONG_TESTS=(
   --skip full:: --skip cluster:: --skip cluster_faults:: --skip exchanged_disks:: --skip cli::processes:: --skip cli::backups::
-  --skip events::collectors:: --skip store::migrations_under_load::
+  --skip events::collectors:: --skip store::migrations_under_load:: --skip nodes_that_migrate_at_the_same_moment
+  --skip store::outages:: --skip store::watcher:: --skip store::readiness:: --skip store::failover:: --skip social::outages::
+  --skip a_database_outage_is_no_logout --skip hanging_clients_do_not_delay_others --skip oauth::rotation::
+  --skip api::import_exports:: --skip users_arrive_without_a_twin_through_429s
   --skip access::matrix:: --skip access::model:: --skip api::generated:: --skip console::crawl:: --skip console::documents::
-  --skip an_unknown_field_anywhere_in_an_image
+  --skip cli::files::predictions:: --skip cli::files::round_trip:: --skip every_route_is_open_to_its_roles
+  --skip an_unknown_field_anywhere_in_an_image --skip random_histories_reach_every_outcome
 )
+
+# The packages of plain scripts/test. It runs no drill and no benchmark, so it leaves out their programs.
+SHORT_TEST_PACKAGES=(--workspace --exclude hellojohn-drill --exclude hellojohn-load)
 
 # target_of FILE: the arguments of cargo for the target that has the tests of this file.
 target_of() {
