@@ -5,6 +5,7 @@ use std::time::Duration;
 use hellojohn_domain::clock::Clock as _;
 use serde_json::json;
 
+use crate::harness::node::until;
 use crate::world::mailing::{Mailing, asked};
 use crate::world::{PASSWORD, call};
 
@@ -34,6 +35,9 @@ impl Mailing {
     /// Waits for this many mails in total and returns the text of the last. Others may wait until they are due.
     async fn told(&self, count: usize) -> String {
         self.tending("the notice to arrive", async || self.sink.mails().len() >= count).await;
+        // Its row is deleted only after the server's response.
+        let taken = "SELECT count(*) FROM mail_outbox WHERE attempts > 0";
+        until("the notice to leave the outbox", || async { self.world.count(taken).await == 0 }).await;
         let mails = self.sink.mails();
         assert_eq!(mails.len(), count, "{mails:?}");
         mails[count - 1].part("text/plain")

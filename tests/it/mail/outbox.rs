@@ -363,7 +363,7 @@ async fn a_mail_that_cannot_be_sent_holds_up_no_other() {
             .await;
         world.clock.advance(Duration::from_secs(200));
     }
-    until("the mail that can be sent", || async { !mailing.sink.mails().is_empty() }).await;
+    until("the mail that can be sent", || async { mailing.waiting().await < 3 }).await;
     let mails = mailing.sink.mails();
     assert_eq!(mails.len(), 1);
     assert_eq!(mails[0].to, ["RCPT TO:<ann@example.com>"]);
