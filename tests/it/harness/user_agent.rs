@@ -47,6 +47,9 @@ impl UserAgent {
         let client = Client::builder()
             .redirect(reqwest::redirect::Policy::none())
             .timeout(Duration::from_secs(20))
+            // Apache and Node.js close a connection after five idle seconds. A request that meets the close is lost,
+            // and this client does not send it again, as a browser would.
+            .pool_max_idle_per_host(0)
             .tls_certs_merge(authorities.iter().cloned())
             .build()
             .unwrap();
