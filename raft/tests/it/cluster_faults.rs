@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use hellojohn_raft::{ProposeError, RaftTimers, Role};
 
-use super::harness::{NAMES, TestCluster, failure, put_tenant, wait_until};
+use super::harness::{NAMES, TestCluster, failure, put_tenant, wait_for_status, wait_until};
 
 /// Its writes fail, it stops reporting itself as leader, and the majority goes on. It is away until the log
 /// is purged, so that a snapshot takes the place of the write that it had in progress. When it leads again,
@@ -22,10 +22,12 @@ async fn a_leader_cut_off_in_the_middle_of_a_write_steps_aside_and_can_lead_agai
         let node = node.clone();
         async move { node.propose(put_tenant("pending")).await }
     });
-    wait_until("the old leader steps aside", || node.check_writable().is_err()).await;
+    // One wait for all three: on a busy machine, an answer from before the cut can still restore the quorum.
+    wait_for_status(&node, "the old leader steps aside", |status| {
+        status.role == Role::Follower && !status.raft.quorum_ok && node.check_writable().is_err()
+    })
+    .await;
     assert!(cut.elapsed() < Duration::from_secs(3), "{:?}", cut.elapsed());
-    let status = node.status().await;
-    assert_eq!((status.role, status.raft.quorum_ok), (Role::Follower, false), "{status:?}");
     assert_eq!(pending.await.unwrap().unwrap_err(), ProposeError::OutcomeUnknown);
 
     let pending_at = node.status().await.raft.last_log_index;
