@@ -8,7 +8,7 @@ use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
 use hellojohn_domain::user::UserId;
 
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::authenticator::token_user_of;
+use crate::authenticator::{TokenUser, token_user_of};
 use crate::login_target::TenantClient;
 use crate::sessions::{Sessions, drop_pending_logins_and_trust};
 use crate::{Code, Principal, Result};
@@ -28,13 +28,15 @@ impl Sessions {
     /// # Errors
     /// `storage_unavailable`: some of it may not have ended; repeat the request.
     pub async fn logout(&self, requester: &Requester, logout: &LogoutTokens) -> Result<()> {
+        let bearer = logout.bearer.as_ref();
+        let mut to_deny = bearer.and_then(|token| self.0.authenticator.read_token_user(token.expose()).ok());
         if let Some(token) = &logout.refresh_token
             && let Ok(token) = OpaqueToken::parse(token.expose())
         {
-            self.end_session_of(requester, &token).await?;
+            self.end_session_of(requester, &token, &mut to_deny).await?;
         }
-        if let Some(bearer) = &logout.bearer {
-            self.deny_access_token(requester, bearer).await?;
+        if let Some(token_user) = &to_deny {
+            self.deny_access_token(requester, token_user).await?;
         }
         Ok(())
     }
@@ -104,7 +106,14 @@ impl Sessions {
         Ok(true)
     }
 
-    async fn end_session_of(&self, requester: &Requester, token: &OpaqueToken) -> Result<()> {
+    /// Takes and denies the access token if it is of the same session. A request with one transaction can run again
+    /// after a failover.
+    async fn end_session_of(
+        &self,
+        requester: &Requester,
+        token: &OpaqueToken,
+        to_deny: &mut Option<TokenUser>,
+    ) -> Result<()> {
         let view = self.0.plane.view();
         let Some(entry) = view.tenant(token.tenant()) else { return Ok(()) };
         let mut work = self.0.stores.begin(&entry.tenant).await?;
@@ -114,12 +123,15 @@ impl Sessions {
         let family = presented.family;
         let now = self.0.clock.now();
         let revoked = work.refresh_tokens().revoke_family(family.id, now, RevocationReason::Logout).await?;
+        let same_session = to_deny.take_if(|it| it.tenant == entry.tenant.slug && it.session == family.id);
+        if let Some(token_user) = same_session {
+            work.denied_jtis().insert(&token_user.token_id, token_user.expires_at).await?;
+        }
         let event = revoked.then(|| logout_event(requester, &entry.tenant.slug, family.user_id, family.id));
         self.0.stores.commit_with_audit(work, event.as_slice()).await
     }
 
-    async fn deny_access_token(&self, requester: &Requester, bearer: &SecretString) -> Result<()> {
-        let Ok(token_user) = self.0.authenticator.read_token_user(bearer.expose()) else { return Ok(()) };
+    async fn deny_access_token(&self, requester: &Requester, token_user: &TokenUser) -> Result<()> {
         let view = self.0.plane.view();
         let Some(tenant) = view.tenant(&token_user.tenant).map(|entry| entry.tenant.as_ref()) else {
             return Ok(());

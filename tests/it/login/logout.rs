@@ -27,6 +27,29 @@ async fn logout_ends_the_session_and_denies_the_access_token() {
     world.end().await;
 }
 
+/// After a failover, a request runs again only if it has committed nothing.
+#[tokio::test]
+async fn both_tokens_of_a_session_end_in_one_transaction() {
+    let world = World::new().await;
+    let tokens = world.session("acme", "ann@example.com").await;
+    assert_eq!(logout(&world, Some(&tokens.refresh), Some(&tokens.access)).await.status, 204);
+    let together = "SELECT count(*) FROM denied_jti d JOIN token_families f ON f.xmin = d.xmin";
+    assert_eq!(world.count(together).await, 1);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn tokens_of_two_sessions_end_both() {
+    let world = World::new().await;
+    let one = world.session("acme", "ann@example.com").await;
+    let other = world.login("acme", "ann@example.com").await;
+    assert_eq!(logout(&world, Some(&one.refresh), Some(&other.access)).await.status, 204);
+    assert_eq!(world.refresh(&one.refresh).await.status, 401);
+    assert_eq!(world.refresh(&other.refresh).await.status, 401);
+    assert_eq!(world.count("SELECT count(*) FROM denied_jti").await, 1);
+    world.end().await;
+}
+
 /// Our own routes refuse an access token of an ended session, even if the logout did not name it.
 #[tokio::test]
 async fn either_token_alone_ends_the_session() {
