@@ -19,7 +19,7 @@ use hellojohn_raft::Node;
 use hellojohn_service::oauth::OAuthService;
 use hellojohn_store::failover::FailoverSettings;
 use hellojohn_store::pools::PoolSettings;
-use hellojohn_store::{Dsn, Pools};
+use hellojohn_store::{Dsn, Pools, RequestScope};
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
@@ -131,9 +131,8 @@ pub(super) fn hash_params(config: &Config) -> Result<HashParams, BootError> {
 async fn hash_pool(config: &Config, rng: Arc<dyn Rng>) -> Result<Arc<HashPool>, BootError> {
     let params = hash_params(config)?;
     // Starting the pool computes a hash, which would block a thread that serves requests.
-    let started =
-        tokio::task::spawn_blocking(move || HashPool::start(params, HashPoolLimits::default(), rng)).await?;
-    Ok(Arc::new(started?))
+    let start = move || HashPool::start(params, HashPoolLimits::default(), rng, RequestScope::waited_since);
+    Ok(Arc::new(tokio::task::spawn_blocking(start).await??))
 }
 
 fn pools(config: &Config, process: &ProcessHandles) -> Result<Pools, BootError> {

@@ -6,6 +6,7 @@
 //!   same time is answered [`HashPoolError::Busy`]. A short client secret takes 19 MiB, also if `ARGON2_MEMORY_KIB` is less.
 //! - Waiting: at most `queue` jobs. One more is answered [`HashPoolError::Busy`], which callers turn into 503 with
 //!   `Retry-After`. Tenants with few waiting jobs have as many places again, and tenants take turns.
+//! - A tenant's jobs run in the order in which they came, except that a caller gets credit for an [`EarlierWait`].
 //! - If a caller goes away, its waiting job is dropped. A running hash is finished.
 //!
 //! Metrics: `hellojohn_hash_queue_waiting`, `hellojohn_hash_inflight`. Must never hash on a caller's thread.
@@ -35,6 +36,10 @@ pub const DEFAULT_QUEUE: usize = 64;
 const MAX_WORKERS: usize = 256;
 /// How long a thread without work keeps the memory of its hashes.
 const KEEPS_MEMORY: Duration = Duration::from_secs(30);
+
+/// Tells when the calling task began to wait, if it has waited elsewhere before it asks for a hash.
+/// Its deadline is then nearer than those of later callers.
+pub type EarlierWait = fn() -> Option<Instant>;
 
 /// Size of a pool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -145,6 +150,7 @@ struct HashPoolParts {
     limits: HashPoolLimits,
     hasher: Hasher,
     rng: Arc<dyn Rng>,
+    earlier_wait: EarlierWait,
 }
 
 impl HashPoolParts {
@@ -167,9 +173,10 @@ impl HashPoolParts {
     }
 
     fn submit(&self, tenant: &str, job: HashJob) -> Result<(), HashPoolError> {
+        let waited_since = (self.earlier_wait)();
         let mut state = self.state();
         self.check_room(&mut state, tenant)?;
-        state.queue.push(tenant, job);
+        state.queue.push(tenant, waited_since.unwrap_or_else(Instant::now), job);
         state.publish();
         drop(state);
         self.work.notify_one();
@@ -274,6 +281,7 @@ impl HashPool {
         params: HashParams,
         limits: HashPoolLimits,
         rng: Arc<dyn Rng>,
+        earlier_wait: EarlierWait,
     ) -> Result<Self, HashPoolStartError> {
         if !(1..=MAX_WORKERS).contains(&limits.workers) {
             return Err(HashPoolStartError::Workers);
@@ -281,7 +289,7 @@ impl HashPool {
         let hasher = Hasher::new(params, &*rng)?;
         let (state, work, heavy) = (Mutex::default(), Condvar::new(), Mutex::new(()));
         let begun = AtomicU64::new(0);
-        let shared = Arc::new(HashPoolParts { state, work, heavy, begun, limits, hasher, rng });
+        let shared = Arc::new(HashPoolParts { state, work, heavy, begun, limits, hasher, rng, earlier_wait });
         // From here on an early return drops the pool, which joins the threads that did start.
         let pool = Self { shared, threads: Mutex::default() };
         for number in 0..limits.workers {

@@ -42,6 +42,14 @@ impl Rng for Gate {
     }
 }
 
+tokio::task_local! {
+    static WAITED_SINCE: Instant;
+}
+
+fn earlier_wait() -> Option<Instant> {
+    WAITED_SINCE.try_with(|since| *since).ok()
+}
+
 fn params() -> HashParams {
     HashParams::new(64, 1, 1).unwrap()
 }
@@ -49,7 +57,7 @@ fn params() -> HashParams {
 fn start(workers: usize, queue: usize) -> (Arc<HashPool>, Arc<Gate>) {
     let gate = Arc::new(Gate::default());
     let rng: Arc<dyn Rng> = gate.clone();
-    (Arc::new(HashPool::start(params(), HashPoolLimits { workers, queue }, rng).unwrap()), gate)
+    (Arc::new(HashPool::start(params(), HashPoolLimits { workers, queue }, rng, earlier_wait).unwrap()), gate)
 }
 
 impl HashPool {
@@ -136,6 +144,22 @@ async fn one_tenant_fills_the_queue_with_new_passwords_and_another_gets_its_hash
     until("the other tenant's job waits", || pool.load().waiting == 2).await;
     gate.set(GateState::Open);
     for task in storm.into_iter().chain([calm]) {
+        task.await.unwrap().unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_caller_that_has_waited_elsewhere_goes_before_later_ones() {
+    let ((pool, gate), arrived) = (start(1, 4), Instant::now());
+    gate.set(GateState::Closed);
+    let running = spawn_hash(&pool, (0, 1)).await;
+    let later = spawn_hash(&pool, (1, 1)).await;
+    let mut earlier = Box::pin(WAITED_SINCE.scope(arrived, pool.verify(password("x"), None)));
+    assert!(futures::poll!(earlier.as_mut()).is_pending());
+    let next = pool.shared.state().queue.pop();
+    gate.set(GateState::Open);
+    assert!(matches!(next, Some(HashJob::Verify { .. })));
+    for task in [running, later] {
         task.await.unwrap().unwrap();
     }
 }
@@ -238,7 +262,8 @@ async fn only_one_hash_with_more_memory_than_ours_is_compared_at_a_time() {
 #[test]
 fn a_pool_without_threads_is_refused() {
     for workers in [0, MAX_WORKERS + 1] {
-        let refused = HashPool::start(params(), HashPoolLimits { workers, queue: 1 }, Arc::new(OsRng));
+        let refused =
+            HashPool::start(params(), HashPoolLimits { workers, queue: 1 }, Arc::new(OsRng), earlier_wait);
         assert!(matches!(refused, Err(HashPoolStartError::Workers)));
     }
     let limits = HashPoolLimits::default();

@@ -91,6 +91,11 @@ impl RequestScope {
         taken.flatten().is_some()
     }
 
+    /// The arrival of the running request, if it has waited for a database. A client that sends slowly gains nothing by it.
+    pub fn waited_since() -> Option<Instant> {
+        Self::change(|progress| (progress.run_began > progress.arrived).then_some(progress.arrived)).flatten()
+    }
+
     /// Whether a commit was sent, and its answer has not come.
     pub fn has_unknown_outcome(&self) -> bool {
         self.lock().open_commits > 0
@@ -167,5 +172,36 @@ impl RequestScope {
 
     fn lock(&self) -> MutexGuard<'_, RequestProgress> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use futures::poll;
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use crate::error::Outage;
+    use crate::failover::queue::FailoverSettings;
+
+    #[tokio::test]
+    async fn only_a_request_that_waited_for_the_database_tells_its_arrival() {
+        let (settings, arrived) =
+            (FailoverSettings::new(Duration::from_secs(29), CancellationToken::new()), Instant::now());
+        let (watch, scope) = (Arc::new(DatabaseWatch::new(&settings)), RequestScope::new(arrived));
+        let waited_since =
+            || RequestScope::enter(Some(scope.clone()), async { RequestScope::waited_since() });
+        assert_eq!(RequestScope::waited_since(), None);
+        assert_eq!(waited_since().await, None);
+
+        watch.begin_outage(arrived, Outage::Unreachable, false);
+        scope.lock().interruption = Some((Arc::clone(&watch), arrived));
+        let mut waiting = Box::pin(scope.wait_to_repeat(0));
+        assert!(poll!(&mut waiting).is_pending());
+        watch.open(None);
+        assert!(waiting.await.is_some());
+        assert_eq!(waited_since().await, Some(arrived));
     }
 }

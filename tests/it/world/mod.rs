@@ -33,7 +33,7 @@ use hellojohn_http::server::state::AppState;
 use hellojohn_raft::{KeyFingerprints, Node, NodeMode, NodeSettings, NowFn, RaftTimers};
 use hellojohn_service::oauth::OAuthService;
 use hellojohn_service::{Principal, WriteCondition, WriteContext};
-use hellojohn_store::{Dsn, PoolSettings, Pools};
+use hellojohn_store::{Dsn, PoolSettings, Pools, RequestScope};
 use serde_json::{Value, json};
 
 pub(crate) use self::answer::{TestAnswer, TokenPair, call, part, payload, send, text_of};
@@ -102,7 +102,8 @@ impl World {
         let pools = Arc::new(Pools::new(PoolSettings::default(), Some(&Dsn::parse(&db.dsn()).unwrap())));
         let params = HashParams::new(8, choice.iterations.unwrap_or(1), 1).unwrap();
         let limits = HashPoolLimits { workers: 2, queue: 256 };
-        let hashes = Arc::new(HashPool::start(params, limits, Arc::new(OsRng)).unwrap());
+        let hashes =
+            Arc::new(HashPool::start(params, limits, Arc::new(OsRng), RequestScope::waited_since).unwrap());
         let keys = (&signing, &secretbox);
         let services = build_services(&clock, &plane, keys, &hashes, pools, &choice);
         services.limits.tend().await;
