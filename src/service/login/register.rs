@@ -10,6 +10,7 @@ use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_domain::rng;
 use hellojohn_domain::user::{PasswordHash, User, UserId};
+use hellojohn_store::RequestScope;
 use serde_json::{Map, Value};
 
 use super::constant_time::with_constant_time;
@@ -127,10 +128,15 @@ impl LoginService {
             let account = LimitedAccount::Email(&input.tenant, &email);
             self.0.limits.count_action(LimitedAction::Forgot, requester.ip, Some(account)).await?;
         }
-        let hash = self.0.hashes.hash(tenant.slug.as_str(), password).await?;
+        // After a failover, the logins that waited need the hashing threads.
+        let hash = match RequestScope::earlier_password_hash() {
+            Some(hash) => hash,
+            None => PasswordHash::new(self.0.hashes.hash(tenant.slug.as_str(), password).await?),
+        };
+        RequestScope::keep_password_hash(&hash);
         let now = self.0.clock.now();
         let id = UserId(rng::uuid(self.0.rng.as_ref()));
-        let new = User::new(id, email, Some(PasswordHash::new(hash)), now);
+        let new = User::new(id, email, Some(hash), now);
         let must_confirm_email = !tenant.settings.registration_domains.is_empty();
         let mut user = User { given_name, family_name, custom, must_confirm_email, ..new };
 

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use hellojohn_control::Slug;
+use hellojohn_domain::user::PasswordHash;
 
 use super::queue::RepetitionTurn;
 use super::status::DatabaseWatch;
@@ -40,6 +41,8 @@ struct RequestProgress {
     open_commits: u32,
     /// Each with the number of waits before it.
     steps: Vec<(&'static str, u8)>,
+    /// Also with the number of waits before it.
+    password_hash: Option<(PasswordHash, u8)>,
 }
 
 impl RequestScope {
@@ -54,6 +57,7 @@ impl RequestScope {
             has_effect: false,
             open_commits: 0,
             steps: Vec::new(),
+            password_hash: None,
         })))
     }
 
@@ -89,6 +93,18 @@ impl RequestScope {
             Some(progress.steps.swap_remove(place))
         });
         taken.flatten().is_some()
+    }
+
+    /// Keeps the hash of a new password for later runs, which get the same body. For a request with only one such password.
+    pub fn keep_password_hash(hash: &PasswordHash) {
+        Self::change(|progress| progress.password_hash = Some((hash.clone(), progress.waits)));
+    }
+
+    /// The hash that an earlier run has kept.
+    pub fn earlier_password_hash() -> Option<PasswordHash> {
+        let kept =
+            Self::change(|progress| progress.password_hash.clone().filter(|kept| kept.1 < progress.waits));
+        kept.flatten().map(|(hash, _)| hash)
     }
 
     /// The arrival of the running request, if it has waited for a database. A client that sends slowly gains nothing by it.

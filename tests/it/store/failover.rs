@@ -65,7 +65,7 @@ fn expect_all(answers: &[TestAnswer], status: u16) -> i64 {
 }
 
 #[tokio::test]
-async fn an_interrupted_registration_makes_one_user_and_one_email() {
+async fn an_interrupted_registration_makes_one_user_one_hash_and_one_email() {
     let mut world = World::new().await;
     let env = [("SMTP_HOST", "127.0.0.1"), ("SMTP_FROM", "id@example.com")];
     let choice =
@@ -79,6 +79,11 @@ async fn an_interrupted_registration_makes_one_user_and_one_email() {
     let requests = expect_all(&answers.await, 201);
     assert_eq!(world.count("SELECT count(*) FROM users").await, requests);
     assert_eq!(world.count("SELECT count(*) FROM mail_outbox").await, requests);
+    assert_eq!(world.hashes.begun(), u64::try_from(requests).unwrap());
+    assert_eq!(world.count("SELECT count(DISTINCT password_hash) FROM users").await, requests);
+    for number in 0..requests {
+        assert_eq!(world.try_login("acme", &format!("user{number}@example.com"), PASSWORD).await.status, 200);
+    }
     world.end().await;
 }
 
