@@ -144,6 +144,25 @@ async fn an_interrupted_form_logs_in_and_an_interrupted_sign_on_gets_its_code() 
 }
 
 #[tokio::test]
+async fn an_interrupted_redemption_of_a_code_stores_its_whole_session_once() {
+    let mut world = World::with_apps().await;
+    world.put_client("acme", "app", json!({"first_party": true})).await;
+    let cookie = world.log_in_browser(ANN).await;
+    let link = world.link_database(29, &Choice::default()).await;
+    let answers =
+        interrupt_everywhere(&link, async |_| world.redeem(&world.auth_code(&cookie, &ASK).await, &[]).await);
+    let answers = Box::pin(answers).await;
+    expect_all(&answers, 200);
+    let used = world.count("SELECT count(*) FROM authorization_codes WHERE used_at IS NOT NULL").await;
+    assert_eq!(world.count("SELECT count(*) FROM token_families WHERE client_id = 'app'").await, used);
+    assert_eq!(world.count("SELECT count(*) FROM audit_events WHERE action = 'code.redeem'").await, used);
+    for answer in answers.iter().filter(|answer| answer.status == 200) {
+        assert_eq!(world.get("/userinfo", &TokenPair::of(answer).access).await.status, 200);
+    }
+    world.end().await;
+}
+
+#[tokio::test]
 async fn an_interrupted_exchange_pushed_request_or_new_organization_is_stored_once() {
     const EXCHANGES: &str = "SELECT count(*) FROM audit_events WHERE action = 'token.exchange'";
     let (mut world, [orders, _], tokens) = Box::pin(with_two_apis()).await;
