@@ -114,9 +114,9 @@ fn a_file_that_contradicts_itself_is_refused() {
     assert!(decoded(made(own.clone(), &payload)).is_ok());
     let other = decoded(made(Some("another".to_owned()), &payload)).unwrap_err().to_string();
     assert!(other.contains("another") && other.contains(&own.clone().unwrap()), "{other}");
-    let newer = String::from_utf8(payload.clone()).unwrap().replacen("\"v\":1", "\"v\":9", 1);
+    let newer = String::from_utf8(payload.clone()).unwrap().replacen("\"v\":1", "\"v\":999", 1);
     let newer = decoded(made(own.clone(), newer.as_bytes())).unwrap_err();
-    assert!(newer.to_string().contains("version 9"), "{newer}");
+    assert!(newer.to_string().contains("version 999"), "{newer}");
     assert!(matches!(decoded(made(own.clone(), b"[]")), Err(ArchiveError::Content { .. })));
     let mut nowhere = fields(own);
     nowhere.last_log_id = None;
