@@ -5,6 +5,7 @@
 //! a database. An unknown migration there belongs to a newer release and is ignored.
 
 mod connection_test;
+mod embedded;
 mod progress;
 mod runner;
 mod steps;
@@ -85,18 +86,15 @@ pub struct Migrations {
 impl Migrations {
     /// Those of this release.
     pub fn embedded() -> Self {
-        Self::new(sqlx::migrate!("./additive_migrations"))
+        Self::with_additive(embedded::ADDITIVE.clone())
     }
 
     /// Those of a release with these additive ones.
     pub fn with_additive(additive: Vec<Migration>) -> Self {
-        Self::new(Migrator::with_migrations(additive))
-    }
-
-    fn new(mut additive: Migrator) -> Self {
+        let mut additive = Migrator::with_migrations(additive);
         additive.dangerous_set_table_name("additive_migrations");
         additive.set_ignore_missing(true);
-        Self { first: sqlx::migrate!("./migrations"), additive }
+        Self { first: Migrator::with_migrations(embedded::FIRST.clone()), additive }
     }
 
     /// Compares the schema without changing it.

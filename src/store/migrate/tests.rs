@@ -13,13 +13,12 @@ fn files_and_embedded(directory: &str, migrator: &Migrator) -> (Vec<String>, Vec
     (files, migrator.iter().map(|migration| name(migration) + ".sql").collect())
 }
 
-/// The compiler notices a changed migration but not a new file.
 #[test]
 fn every_file_is_embedded_and_named_by_the_rule() {
     let Migrations { first, additive } = Migrations::embedded();
     for (directory, migrator) in [("migrations", first), ("additive_migrations", additive)] {
         let (files, embedded) = files_and_embedded(directory, &migrator);
-        assert_eq!(files, embedded, "touch src/store/migrate/mod.rs");
+        assert_eq!(files, embedded);
         for name in files {
             let (version, rest) = name.split_once('_').unwrap();
             assert!(version.len() == 14 && version.bytes().all(|b| b.is_ascii_digit()), "{name}");

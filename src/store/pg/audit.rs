@@ -9,16 +9,16 @@ use std::str::FromStr;
 use hellojohn_control::Timestamp;
 use hellojohn_domain::event::NewEvent;
 use serde_json::Value;
+use sqlx::Postgres;
 use sqlx::postgres::PgArguments;
 use sqlx::query::Query;
-use sqlx::{FromRow, Postgres};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::audit_scan::quick_statement;
 use super::deferred_writes::BoundQuery;
 use super::pending_events::write_events;
-use super::rows::{from_db, to_db};
+use super::rows::{from_columns, from_db, to_db};
 use super::scan::{ScanResult, ScannedRow};
 use crate::database::Database;
 use crate::error::StoreError;
@@ -29,7 +29,7 @@ use crate::unit_of_work::UnitOfWork;
 pub struct AuditEvents<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// A row of `audit_events`.
-#[derive(Debug, Clone, PartialEq, Eq, FromRow)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AuditRow {
     /// Slug of the tenant, or `_system`.
     pub tenant: String,
@@ -50,7 +50,6 @@ pub struct AuditRow {
     pub client_id: Option<String>,
     pub request_id: String,
     /// The caller's `X-Correlation-ID`. `None` stands for the request id.
-    #[sqlx(default)]
     pub correlation_id: Option<String>,
     /// The client's address.
     pub ip: Option<String>,
@@ -61,9 +60,13 @@ pub struct AuditRow {
     /// For a write to the control plane: the hash that chains it to the previous one.
     pub chain_hash: Option<Vec<u8>>,
     /// What the action changed, as the JSON of `AuditChanges`. The chain's hash does not cover this column.
-    #[sqlx(default)]
     pub changes: Option<Value>,
 }
+
+from_columns!(
+    AuditRow: tenant, at, id, action, outcome, reason, actor, target, client_id, request_id, ip, user_agent, chain_seq,
+    chain_hash; if selected: correlation_id, changes
+);
 
 impl AuditRow {
     /// An event with the members that all have.

@@ -10,6 +10,7 @@ use hellojohn_domain::audit::{AuditChanges, SYSTEM};
 use hellojohn_domain::change_id::ChangeId;
 use hellojohn_domain::event::NewEvent;
 use serde_json::json;
+use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
 use uuid::{Builder, Uuid};
 
@@ -69,11 +70,15 @@ impl ChangeQuery {
     }
 }
 
-#[derive(FromRow)]
 struct ChangeRow {
-    #[sqlx(flatten)]
     event: AuditRow,
     difference: Option<String>,
+}
+
+impl FromRow<'_, PgRow> for ChangeRow {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self { event: AuditRow::from_row(row)?, difference: row.try_get("difference")? })
+    }
 }
 
 /// Most rows of one query.

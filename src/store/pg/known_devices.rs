@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::user::UserId;
-use sqlx::FromRow;
 use time::OffsetDateTime;
 
-use super::rows::{from_db, to_db};
+use super::rows::{from_columns, from_db, to_db};
 use crate::error::StoreError;
 use crate::unit_of_work::UnitOfWork;
 
@@ -18,13 +17,15 @@ use crate::unit_of_work::UnitOfWork;
 pub struct KnownDevices<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// What is known about a device of an account.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, FromRow)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DeviceHistory {
     /// The account was used from this device.
     pub this: bool,
     /// The account was used from any device.
     pub any: bool,
 }
+
+from_columns!(DeviceHistory: this, any);
 
 // Expired rows are ignored, even before they are removed.
 const LOOK_UP: &str = "SELECT COALESCE(bool_or(device = $3), false) AS this, count(*) > 0 AS \"any\" \

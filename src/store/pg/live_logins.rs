@@ -6,11 +6,11 @@ use hellojohn_domain::organization::OrganizationMembership;
 use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::User;
 use sqlx::postgres::PgRow;
-use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
+use sqlx::{Row as _, query, query_as, query_scalar};
 use uuid::Uuid;
 
 use super::live_clients::LiveSessions;
-use super::rows::{DomainRow as _, to_db};
+use super::rows::{DomainRow as _, from_columns, to_db};
 use super::statement::statement;
 use super::users::user_columns;
 use super::{browser_sessions, refresh_tokens};
@@ -22,7 +22,7 @@ use crate::unit_of_work::UnitOfWork;
 pub struct LiveLogins<'a>(pub(crate) &'a mut UnitOfWork);
 
 /// How a session began.
-#[derive(Debug, FromRow)]
+#[derive(Debug)]
 pub struct SessionOrigin {
     pub id: Uuid,
     pub user_id: Uuid,
@@ -30,6 +30,8 @@ pub struct SessionOrigin {
     pub amr: Vec<String>,
     pub is_revoked: bool,
 }
+
+from_columns!(SessionOrigin: id, user_id, client_id, amr, is_revoked);
 
 /// An account with its roles, its memberships of organizations, and the ids of the providers that it is linked to.
 #[derive(Debug)]

@@ -6,11 +6,10 @@ use hellojohn_control::{ClientId, Sealed, Timestamp};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::mail::{MailKind, TokenPurpose};
 use hellojohn_domain::user::{PasswordHash, UserId};
-use sqlx::FromRow;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::rows::{from_db, to_db};
+use super::rows::{from_columns, from_db, to_db};
 use crate::error::StoreError;
 use crate::unit_of_work::UnitOfWork;
 
@@ -154,7 +153,6 @@ const DROP_ALL: &str = "WITH dropped AS (DELETE FROM mail_tokens WHERE tenant = 
     UPDATE mail_log l SET state = 'withdrawn' FROM unsent \
     WHERE l.tenant = $1 AND l.id = unsent.id AND l.state IN ('waiting', 'retrying')";
 
-#[derive(FromRow)]
 struct ResetRow {
     id: Uuid,
     email: String,
@@ -164,6 +162,8 @@ struct ResetRow {
     is_invited: bool,
     shown_roles: Option<Vec<String>>,
 }
+
+from_columns!(ResetRow: id, email, locale, client_id, is_newcomer, is_invited, shown_roles);
 
 impl MailTokens<'_> {
     /// Makes a token the account's only one of its purpose and writes its mail to the outbox. False, and nothing

@@ -16,7 +16,7 @@ use sqlx::{FromRow, Postgres, Row as _};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::rows::{from_db, moment, parsed, parsed_by, to_db, unsigned};
+use super::rows::{from_columns, from_db, moment, parsed, parsed_by, to_db, unsigned};
 use crate::database::Database;
 use crate::error::StoreError;
 
@@ -88,7 +88,7 @@ pub struct LogoutNotice {
 }
 
 /// A client with notices that are due.
-#[derive(Debug, Clone, PartialEq, Eq, FromRow)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NotifiedClient {
     /// The tenant's slug.
     pub tenant: String,
@@ -97,6 +97,8 @@ pub struct NotifiedClient {
     /// The client's name.
     pub client_id: String,
 }
+
+from_columns!(NotifiedClient: tenant, client_uuid, client_id);
 
 /// The messages that wait in a database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -28,6 +28,25 @@ pub(super) fn read_row<T: DomainRow>(row: PgRow) -> sqlx::Result<T> {
     T::read(&row)
 }
 
+/// Implements `FromRow` for a struct whose fields are named after their columns. The derive of sqlx would compile
+/// sqlx and tokio a second time.
+macro_rules! from_columns {
+    ($name:ident: $($field:ident),+ $(; if selected: $($optional:ident),+)?) => {
+        impl sqlx::FromRow<'_, sqlx::postgres::PgRow> for $name {
+            fn from_row(row: &sqlx::postgres::PgRow) -> sqlx::Result<Self> {
+                Ok(Self {
+                    $($field: sqlx::Row::try_get(row, stringify!($field))?,)+
+                    $($($optional: match sqlx::Row::try_get(row, stringify!($optional)) {
+                        Err(sqlx::Error::ColumnNotFound(_)) => None,
+                        value => value?,
+                    },)+)?
+                })
+            }
+        }
+    };
+}
+pub(super) use from_columns;
+
 /// A moment as `timestamptz`.
 pub(super) fn to_db(moment: Timestamp) -> OffsetDateTime {
     // A Timestamp lies within the years 1970 to 9999, well inside the range.

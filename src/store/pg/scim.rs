@@ -9,7 +9,7 @@ use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
 use uuid::Uuid;
 
-use super::rows::{moment, to_db};
+use super::rows::{from_columns, moment, to_db};
 use super::statement::statement;
 use crate::error::StoreError;
 use crate::unit_of_work::UnitOfWork;
@@ -42,7 +42,7 @@ pub struct ScimSearch {
 }
 
 /// The source that has an account, also after its DELETE.
-#[derive(Debug, Clone, FromRow)]
+#[derive(Debug, Clone)]
 pub struct ScimOwner {
     pub source: String,
     pub name_key: String,
@@ -51,6 +51,8 @@ pub struct ScimOwner {
     /// Whether the source has sent `"active": false`.
     pub is_off: bool,
 }
+
+from_columns!(ScimOwner: source, name_key, external_id, is_deleted, is_off);
 
 macro_rules! found {
     ($table:literal, $id:literal, $more:literal) => {

@@ -10,10 +10,10 @@ use hellojohn_domain::audit::AccountAction;
 use hellojohn_domain::stats::{DayTallies, LoginCounts, TenantStats, UserCounts, start_of_day};
 use serde_json::Value;
 use sqlx::types::Json;
-use sqlx::{FromRow, query, query_as, query_scalar};
+use sqlx::{query, query_as, query_scalar};
 
 use super::factor_tables::all_factors;
-use super::rows::to_db;
+use super::rows::{from_columns, to_db};
 use super::statement::statement;
 use crate::error::StoreError;
 use crate::unit_of_work::UnitOfWork;
@@ -52,7 +52,6 @@ const SAVE_DAYS: &str = "UPDATE tenant_stats SET closed_days = $3 WHERE tenant =
 
 const SAVE_SUMMARY: &str = "UPDATE tenant_stats SET summary = $3 WHERE tenant = $1 AND claimed_at = $2";
 
-#[derive(FromRow)]
 struct LoginCountRow {
     day: i64,
     client_id: Option<String>,
@@ -61,6 +60,8 @@ struct LoginCountRow {
     authorizations: i64,
     refusals: i64,
 }
+
+from_columns!(LoginCountRow: day, client_id, reason, logins, authorizations, refusals);
 
 fn counted_actions() -> Vec<&'static str> {
     vec![

@@ -1,16 +1,16 @@
 //! What a list of accounts shows from other tables, read in one statement.
 
 use hellojohn_domain::user::UserId;
-use sqlx::{AssertSqlSafe, FromRow, query_as};
+use sqlx::{AssertSqlSafe, query_as};
 use uuid::Uuid;
 
-use super::rows::to_db;
+use super::rows::{from_columns, to_db};
 use super::statement::statement;
 use super::user_criteria::UserCriterion;
 use super::user_search::UserSearch;
 use crate::error::StoreError;
 
-#[derive(Debug, FromRow)]
+#[derive(Debug)]
 pub struct UserSummaryRow {
     pub id: Uuid,
     /// The stored roles, with those of deleted groups.
@@ -20,6 +20,8 @@ pub struct UserSummaryRow {
     pub mfa: bool,
     pub invited: bool,
 }
+
+from_columns!(UserSummaryRow: id, roles, sources, mfa, invited);
 
 impl UserSearch<'_> {
     /// A row for each of these accounts that exists.

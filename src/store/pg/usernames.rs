@@ -1,9 +1,9 @@
 //! Usernames of accounts. Each name is given once in a tenant, whatever becomes of the account.
 
 use hellojohn_domain::user::UserId;
-use sqlx::FromRow;
 use uuid::Uuid;
 
+use super::rows::from_columns;
 use super::statement::statement;
 use crate::error::StoreError;
 use crate::unit_of_work::UnitOfWork;
@@ -24,11 +24,13 @@ pub struct ProposedUsername {
 }
 
 /// An account and its username.
-#[derive(Debug, Clone, PartialEq, Eq, FromRow)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 struct GivenUsername {
     id: Uuid,
     username: String,
 }
+
+from_columns!(GivenUsername: id, username);
 
 // The account is locked first, so that no name is used up for one that is getting another name. Names are stored in
 // the order of their digests, so that concurrent imports wait for each other and cannot deadlock. Of two accounts

@@ -11,7 +11,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::outbox::{OutboxMessage, OutboxQuery, OutboxTable, Taken};
-use super::rows::{from_db, moment, to_db};
+use super::rows::{from_columns, from_db, moment, to_db};
 use crate::database::Database;
 use crate::error::StoreError;
 
@@ -38,7 +38,7 @@ pub struct WebhookMessage {
 }
 
 /// A webhook that a database names. A tenant's own database can name anything.
-#[derive(Debug, FromRow)]
+#[derive(Debug)]
 pub struct StoredWebhook {
     pub tenant: String,
     pub webhook: String,
@@ -46,6 +46,8 @@ pub struct StoredWebhook {
     pub is_silent: bool,
     pub is_disabled: bool,
 }
+
+from_columns!(StoredWebhook: tenant, webhook, is_silent, is_disabled);
 
 // Only the oldest row of a collector can be taken. At its first attempt it takes in the lines behind it.
 const TAKE: &str = "WITH single AS (SELECT seq FROM webhook_outbox \

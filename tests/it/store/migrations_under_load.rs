@@ -72,10 +72,14 @@ async fn a_migration_that_waits_for_a_long_transaction_lets_requests_pass() {
     assert_eq!(run.await.unwrap(), 1);
 }
 
+async fn additive_files() -> sqlx::migrate::Migrator {
+    sqlx::migrate::Migrator::new(std::path::Path::new("src/store/additive_migrations")).await.unwrap()
+}
+
 #[tokio::test]
 async fn events_are_written_while_the_released_index_of_their_targets_is_built() {
     let db = of_the_first_release().await;
-    let released = sqlx::migrate!("src/store/additive_migrations");
+    let released = additive_files().await;
     let before = released.iter().take_while(|migration| migration.description != "index audit targets");
     db.database().migrate_to(&Migrations::with_additive(before.cloned().collect()), drop).await.unwrap();
     // The build waits for this transaction, so the test finds it at work.
@@ -96,7 +100,7 @@ async fn events_are_written_while_the_released_index_of_their_targets_is_built()
 #[tokio::test]
 async fn the_schema_is_the_one_that_the_files_make_as_they_are() {
     let (ours, verbatim) = (TestDb::new().await, of_the_first_release().await);
-    for migration in sqlx::migrate!("src/store/additive_migrations").iter() {
+    for migration in additive_files().await.iter() {
         if !migration.sql.as_str().starts_with("-- in batches") {
             verbatim.connection().await.execute(migration.sql.clone()).await.unwrap();
         }
