@@ -127,8 +127,8 @@ impl UserStores {
         Ok(work)
     }
 
-    /// As [`Self::begin`], for reading only. There is no transaction and nothing to commit; each statement sees what
-    /// was committed when it begins.
+    /// As [`Self::begin`], for reads and for one write that is harmless to repeat. Each statement sees what was
+    /// committed when it begins. A write needs its commit, because there is a transaction behind a pooler.
     pub async fn read(&self, tenant: &Tenant) -> Result<UnitOfWork> {
         let mut work =
             self.checked_database(tenant).await?.read_in(&tenant.slug, &self.generation(tenant)).await?;

@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
+use hellojohn_domain::clock::{Clock as _, SystemClock};
 use hellojohn_store::{Database, Dsn, MigrationState, Outage, PoolSettings, Pools};
+use serde_json::json;
 
 use crate::harness::postgres::TestDb;
 use crate::store::{eventually, logged_in, registered};
+use crate::world::{Choice, World};
 
 const SOON: Duration = Duration::from_secs(10);
 
@@ -57,4 +60,22 @@ async fn statement_mode_makes_the_node_unready_and_says_why() {
     let database = db.database();
     let reason = || async { database.check_ready(SOON).await.err().and_then(|error| error.reason()) };
     eventually("the reason", || async { reason().await == Some(Outage::StatementPooler) }).await;
+}
+
+#[tokio::test]
+async fn the_error_of_a_directory_is_stored_through_a_pooler() {
+    let db = TestDb::new().await.behind_pgbouncer("transaction");
+    let world = World::on(db, tempfile::tempdir().unwrap(), SystemClock.now(), Choice::default()).await;
+    world.create_tenants().await;
+    world.wait_for_newest_format().await;
+    // The node may not call this network.
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let server = format!("ldap://{}", listener.local_addr().unwrap());
+    let directory = json!({"server": server, "baseDn": "dc=corp", "domains": ["corp.example"]});
+    world.put_tenant("acme", json!({"settings": {"directories": {"corp": directory}}})).await;
+    let login = world.try_login("acme", "ada@corp.example", "her password").await;
+    assert_eq!(login.refusal().1, "provider_failed");
+    let source = world.get("/v1/admin/tenants/acme/sources/corp", &world.root()).await.json();
+    assert!(source["items"][0]["last_error"]["message"].is_string(), "{source}");
+    world.end().await;
 }

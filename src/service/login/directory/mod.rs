@@ -169,10 +169,8 @@ impl LoginService {
         let (message, now) = (error.map(ToString::to_string), self.0.clock.now());
         let noted = async {
             let mut work = self.0.stores.read(tenant).await?;
-            work.sources()
-                .note_directory_error(&access.id, message.as_deref(), now)
-                .await
-                .map_err(Error::from)
+            work.sources().note_directory_error(&access.id, message.as_deref(), now).await?;
+            work.commit().await.map_err(Error::from)
         };
         if let Err(error) = noted.await {
             tracing::warn!(tenant = tenant.slug.as_str(), ?error, "cannot store the state of a directory");
