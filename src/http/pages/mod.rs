@@ -94,7 +94,7 @@ const AREAS: [&str; 17] = [
 ];
 
 /// Whether `path` belongs to a page. Then errors are pages, too.
-pub(crate) fn is_page_path(path: &str) -> bool {
+pub fn is_page_path(path: &str) -> bool {
     let home = path == "/" || path.strip_prefix("/t/").is_some_and(|slug| !slug.contains('/'));
     home || area_of(path).is_some_and(|area| AREAS.contains(&area)) || path.ends_with("/oauth2/logout")
 }
@@ -169,19 +169,4 @@ pub fn surface() -> Surface<AppState> {
 fn required_field(params: &Params, name: &'static str) -> Result<SecretString> {
     let missing = || Error::bad_input(Code::InvalidParameter, format!("the form needs {name} once"));
     params.secret(name).cloned().ok_or_else(missing)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_page_route_answers_errors_with_pages() {
-        for route in surface().routes() {
-            assert!(is_page_path(route.path), "{route}");
-        }
-        for path in ["/v1/auth/login", "/oauth2/authorize", "/t/acme/", "/t/acme/userinfo", "/loginx"] {
-            assert!(!is_page_path(path), "{path}");
-        }
-    }
 }

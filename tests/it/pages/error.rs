@@ -1,5 +1,6 @@
 //! The hosted page `/error`.
 
+use hellojohn_http::pages::{is_page_path, surface};
 use serde_json::json;
 
 use crate::mail::delivery::accepting;
@@ -97,4 +98,14 @@ async fn an_error_has_the_words_of_its_reader_and_a_way_on() {
         assert_eq!(page.link(words), target);
     }
     world.end().await;
+}
+
+#[test]
+fn every_page_route_answers_errors_with_pages() {
+    for route in surface().routes() {
+        assert!(is_page_path(route.path), "{route}");
+    }
+    for path in ["/v1/auth/login", "/oauth2/authorize", "/t/acme/", "/t/acme/userinfo", "/loginx"] {
+        assert!(!is_page_path(path), "{path}");
+    }
 }
