@@ -114,3 +114,9 @@ fn a_log_of_format_6_leads_to_the_state_that_it_led_to() {
     let (format, refusals) = replay(include_str!("../../testdata/log-7ca35b4c.jsonl"), str::to_owned);
     assert_eq!((format, refusals.len()), (6, 15), "{refusals:?}");
 }
+
+#[test]
+fn a_log_of_format_7_leads_to_the_state_that_it_led_to() {
+    let (format, refusals) = replay(include_str!("../../testdata/log-69e3a278.jsonl"), str::to_owned);
+    assert_eq!((format, refusals.len()), (7, 9), "{refusals:?}");
+}

@@ -40,7 +40,7 @@ pub(crate) fn golden_batches() -> Vec<(String, Batch)> {
         .collect()
 }
 
-/// A machine to which the golden batches of the released formats were applied.
+/// A machine to which the golden batches up to format 6 were applied.
 pub(crate) fn golden_machine() -> Machine {
     let mut machine = machine();
     for (name, batch) in golden_batches().into_iter().filter(|(_, batch)| batch.version() <= ACCESS_FORMAT) {
