@@ -1,12 +1,21 @@
 # shellcheck shell=bash
 # Building with cargo, and finding a program that is built already; sourced by lib.sh.
 
+# With this package beside it, any other one gets the dependencies that the whole workspace has built.
+SAME_FEATURES=(-p hellojohn-test-features)
+
 # Directory that cargo builds into.
 cargo_target_dir() {
   local found
   found=$(cd "$HJ_ROOT" && cargo metadata --format-version 1 --no-deps --offline 2>/dev/null |
     sed -n 's/.*"target_directory":"\([^"]*\)".*/\1/p')
   echo "${found:-${CARGO_TARGET_DIR:-$HJ_ROOT/target}}"
+}
+
+# Incremental compilation slows the first build, and pays only after edits. So it stays off until cargo itself, or
+# `scripts/test NAME`, has used it in this checkout.
+choose_incremental() {
+  compgen -G "$(cargo_target_dir)/debug/incremental/hellojohn*" >/dev/null || export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 }
 
 # profile_program PROFILE: where cargo puts hellojohn.
@@ -53,10 +62,16 @@ is_current() {
 # build PROFILE: builds the binary and sets HJ_BIN. With a further argument `load` also the load generator.
 build() {
   local profile=$1 args=(--locked)
-  if [[ $profile != dev ]]; then args+=(--profile "$profile"); fi
+  if [[ $profile == dev ]]; then
+    # As the tests are built, so that they compile none of it again.
+    args+=("${SAME_FEATURES[@]}")
+    choose_incremental
+  else
+    args+=(--profile "$profile")
+  fi
   say "building hellojohn ($profile profile; the first time takes minutes)"
   local began=$SECONDS
-  recorded_build "$profile" cargo build "${args[@]}" --bin hellojohn || exit
+  recorded_build "$profile" cargo build "${args[@]}" -p hellojohn --bin hellojohn || exit
   if [[ ${2:-} == load ]]; then
     # In a turn of its own: built together, hellojohn would get features of libraries that only the other asks for.
     (cd "$HJ_ROOT" && cargo build "${args[@]}" -p hellojohn-load)
@@ -68,7 +83,7 @@ build() {
 }
 
 # Sets HJ_BIN for a trial: HJ_PROGRAM, else a current build (of HJ_PROFILE, if that is set), else a new one.
-# cargo alone would build again after the tests, whose libraries have more features, and when CC or CFLAGS changed.
+# cargo alone would build again when CC or CFLAGS changed.
 find_or_build() {
   local profile
   if [[ -n ${HJ_PROGRAM:-} ]]; then
