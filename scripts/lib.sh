@@ -57,6 +57,8 @@ wait_for() {
 
 # shellcheck source=scripts/lib/apt.sh
 . "$HJ_ROOT/scripts/lib/apt.sh"
+# shellcheck source=scripts/lib/tools.sh
+. "$HJ_ROOT/scripts/lib/tools.sh"
 # shellcheck source=scripts/lib/build.sh
 . "$HJ_ROOT/scripts/lib/build.sh"
 # shellcheck source=scripts/lib/postgres.sh

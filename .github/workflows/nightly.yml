@@ -27,10 +27,9 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/prepare
       - run: scripts/test --all
-        # The same settings as in .ci/run, which explains them.
+        # The same setting as in .ci/run, which explains it.
         env:
           AWS_LC_SYS_NO_JITTER_ENTROPY: "1"
-          CARGO_INCREMENTAL: "0"
       - if: failure()
         uses: actions/upload-artifact@v7
         with:

@@ -1,24 +1,5 @@
-# shellcheck shell=bash disable=SC2034 # the variables are for the scripts that source this file
-# Which tests a run has, and what cargo must build for them; sourced by scripts/test.
-
-# With this package beside it, any other one gets the dependencies that the whole workspace has built.
-SAME_FEATURES=(-p hellojohn-test-features)
-
-# The long tests, which plain scripts/test leaves out: those of clusters and backups, those that wait out an outage or a
-# load, and those that try every combination, route or field.
-SKIP_LONG_TESTS=(
-  --skip full:: --skip cluster:: --skip cluster_faults:: --skip exchanged_disks:: --skip cli::processes:: --skip cli::backups::
-  --skip events::collectors:: --skip store::migrations_under_load:: --skip nodes_that_migrate_at_the_same_moment
-  --skip store::outages:: --skip store::watcher:: --skip store::readiness:: --skip store::failover:: --skip social::outages::
-  --skip a_database_outage_is_no_logout --skip hanging_clients_do_not_delay_others --skip oauth::rotation::
-  --skip api::import_exports:: --skip users_arrive_without_a_twin_through_429s
-  --skip access::matrix:: --skip access::model:: --skip api::generated:: --skip console::crawl:: --skip console::documents::
-  --skip cli::files::predictions:: --skip cli::files::round_trip:: --skip every_route_is_open_to_its_roles
-  --skip an_unknown_field_anywhere_in_an_image --skip random_histories_reach_every_outcome
-)
-
-# The packages of plain scripts/test. It runs no drill and no benchmark, so it leaves out their programs.
-SHORT_TEST_PACKAGES=(--workspace --exclude hellojohn-drill --exclude hellojohn-load)
+# shellcheck shell=bash
+# What cargo must build for tests that are chosen by name; sourced by scripts/test.
 
 # target_of FILE: the arguments of cargo for the target that has the tests of this file.
 target_of() {

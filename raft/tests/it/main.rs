@@ -1,9 +1,7 @@
 //! Tests of the public interface of the replication crate.
 
 mod cluster;
-mod cluster_faults;
-mod exchanged_disks;
-mod full;
+mod faults;
 mod harness;
 mod learners;
 mod links;

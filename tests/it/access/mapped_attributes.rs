@@ -1,4 +1,4 @@
-//! Attributes that providers and SCIM sources fill. `full::ldap::directory` has those of a directory.
+//! Attributes that providers and SCIM sources fill. `outside::ldap::directory` has those of a directory.
 
 use serde_json::{Value, json};
 

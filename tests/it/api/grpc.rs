@@ -1,4 +1,4 @@
-//! `auth.IdentityService` behind a listener. `full::interop::grpc` has TLS, health and reflection.
+//! `auth.IdentityService` behind a listener. `outside::interop::grpc` has TLS, health and reflection.
 
 use hellojohn::boot::Services;
 use hellojohn::boot::lifecycle::Shutdown;

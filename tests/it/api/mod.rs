@@ -27,7 +27,7 @@ pub(crate) mod pictures;
 pub(crate) mod provisioning;
 mod rbac;
 pub(crate) mod scim;
-mod sources;
+pub(crate) mod sources;
 mod stats;
 mod tenant_generations;
 pub(crate) mod tenant_roles;

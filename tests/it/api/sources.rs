@@ -1,6 +1,6 @@
-//! Providers, directories, SCIM sources and setup links, one by one and by the thousand.
+//! Providers, directories, SCIM sources and setup links, one by one.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::world::{World, text_of};
 
@@ -8,7 +8,7 @@ const ACME: &str = "/v1/admin/tenants/acme";
 const PROVIDERS: &str = "/v1/admin/tenants/acme/settings/socialProviders";
 
 /// Inserts organizations with the numbers up to this one into `tenant`. Their ids are their numbers.
-async fn insert_organizations(world: &World, tenant: &str, count: i32) {
+pub(crate) async fn insert_organizations(world: &World, tenant: &str, count: i32) {
     let statement = "INSERT INTO organizations (tenant, id, slug, name, name_key, is_active, custom, created_at, updated_at) \
         SELECT $1, lpad(n::text, 32, '0')::uuid, 'c' || n, 'c' || n, 'c' || n, true, '{}', now(), now() \
         FROM generate_series(1, $2) n";
@@ -20,7 +20,7 @@ fn organization(number: i32) -> String {
     format!("org_{number:032}")
 }
 
-fn provider_of(number: i32) -> Value {
+pub(crate) fn provider_of(number: i32) -> Value {
     json!({"kind": "oidc", "issuer": "https://op.example", "clientId": "us", "clientSecret": "secret", "button": false,
         "ssoOnly": true, "trustedEmailDomains": [format!("c{number}.example")], "organization": organization(number)})
 }
@@ -69,62 +69,5 @@ async fn one_source_is_written_listed_and_deleted_and_apply_spares_those_of_orga
     let again = world.ask("DELETE", &first, &root, Value::Null).await;
     assert_eq!(again.refusal(), (404, "source_not_found".to_owned()));
     assert_eq!(names("").await, ["c2"]);
-    world.end().await;
-}
-
-/// The user and system time of this process, in clock ticks.
-fn processor_ticks() -> u32 {
-    let status = std::fs::read_to_string("/proc/self/stat").unwrap();
-    let fields = status.rsplit(')').next().unwrap().split_whitespace();
-    fields.skip(11).take(2).map(|ticks| ticks.parse::<u32>().unwrap()).sum()
-}
-
-/// Prints the node's processor time in a tenant with 10,000 organizations, divided by that in a tenant with ten.
-#[tokio::test]
-#[ignore = "measures processor time, and needs a quiet machine"]
-async fn the_cost_of_10000_organizations() {
-    const TENANTS: [(&str, i32); 2] = [("few", 10), ("many", 10_000)];
-    let world = World::new().await;
-    world.wait_for_newest_format().await;
-    for (tenant, count) in TENANTS {
-        world.put_tenant(tenant, json!({"settings": {"organizations": {}}})).await;
-        world.put_client(tenant, "web", json!({"scopes": ["openid"]})).await;
-        world.register(tenant, "ann@example.com").await;
-        insert_organizations(&world, tenant, count).await;
-        let numbers: Vec<i32> = (1..=count / 5).collect();
-        for chunk in numbers.chunks(100) {
-            let providers: Map<String, Value> =
-                chunk.iter().map(|n| (format!("c{n}"), provider_of(*n))).collect();
-            world.put_tenant(tenant, json!({"settings": {"socialProviders": providers}})).await;
-        }
-    }
-    let root = world.root();
-    for work in ["login", "provider", "setting", "client"] {
-        let mut ticks = [0_u32; 2];
-        // The tenants take turns, so that a growing log or table costs both the same.
-        for round in 0..10 {
-            for ((tenant, _), sum) in TENANTS.into_iter().zip(&mut ticks) {
-                let start = processor_ticks();
-                for step in 0..50 {
-                    let name = format!("Name {round} {step}");
-                    let (path, patch) = match work {
-                        "provider" => ("/settings/socialProviders/c1", json!({"displayName": name})),
-                        "setting" => ("", json!({"settings": {"branding": {"displayName": name}}})),
-                        "client" => ("/clients/web", json!({"name": name})),
-                        _ => {
-                            world.login(tenant, "ann@example.com").await;
-                            continue;
-                        }
-                    };
-                    let answer =
-                        world.ask("PUT", &format!("/v1/admin/tenants/{tenant}{path}"), &root, patch).await;
-                    assert_eq!(answer.status, 200, "{}", answer.text());
-                }
-                *sum += processor_ticks() - start;
-            }
-        }
-        let [few, many] = ticks.map(f64::from);
-        println!("{work}: {few} ticks with ten, {many} with 10,000, ratio {:.2}", many / few);
-    }
     world.end().await;
 }

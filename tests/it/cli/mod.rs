@@ -1,12 +1,10 @@
 //! The command line.
 
-#![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "helpers of tests fail the test")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail the test")]
 
-mod backups;
 mod files;
 pub(crate) mod import;
 pub(crate) mod import_round_trip;
 mod login;
 mod presets;
-mod processes;
 mod seed;

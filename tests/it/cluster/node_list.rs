@@ -18,7 +18,7 @@ fn list(cluster: &ProcessCluster, readers: &[&str], listed: &[&str]) {
 }
 
 /// As [`list`]. `learners` are those of the listed nodes that get no vote.
-pub(super) fn list_with_learners(
+pub(crate) fn list_with_learners(
     cluster: &ProcessCluster,
     readers: &[&str],
     listed: &[&str],
@@ -43,7 +43,7 @@ fn file_of(cluster: &ProcessCluster, name: &str) -> String {
 }
 
 /// Starts a node that has its lists from its file.
-pub(super) fn start(cluster: &mut ProcessCluster, name: &'static str) {
+pub(crate) fn start(cluster: &mut ProcessCluster, name: &'static str) {
     let mut env = cluster.env(name);
     env.retain(|setting, _| !matches!(setting.as_str(), "CLUSTER_NODES" | "LEADER_REDIRECTS"));
     env.insert("CLUSTER_FOLLOW_NODES".to_owned(), "1".to_owned());
@@ -61,7 +61,7 @@ async fn start_cluster(names: &[&'static str]) -> (ProcessCluster, String) {
 }
 
 /// Starts the founders, and returns an administrator's token.
-pub(super) async fn form_from_list(cluster: &mut ProcessCluster, names: &[&'static str]) -> String {
+pub(crate) async fn form_from_list(cluster: &mut ProcessCluster, names: &[&'static str]) -> String {
     list(cluster, names, names);
     names.iter().for_each(|name| start(cluster, name));
     for name in names {
@@ -78,7 +78,7 @@ async fn members(cluster: &ProcessCluster, token: &str) -> Vec<String> {
     members.map(|member| format!("{}:{}", member["name"], member["state"]).replace('"', "")).collect()
 }
 
-pub(super) async fn wait_for_voters(cluster: &ProcessCluster, token: &str, names: &[&str]) {
+pub(crate) async fn wait_for_voters(cluster: &ProcessCluster, token: &str, names: &[&str]) {
     let wanted: Vec<String> = names.iter().map(|name| format!("{name}:voter")).collect();
     let deadline = Instant::now() + PATIENCE;
     loop {

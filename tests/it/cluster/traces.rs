@@ -1,4 +1,4 @@
-//! A node that takes its collector from OpenTelemetry's variables. `full::interop::traces` has a whole trace.
+//! A node that takes its collector from OpenTelemetry's variables. `outside::interop::traces` has a whole trace.
 
 use std::sync::{Arc, Mutex};
 

@@ -1,4 +1,4 @@
-//! Passkeys, as the server sees them. `full::browser::ways` has a real browser.
+//! Passkeys, as the server sees them. `outside::browser::ways` has a real browser.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! What SAML does by the clock and by a request's wishes. `full::interop::saml` has real peers.
+//! What SAML does by the clock and by a request's wishes. `outside::interop::saml` has real peers.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

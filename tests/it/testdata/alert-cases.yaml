@@ -1,4 +1,4 @@
-# A case for each alert of deployments/prometheus/alerts.yaml. tests/it/full/prometheus.rs makes the tests of promtool from it.
+# A case for each alert of deployments/prometheus/alerts.yaml. tests/it/outside/deployments/prometheus.rs makes the tests of promtool from it.
 #
 # With the values `quiet` in `series` the alert must never fire. With the values `firing` it must fire after the time
 # `after`, which is an hour by default. The series in `beside` are the same in both. Values are a minute apart.

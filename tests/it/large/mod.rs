@@ -1,0 +1,14 @@
+//! Work on 10,000 users, which takes minutes.
+
+use crate::api::provisioning::send_users_to_an_unreliable_server;
+use crate::cli::import_round_trip::move_users;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ten_thousand_users_move_to_another_installation() {
+    Box::pin(move_users(10_000)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ten_thousand_users_arrive_without_a_twin() {
+    Box::pin(send_users_to_an_unreliable_server(10_000)).await;
+}

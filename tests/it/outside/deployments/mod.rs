@@ -1,0 +1,4 @@
+//! The files of `deployments/` in Helm and Prometheus.
+
+mod chart;
+mod prometheus;

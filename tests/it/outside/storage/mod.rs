@@ -1,0 +1,4 @@
+//! MinIO as the bucket of pictures, and PgBouncer before PostgreSQL.
+
+mod pictures;
+mod poolers;
