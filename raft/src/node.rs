@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use hellojohn_control::{Envelope, Image, Timestamp, View};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -52,8 +53,9 @@ impl Node {
     ///
     /// # Errors
     /// [`NodeStartError`] names the setting or file and what to do.
-    pub async fn start(settings: NodeSettings) -> Result<Self, NodeStartError> {
-        crate::lifecycle::start::start(settings).await
+    pub fn start(settings: NodeSettings) -> BoxFuture<'static, Result<Self, NodeStartError>> {
+        // As an `async fn`, it would be compiled with most of openraft in each crate that awaits it.
+        Box::pin(crate::lifecycle::start::start(settings))
     }
 
     pub(crate) fn new(
