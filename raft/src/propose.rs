@@ -5,7 +5,6 @@
 //! is unknown.
 
 use std::collections::VecDeque;
-use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -109,7 +108,7 @@ impl ProposalQueue {
         // Checked before anything that older releases cannot read gets into the log. A leader's state may be
         // behind, never ahead.
         self.views.load().may_write(&envelope.command)?;
-        let bytes = encoded_size(&envelope);
+        let bytes = envelope.encoded_size();
         if bytes > COMMAND_BYTES {
             let limit = u64::try_from(COMMAND_BYTES).unwrap_or(u64::MAX);
             return Err(Reject::LimitReached { what: "bytes of a command".to_owned(), limit }.into());
@@ -122,26 +121,6 @@ impl ProposalQueue {
             Ok(Ok(answer)) => answer,
             Ok(Err(_)) | Err(_) => Err(ProposeError::OutcomeUnknown),
         }
-    }
-}
-
-/// Length of the command in the log.
-fn encoded_size(envelope: &Envelope) -> usize {
-    struct Count(usize);
-    impl io::Write for Count {
-        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.0 = self.0.saturating_add(bytes.len());
-            Ok(bytes.len())
-        }
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
-        }
-    }
-    let mut count = Count(0);
-    // A command that cannot be encoded is refused here by its size.
-    match serde_json::to_writer(&mut count, envelope) {
-        Ok(()) => count.0,
-        Err(_) => usize::MAX,
     }
 }
 

@@ -44,6 +44,12 @@ impl Envelope {
     fn format(&self) -> u16 {
         self.command.format().max(if self.correlation_id.is_some() { ACCESS_FORMAT } else { FIRST_FORMAT })
     }
+
+    /// The length of the command in the log. One that cannot be encoded is larger than any limit.
+    pub fn encoded_size(&self) -> usize {
+        // A writer that only counts would compile the serializers of all commands once more.
+        serde_json::to_vec(self).map_or(usize::MAX, |json| json.len())
+    }
 }
 
 /// A condition on the document that a command changes (RFC 9110 §13.1).

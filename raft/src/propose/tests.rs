@@ -33,7 +33,8 @@ fn an_entry_holds_no_more_bytes_than_a_heartbeat_carries_and_at_least_one_comman
 #[test]
 fn the_size_of_a_command_is_its_length_in_the_log() {
     let envelope = waiting(0).envelope;
-    assert_eq!(encoded_size(&envelope), serde_json::to_vec(&envelope).unwrap().len());
+    let entry_bytes = |items| serde_json::to_vec(&Batch::new(items)).unwrap().len();
+    assert_eq!(envelope.encoded_size(), entry_bytes(vec![envelope]) - entry_bytes(Vec::new()));
 }
 
 /// The entry may be on other nodes or on this disk, so neither "not the leader" nor "failed" would be true.

@@ -552,16 +552,14 @@ impl<T: ShowMembers> Serialize for ShownObject<'_, T> {
 
 /// Whether a member is left out of the document. One that came `since` a later format is written only when it is not at
 /// its default, so that older releases can read documents without it.
-pub(super) fn is_left_out<T: MemberValue>(
-    value: &T,
-    default: impl FnOnce() -> T,
-    since: Option<u16>,
-) -> bool {
+///
+/// Defaults are function pointers, so that these functions are compiled once for each type and not for each field.
+pub(super) fn is_left_out<T: MemberValue>(value: &T, default: fn() -> T, since: Option<u16>) -> bool {
     value.is_absent() || (since.is_some() && *value == default())
 }
 
 /// Whether a value is the default.
-pub(super) fn is_default<T: PartialEq>(value: &T, default: impl FnOnce() -> T) -> bool {
+pub(super) fn is_default<T: PartialEq>(value: &T, default: fn() -> T) -> bool {
     *value == default()
 }
 
@@ -578,7 +576,7 @@ pub(super) fn read_stored<T, E: de::Error>(
 pub(super) fn read_member<T: MemberValue, E: de::Error>(
     found: Option<T>,
     name: &'static str,
-    default: impl FnOnce() -> T,
+    default: fn() -> T,
     since: Option<u16>,
 ) -> Result<T, E> {
     if let Some(value) = found {
