@@ -1,4 +1,4 @@
-//! Programs were written against the description of version 0.2.0. Every name in it must stay.
+//! Programs were written against the descriptions of released versions. Every name in them must stay.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +7,11 @@ use serde_json::Value;
 use super::description::DESCRIBED;
 
 /// `/openapi.json` of 7ca35b4c.
-pub(crate) const RELEASED_DESCRIPTION: &str =
+pub(crate) const DESCRIPTION_0_2: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/openapi/openapi-0.2.0.json");
+
+/// `/openapi.json` of 69e3a278.
+const DESCRIPTION_0_3: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/openapi/openapi-0.3.0.json");
 
 fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
     object.as_object().into_iter().flatten()
@@ -60,9 +63,12 @@ fn names_in(document: &Value) -> BTreeSet<String> {
 }
 
 #[test]
-fn every_name_of_the_released_description_stays() {
-    let released = names_in(&serde_json::from_slice(&std::fs::read(RELEASED_DESCRIPTION).unwrap()).unwrap());
-    assert!(released.contains("GroupMemberChange.by_email"));
-    let lost = &released - &names_in(&DESCRIBED.document);
-    assert!(lost.is_empty(), "{lost:#?}");
+fn every_name_of_the_released_descriptions_stays() {
+    let current = names_in(&DESCRIBED.document);
+    for path in [DESCRIPTION_0_2, DESCRIPTION_0_3] {
+        let released = names_in(&serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap());
+        assert!(released.contains("GroupMemberChange.by_email"));
+        let lost = &released - &current;
+        assert!(lost.is_empty(), "{path}: {lost:#?}");
+    }
 }

@@ -9,7 +9,7 @@ use tokio::process::Command;
 
 use super::runtimes::ProgramRuntime;
 use crate::harness::cluster::ProcessCluster;
-use crate::openapi::released::RELEASED_DESCRIPTION;
+use crate::openapi::released::DESCRIPTION_0_2;
 
 const DIRECTORY: &str = "generated-clients";
 const PATIENCE: Duration = Duration::from_secs(240);
@@ -30,7 +30,7 @@ async fn python() {
 async fn typescript_from_the_released_description() {
     let Some(node) = ProgramRuntime::node_for(DIRECTORY).await else { return };
     let mut program = node.program("run.mjs");
-    program.env("DESCRIPTION", RELEASED_DESCRIPTION);
+    program.env("DESCRIPTION", DESCRIPTION_0_2);
     succeeds(program).await;
 }
 
@@ -38,7 +38,7 @@ async fn typescript_from_the_released_description() {
 async fn python_from_the_released_description() {
     let Some(python) = ProgramRuntime::python_for(DIRECTORY).await else { return };
     let mut program = python.program("run.py");
-    program.env("DESCRIPTION", RELEASED_DESCRIPTION);
+    program.env("DESCRIPTION", DESCRIPTION_0_2);
     succeeds(program).await;
 }
 
