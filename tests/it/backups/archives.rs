@@ -136,9 +136,18 @@ async fn an_interrupted_restore_goes_on_and_tools_of_the_wrong_version_are_passe
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_archive_of_7ca35b4c_is_restored_whole_and_for_one_tenant() {
+    Box::pin(restore_released_archive(include_bytes!("../testdata/7ca35b4c/one-user.backup"))).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_archive_of_69e3a278_is_restored_whole_and_for_one_tenant() {
+    Box::pin(restore_released_archive(include_bytes!("../testdata/69e3a278/one-user.backup"))).await;
+}
+
+async fn restore_released_archive(released: &[u8]) {
     let ((world, mut host), empty) = (OperatorHost::start(&[]).await, TestDb::empty().await);
     let archive = host.path("released.backup");
-    fs::write(&archive, include_bytes!("../testdata/7ca35b4c/one-user.backup")).unwrap();
+    fs::write(&archive, released).unwrap();
     assert_eq!(host.succeeds(&format!("restore {archive} --tenant globex"))["users"], 1);
     world.login("globex", ANN).await;
     host.set("STORAGE_DSN", &empty.direct_dsn());
