@@ -12,7 +12,7 @@ fn processor_ticks() -> u32 {
     fields.skip(11).take(2).map(|ticks| ticks.parse::<u32>().unwrap()).sum()
 }
 
-/// Prints the node's processor time in a tenant with 10,000 organizations, divided by that in a tenant with ten.
+/// A tenant with 10,000 organizations takes at most a tenth more of the node's processor time than one with ten.
 #[tokio::test]
 async fn the_cost_of_10000_organizations() {
     const TENANTS: [(&str, i32); 2] = [("few", 10), ("many", 10_000)];
@@ -31,6 +31,7 @@ async fn the_cost_of_10000_organizations() {
         }
     }
     let root = world.root();
+    let mut too_costly = Vec::new();
     for work in ["login", "provider", "setting", "client"] {
         let mut ticks = [0_u32; 2];
         // The tenants take turns, so that a growing log or table costs both the same.
@@ -57,6 +58,10 @@ async fn the_cost_of_10000_organizations() {
         }
         let [few, many] = ticks.map(f64::from);
         println!("{work}: {few} ticks with ten, {many} with 10,000, ratio {:.2}", many / few);
+        if many > few * 1.1 {
+            too_costly.push(work);
+        }
     }
+    assert_eq!(too_costly, [""; 0]);
     world.end().await;
 }
