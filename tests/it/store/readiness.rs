@@ -63,7 +63,7 @@ impl Drop for SmallDatabaseDisk {
 #[tokio::test]
 async fn a_database_whose_disk_is_full_is_not_ready_until_there_is_room() {
     let Some(disk) = SmallDatabaseDisk::mount() else {
-        eprintln!("SKIP: this test needs the right to mount a tmpfs");
+        eprintln!("SKIPPED: a full disk of PostgreSQL needs the right to mount a tmpfs");
         return;
     };
     let options = PrivatePostgresOptions::kept(disk.0.path().join("pg"));

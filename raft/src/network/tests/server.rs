@@ -155,7 +155,7 @@ async fn plain_tcp_stays_on_loopback_unless_allowed() {
 #[tokio::test]
 async fn plain_tcp_dials_loopback_only() {
     let Some(outside) = address_beyond_loopback() else {
-        eprintln!("skipped: this machine has no address beside loopback");
+        eprintln!("SKIPPED: this machine has no address beside loopback");
         return;
     };
     let echo = Arc::new(Echo::default());

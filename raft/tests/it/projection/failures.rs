@@ -67,7 +67,7 @@ impl ResizableDisk {
         match mounted {
             Ok(output) if output.status.success() => Some(Self { dir }),
             refused => {
-                eprintln!("SKIP: this test needs the right to mount a tmpfs: {refused:?}");
+                eprintln!("SKIPPED: a faulty disk needs the right to mount a tmpfs: {refused:?}");
                 None
             }
         }
