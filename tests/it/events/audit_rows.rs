@@ -79,7 +79,9 @@ async fn a_login_costs_one_more_statement_for_its_row_and_a_refresh_none() {
     drop(guard);
     let seen = captured.operations();
     let count = |name: &str| seen.iter().filter(|operation| *operation == name).count();
-    assert_eq!((count("audit.insert"), count("commit")), (1, 1), "{seen:?}");
+    // Behind a pooler, the search for the account is a transaction of its own.
+    let commits = if world.db.is_behind_pooler() { 2 } else { 1 };
+    assert_eq!((count("audit.insert"), count("commit")), (1, commits), "{seen:?}");
 
     let (captured, guard) = capture_all();
     assert_eq!(world.refresh(&tokens.refresh).await.status, 200);

@@ -113,6 +113,10 @@ impl TestDb {
         Self { pooler: Some(PgBouncer::start(&self.direct_dsn(), mode)), ..self }
     }
 
+    pub(crate) fn is_behind_pooler(&self) -> bool {
+        self.pooler.is_some()
+    }
+
     /// Its DSN, for a process or a pool.
     pub(crate) fn dsn(&self) -> String {
         self.pooler
