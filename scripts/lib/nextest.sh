@@ -28,6 +28,8 @@ run_nextest() {
       install -D -m 644 "$REPORT" "$HJ_JUNIT"
       note "the report of the tests is in $HJ_JUNIT"
     fi
+    # 100 means that tests failed. After a failure of nextest itself, a later run must not resume from its report.
+    ((status == 0 || status == 100)) || rm "$REPORT"
   elif ((status == 0)); then
     # Without it a skipped test would look like one that passed.
     note "nextest wrote no $REPORT: what was skipped is not known"
