@@ -6,12 +6,11 @@ use serde_json::Value;
 
 use super::description::DESCRIBED;
 
-/// `/openapi.json` of 7ca35b4c.
-pub(crate) const DESCRIPTION_0_2: &str =
-    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/openapi/openapi-0.2.0.json");
-
-/// `/openapi.json` of 69e3a278.
-const DESCRIPTION_0_3: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/openapi/openapi-0.3.0.json");
+/// `/openapi.json` of 7ca35b4c and of 69e3a278.
+pub(crate) const RELEASED_DESCRIPTIONS: [&str; 2] = [
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/openapi/openapi-0.2.0.json"),
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/openapi/openapi-0.3.0.json"),
+];
 
 fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
     object.as_object().into_iter().flatten()
@@ -65,7 +64,7 @@ fn names_in(document: &Value) -> BTreeSet<String> {
 #[test]
 fn every_name_of_the_released_descriptions_stays() {
     let current = names_in(&DESCRIBED.document);
-    for path in [DESCRIPTION_0_2, DESCRIPTION_0_3] {
+    for path in RELEASED_DESCRIPTIONS {
         let released = names_in(&serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap());
         assert!(released.contains("GroupMemberChange.by_email"));
         let lost = &released - &current;

@@ -9,7 +9,7 @@ use tokio::process::Command;
 
 use super::runtimes::ProgramRuntime;
 use crate::harness::cluster::ProcessCluster;
-use crate::openapi::released::DESCRIPTION_0_2;
+use crate::openapi::released::RELEASED_DESCRIPTIONS;
 
 const DIRECTORY: &str = "generated-clients";
 const PATIENCE: Duration = Duration::from_secs(240);
@@ -27,19 +27,23 @@ async fn python() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn typescript_from_the_released_description() {
-    let Some(node) = ProgramRuntime::node_for(DIRECTORY).await else { return };
-    let mut program = node.program("run.mjs");
-    program.env("DESCRIPTION", DESCRIPTION_0_2);
-    succeeds(program).await;
+async fn typescript_from_the_released_descriptions() {
+    for description in RELEASED_DESCRIPTIONS {
+        let Some(node) = ProgramRuntime::node_for(DIRECTORY).await else { return };
+        let mut program = node.program("run.mjs");
+        program.env("DESCRIPTION", description);
+        succeeds(program).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn python_from_the_released_description() {
-    let Some(python) = ProgramRuntime::python_for(DIRECTORY).await else { return };
-    let mut program = python.program("run.py");
-    program.env("DESCRIPTION", DESCRIPTION_0_2);
-    succeeds(program).await;
+async fn python_from_the_released_descriptions() {
+    for description in RELEASED_DESCRIPTIONS {
+        let Some(python) = ProgramRuntime::python_for(DIRECTORY).await else { return };
+        let mut program = python.program("run.py");
+        program.env("DESCRIPTION", description);
+        succeeds(program).await;
+    }
 }
 
 /// Runs the program against the leader of a new cluster.
