@@ -146,6 +146,8 @@ async fn an_archive_of_69e3a278_is_restored_whole_and_for_one_tenant() {
 
 async fn restore_released_archive(released: &[u8]) {
     let ((world, mut host), empty) = (OperatorHost::start(&[]).await, TestDb::empty().await);
+    // A tenant of version 0.3 signs with RS256. A world has that key only after the leader's job has run.
+    world.tend_keys().await;
     let archive = host.path("released.backup");
     fs::write(&archive, released).unwrap();
     assert_eq!(host.succeeds(&format!("restore {archive} --tenant globex"))["users"], 1);
