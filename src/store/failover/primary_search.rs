@@ -40,6 +40,8 @@ pub(super) struct ProbedPrimary {
     pub(super) connection: PgConnection,
     /// Its place among the hosts of the DSN.
     pub(super) host: usize,
+    /// When the probe was sent.
+    pub(super) sent: Instant,
     /// Why it refused the probe.
     pub(super) fault: Option<StoreError>,
 }
@@ -51,6 +53,7 @@ impl ProbedPrimary {
         host: usize,
         owner: &OwnerCheck,
     ) -> Result<Self, StoreError> {
+        let sent = Instant::now();
         let probe = async {
             match owner.admit(&mut connection).await? {
                 Ok(()) => commit_probe(&mut connection).await.map(Ok),
@@ -59,7 +62,7 @@ impl ProbedPrimary {
         };
         match within(COMMIT, probe).await.flatten() {
             Err(error) if error.reason().is_some_and(passes) => Err(error),
-            probed => Ok(Self { connection, host, fault: probed.err() }),
+            probed => Ok(Self { connection, host, sent, fault: probed.err() }),
         }
     }
 }

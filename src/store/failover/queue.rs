@@ -172,7 +172,7 @@ mod tests {
         for request in &mut waiting {
             assert!(poll!(request).is_pending());
         }
-        watch.open(None);
+        watch.open(None, None);
         let ([oldest @ .., newest], mut turns) = (&mut waiting, Vec::new());
         for request in oldest {
             assert!(poll!(&mut *newest).is_pending());
@@ -191,7 +191,7 @@ mod tests {
         let mut older = Box::pin(watch.wait(earlier, earlier, 1, None));
         assert!(poll!(&mut newer).is_pending());
         assert!(poll!(&mut older).is_pending());
-        watch.open(None);
+        watch.open(None, None);
         assert!(poll!(&mut newer).is_pending());
         assert!(poll!(older).is_ready());
         assert!(poll!(newer).is_ready());
@@ -199,8 +199,11 @@ mod tests {
 
     #[tokio::test]
     async fn a_wait_ends_with_the_outage_the_node_or_a_better_node() {
-        let ends: [fn(&DatabaseWatch); 3] =
-            [|watch| watch.open(None), |watch| watch.stop.cancel(), |watch| watch.set_works_elsewhere(true)];
+        let ends: [fn(&DatabaseWatch); 3] = [
+            |watch| watch.open(None, None),
+            |watch| watch.stop.cancel(),
+            |watch| watch.set_works_elsewhere(true),
+        ];
         for (end, goes_on) in ends.into_iter().zip([true, false, false]) {
             let (watch, now) =
                 (in_outage(&FailoverSettings::new(WAIT, CancellationToken::new())), Instant::now());

@@ -216,7 +216,7 @@ mod tests {
         scope.lock().interruption = Some((Arc::clone(&watch), arrived));
         let mut waiting = Box::pin(scope.wait_to_repeat(0));
         assert!(poll!(&mut waiting).is_pending());
-        watch.open(None);
+        watch.open(None, None);
         assert!(waiting.await.is_some());
         assert_eq!(waited_since().await, Some(arrived));
     }

@@ -1,6 +1,6 @@
 //! What the watcher of a database has found, for requests, `/readyz`, the metrics and the console.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use hellojohn_control::Slug;
@@ -12,6 +12,10 @@ use super::queue::{FailoverQueue, FailoverSettings};
 use crate::circuit_breaker::OPEN_FOR;
 use crate::error::Outage;
 
+/// How long a probe shows that its server is the primary. A running watcher reports an outage sooner, so only a node that
+/// was frozen gets here. Patroni promotes a standby after 20 seconds at the earliest.
+const PROBE_COUNTS_FOR: Duration = Duration::from_secs(10);
+
 /// The status of one database, and the requests that wait for it.
 #[derive(Debug)]
 pub struct DatabaseWatch {
@@ -21,8 +25,9 @@ pub struct DatabaseWatch {
     pub(super) wake: Notify,
     /// Ends the watcher and all waits.
     pub(crate) stop: CancellationToken,
-    /// Whether nobody gets a connection. Apart from the status, because every request reads it.
-    is_closed: AtomicBool,
+    made: Instant,
+    /// Milliseconds after `made` from which nobody gets a connection. Apart from the status, because every request reads it.
+    closes_at: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -51,7 +56,8 @@ impl DatabaseWatch {
             queue: FailoverQueue::new(settings),
             wake: Notify::new(),
             stop: settings.stop.child_token(),
-            is_closed: AtomicBool::new(false),
+            made: Instant::now(),
+            closes_at: AtomicU64::new(u64::MAX),
         }
     }
 
@@ -83,7 +89,16 @@ impl DatabaseWatch {
 
     /// Why nobody gets a connection now.
     pub(crate) fn refusal(&self) -> Option<Outage> {
-        self.is_closed.load(Ordering::Relaxed).then(|| self.outage())?.map(|(_, reason)| reason)
+        self.refusal_at(Instant::now())
+    }
+
+    fn refusal_at(&self, now: Instant) -> Option<Outage> {
+        let is_closed = self.millis_at(now) >= self.closes_at.load(Ordering::Relaxed);
+        is_closed.then(|| self.outage().map_or(Outage::NoCommits, |(_, reason)| reason))
+    }
+
+    fn millis_at(&self, time: Instant) -> u64 {
+        u64::try_from(time.saturating_duration_since(self.made).as_millis()).unwrap_or(u64::MAX)
     }
 
     /// Why the primary refuses probes. A known fault is checked again first, because a migration may have mended it.
@@ -119,13 +134,14 @@ impl DatabaseWatch {
     pub(super) fn begin_outage(&self, since: Instant, reason: Outage, allows_reads: bool) -> bool {
         let mut is_new = false;
         self.change_quietly(|status| is_new = status.outage.replace((since, reason)).is_none());
-        self.is_closed.store(!allows_reads, Ordering::Relaxed);
+        self.closes_at.store(if allows_reads { u64::MAX } else { 0 }, Ordering::Relaxed);
         is_new
     }
 
-    /// Ends an outage, and lets the waiting requests go on.
-    pub(super) fn open(&self, fault: Option<Outage>) {
-        self.is_closed.store(false, Ordering::Relaxed);
+    /// Ends an outage, and lets the waiting requests go on. `probed` is when the answered probe was sent, if there is one.
+    pub(super) fn open(&self, probed: Option<Instant>, fault: Option<Outage>) {
+        let closes_at = probed.map_or(u64::MAX, |sent| self.millis_at(sent + PROBE_COUNTS_FOR));
+        self.closes_at.store(closes_at, Ordering::Relaxed);
         self.status.send_modify(|status| {
             (status.outage, status.checked, status.fault) = (None, Some(Instant::now()), fault);
         });
@@ -137,5 +153,28 @@ impl DatabaseWatch {
             change(status);
             false
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_that_was_frozen_reads_nothing_until_a_new_probe_is_answered() {
+        let watch = DatabaseWatch::new(&FailoverSettings::new(Duration::ZERO, CancellationToken::new()));
+        let frozen = Instant::now();
+        let awake = frozen + Duration::from_secs(20);
+        watch.change_quietly(|status| status.used = Some(frozen));
+        assert_eq!(watch.refusal_at(awake), None, "a pool without probes has nothing to wait for");
+
+        // The answer to this probe may also be read after waking up.
+        watch.open(Some(frozen), None);
+        assert_eq!(watch.refusal_at(frozen + Duration::from_secs(6)), None);
+        assert_eq!(watch.refusal_at(awake), Some(Outage::NoCommits));
+        assert!(watch.explains(Outage::NoCommits, awake), "the request waits");
+
+        watch.open(Some(awake), None);
+        assert_eq!(watch.refusal_at(awake), None);
     }
 }

@@ -66,7 +66,7 @@ impl Database {
                 () = Box::pin(watcher.run()) => {}
             }
             watcher.dsn.pin_host(None);
-            watcher.watch.open(None);
+            watcher.watch.open(None, None);
             watcher.watch.change_quietly(|status| status.used = None);
         });
     }
@@ -197,7 +197,7 @@ impl DatabaseWatcher {
                 tracing::info!(tenant, seconds = age.as_secs_f64(), "a user database has a primary again");
             }
         }
-        self.watch.open(fault);
+        self.watch.open(primary.map(|primary| primary.sent), fault);
     }
 
     /// The database tells this, so that it also reaches a node which is cut off from the leader.
