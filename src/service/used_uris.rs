@@ -21,13 +21,11 @@ impl UserStores {
         uri: &str,
     ) {
         let Some(used) = client.wildcard_use(kind, uri) else { return };
-        let write = Box::pin(async {
-            // The statement is the whole change, and may be repeated.
-            let mut work = self.read(tenant).await?;
-            work.used_uris().record(client.id, kind, &used, self.now()).await?;
-            work.commit().await.map_err(Error::from)
+        let (client, now) = (client.id, self.now());
+        let write = self.write_once(tenant, async move |work| {
+            work.used_uris().record(client, kind, &used, now).await.map(drop)
         });
-        attempt_write(tenant, write).await;
+        attempt_write(tenant, Box::pin(write)).await;
     }
 
     /// `client` is the document before its deletion or the removal of its wildcards. Rows that are left expire.

@@ -127,14 +127,23 @@ impl UserStores {
         Ok(work)
     }
 
-    /// As [`Self::begin`], for reads and for one write that is harmless to repeat. Each statement sees what was
-    /// committed when it begins. A write needs its commit, because there is a transaction behind a pooler.
+    /// As [`Self::begin`], for reads only. Each statement sees what was committed when it begins.
     pub async fn read(&self, tenant: &Tenant) -> Result<UnitOfWork> {
         let mut work =
             self.checked_database(tenant).await?.read_in(&tenant.slug, &self.generation(tenant)).await?;
         work.roles().follow_renames(tenant)?;
         work.roles().read_at(self.now())?;
         Ok(work)
+    }
+
+    /// Runs and commits one statement that is a whole change, and harmless to repeat.
+    pub(crate) async fn write_once<T>(
+        &self,
+        tenant: &Tenant,
+        write: impl AsyncFnOnce(&mut UnitOfWork) -> std::result::Result<T, store::StoreError>,
+    ) -> Result<T> {
+        let database = self.checked_database(tenant).await?;
+        Ok(database.write_once_in(&tenant.slug, &self.generation(tenant), write).await?)
     }
 
     /// The status of an access token of the tenant.

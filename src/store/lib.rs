@@ -22,6 +22,7 @@ pub mod requirements;
 mod statement_guard;
 mod tenant_generation;
 pub mod unit_of_work;
+mod work_connection;
 
 pub use database::Database;
 pub use dsn::Dsn;
@@ -30,4 +31,4 @@ pub use failover::{FailoverSettings, RequestScope};
 pub use migrate::{MigrationError, MigrationState};
 pub use pools::{PoolSettings, Pools};
 pub use tenant_generation::TenantGeneration;
-pub use unit_of_work::UnitOfWork;
+pub use unit_of_work::{CommitDuties, QueuedMessages, UnitOfWork};

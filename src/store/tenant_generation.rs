@@ -139,14 +139,33 @@ impl Database {
         UnitOfWork::begin(lease, tenant.clone(), Some(*generation)).await
     }
 
-    /// As [`Database::begin_in`], without a transaction: see [`UnitOfWork::reading`].
+    /// As [`Database::begin_in`], without a transaction. It refuses writes.
     pub async fn read_in(
         &self,
         tenant: &Slug,
         generation: &TenantGeneration,
     ) -> Result<UnitOfWork, StoreError> {
         self.check_generation(tenant, generation).await?;
-        Ok(UnitOfWork::reading(self.lease("read").await?, tenant.clone(), Some(*generation)))
+        Ok(UnitOfWork::without_transaction(
+            self.lease("read").await?,
+            tenant.clone(),
+            Some(*generation),
+            false,
+        ))
+    }
+
+    /// Runs one statement that is a whole change, and harmless to repeat. It saves the round trips of a transaction.
+    pub async fn write_once_in<T>(
+        &self,
+        tenant: &Slug,
+        generation: &TenantGeneration,
+        write: impl AsyncFnOnce(&mut UnitOfWork) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
+        self.check_generation(tenant, generation).await?;
+        let lease = self.lease("read").await?;
+        let mut work = UnitOfWork::without_transaction(lease, tenant.clone(), Some(*generation), true);
+        let written = write(&mut work).await?;
+        work.commit().await.map(|()| written)
     }
 
     /// Checks that the tenant's rows are of this generation. Reads the database the first time and answers from

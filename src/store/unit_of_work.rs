@@ -11,7 +11,6 @@ use std::time::Duration;
 use hellojohn_control::Slug;
 use hellojohn_domain::audit::AuditChanges;
 use sqlx::Executor as _;
-use sqlx::postgres::PgConnection;
 use tracing::Instrument as _;
 use uuid::Uuid;
 
@@ -63,6 +62,7 @@ use super::pg::users::Users;
 use super::pg::webhooks::WebhookRows;
 use super::statement_guard::StatementGuard;
 use super::tenant_generation::TenantGeneration;
+use super::work_connection::WorkConnection;
 use crate::pg::client_revocations::ClientRevocations;
 use crate::pg::live_logins::LiveLogins;
 use crate::pg::wrong_proofs::WrongProofs;
@@ -82,6 +82,7 @@ pub(super) struct OpenTransaction {
     limit: Duration,
     /// Whether a transaction is open; without one each statement commits by itself.
     in_transaction: bool,
+    may_write: bool,
     /// A statement is running or was abandoned, so the connection cannot be used again.
     busy: bool,
     /// A statement has failed. PostgreSQL ignores all later ones and answers COMMIT with a silent rollback.
@@ -169,7 +170,7 @@ impl UnitOfWork {
         tenant: Slug,
         generation: Option<TenantGeneration>,
     ) -> Result<Self, StoreError> {
-        let mut work = Self::reading(lease, tenant, generation);
+        let mut work = Self::without_transaction(lease, tenant, generation, true);
         let session = work.session("begin")?;
         session.has_effect = true;
         if !session.in_transaction {
@@ -185,7 +186,12 @@ impl UnitOfWork {
     /// for BEGIN and COMMIT. Behind a pooler there is a transaction all the same, so a change needs its commit.
     ///
     /// The request may run again after an outage, so a change must do no harm when it is made twice.
-    pub(super) fn reading(lease: Lease, tenant: Slug, generation: Option<TenantGeneration>) -> Self {
+    pub(super) fn without_transaction(
+        lease: Lease,
+        tenant: Slug,
+        generation: Option<TenantGeneration>,
+        may_write: bool,
+    ) -> Self {
         let limit = lease.first_statement_limit();
         let (in_transaction, busy, failed, tells) = (lease.is_behind_pooler(), false, false, false);
         Self(Some(OpenTransaction {
@@ -194,6 +200,7 @@ impl UnitOfWork {
             generation,
             limit,
             in_transaction,
+            may_write,
             busy,
             failed,
             has_effect: false,
@@ -304,7 +311,7 @@ impl UnitOfWork {
     pub(super) fn call(
         &mut self,
         operation: &'static str,
-    ) -> Result<(&mut PgConnection, &Slug, DatabaseCall<'_>), StoreError> {
+    ) -> Result<(WorkConnection<'_>, &Slug, DatabaseCall<'_>), StoreError> {
         self.session(operation)?.call(operation)
     }
 }
@@ -313,12 +320,13 @@ impl OpenTransaction {
     fn call(
         &mut self,
         operation: &'static str,
-    ) -> Result<(&mut PgConnection, &Slug, DatabaseCall<'_>), StoreError> {
+    ) -> Result<(WorkConnection<'_>, &Slug, DatabaseCall<'_>), StoreError> {
         if self.busy {
             return Err(StoreError::internal(operation, "an earlier statement was abandoned half-way"));
         }
-        let Self { lease, tenant, limit, busy, failed, .. } = self;
+        let Self { lease, tenant, limit, busy, failed, may_write, .. } = self;
         let (connection, guard) = lease.connection(operation)?;
+        let connection = WorkConnection { connection, may_write: *may_write };
         Ok((connection, tenant, DatabaseCall { guard, limit, busy, failed }))
     }
 }

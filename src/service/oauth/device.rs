@@ -172,17 +172,19 @@ impl OAuthService {
         let (mut work, now) = (self.0.stores.read(&entry.tenant).await?, self.0.clock.now());
         let request = work.device_requests().find(&hash).await?;
         let request = request.filter(|request| request.client_uuid == client.id).ok_or_else(unknown)?;
+        work.rollback();
         match request.is_allowed {
             _ if now >= request.expires_at => Err(Code::ExpiredToken.into()),
             Some(false) => Err(Code::AccessDenied.into()),
             Some(true) => {
-                work.rollback();
                 Box::pin(self.redeem_code(requester, tenant_client, params, hash, CodeRedemption::Real)).await
             }
             None => {
                 // One second allows for the network and for the clocks of the nodes.
-                let is_in_time = work.device_requests().count_poll(&hash, now, POLL_SECONDS - 1).await?;
-                work.commit().await?;
+                let count = async move |work: &mut UnitOfWork| {
+                    work.device_requests().count_poll(&hash, now, POLL_SECONDS - 1).await
+                };
+                let is_in_time = Box::pin(self.0.stores.write_once(&entry.tenant, count)).await?;
                 Err(Error::new(if is_in_time { Code::AuthorizationPending } else { Code::SlowDown }))
             }
         }

@@ -336,9 +336,13 @@ impl Sessions {
     }
 
     async fn touch_alone(&self, tenant: &Tenant, login: &BrowserUser, noted_before: Timestamp) -> Result<()> {
-        let mut work = self.0.stores.read(tenant).await?;
-        work.browser_sessions().touch(login.session.id, login.at, noted_before).await?;
-        Ok(work.commit().await?)
+        let (id, at) = (login.session.id, login.at);
+        self.0
+            .stores
+            .write_once(tenant, async move |work| {
+                work.browser_sessions().touch(id, at, noted_before).await.map(drop)
+            })
+            .await
     }
 
     /// The user of a session that has not ended, if they could still log in where it began. An application and the console must

@@ -259,7 +259,7 @@ impl Sessions {
             event.log();
         } else {
             let tell = async {
-                let mut work = self.0.stores.read(&entry.tenant).await?;
+                let mut work = self.0.stores.begin(&entry.tenant).await?;
                 if let Some(organization) = switch {
                     work.refresh_tokens().switch_organization(family.id, organization).await?;
                 }
@@ -291,8 +291,7 @@ impl Sessions {
     }
 
     async fn with_username_alone(&self, entry: &TenantEntry, user: &User) -> Result<User> {
-        // One statement gives the name, so this needs no transaction.
-        let mut work = self.0.stores.read(&entry.tenant).await?;
+        let mut work = self.0.stores.begin(&entry.tenant).await?;
         let user = self.with_username(&mut work, entry, user).await?;
         work.commit().await?;
         Ok(user)

@@ -1,7 +1,7 @@
 //! Finds out which `SECRETBOX_MASTER_KEY` sealed the secrets in a user database. The statement names no tenant. It
 //! reads only the key ids at the beginning of sealed values (`crypto::sealed`), nothing about a user.
 
-use sqlx::postgres::PgConnection;
+use sqlx::postgres::PgExecutor;
 
 use crate::database::Database;
 use crate::error::StoreError;
@@ -24,7 +24,7 @@ impl Database {
 }
 
 pub(super) async fn is_sealed_with_another_key(
-    connection: &mut PgConnection,
+    connection: impl PgExecutor<'_>,
     key_ids: &[String],
 ) -> sqlx::Result<bool> {
     sqlx::query_scalar(IS_OTHER).bind(key_ids).fetch_one(connection).await

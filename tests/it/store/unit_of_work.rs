@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hellojohn_domain::user::UserStatus;
-use hellojohn_store::{Outage, PoolSettings, StoreError};
+use hellojohn_store::{Dsn, Outage, PoolSettings, Pools, StoreError};
 
 use super::{eventually, life, now, registered, tenant, user};
 use crate::harness::postgres::TestDb;
@@ -134,4 +134,26 @@ async fn a_lock_that_is_not_released_ends_in_unavailable_and_not_in_waiting() {
         other => panic!("{other:?}"),
     }
     assert!(started.elapsed() < Duration::from_secs(8), "{:?}", started.elapsed());
+}
+
+/// Behind a pooler every statement runs in a transaction, so only there a forgotten commit loses the write.
+#[tokio::test]
+async fn a_unit_of_work_for_reading_refuses_a_write_and_a_single_write_commits() {
+    let (db, acme, life) = (TestDb::new().await, tenant("acme"), life());
+    registered(&db.database(), "acme", "cy@example.com").await;
+    for (email, option) in [("ann@example.com", ""), ("bob@example.com", "&pgbouncer=true")] {
+        let dsn = Dsn::parse(&(db.direct_dsn() + option)).unwrap();
+        let (pools, new) = (Pools::new(PoolSettings::default(), Some(&dsn)), user(email));
+        let database = pools.global().unwrap();
+        let is_stored = async || {
+            let mut work = database.read_in(&acme, &life).await.unwrap();
+            work.users().find_by_id(new.id).await.unwrap().is_some()
+        };
+        let mut work = database.read_in(&acme, &life).await.unwrap();
+        assert!(work.users().insert(&new).await.is_err(), "{email}");
+        drop(work);
+        assert!(!is_stored().await, "{email}");
+        database.write_once_in(&acme, &life, async |work| work.users().insert(&new).await).await.unwrap();
+        assert!(is_stored().await, "{email}");
+    }
 }

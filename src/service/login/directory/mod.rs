@@ -168,7 +168,7 @@ impl LoginService {
     ) {
         let (message, now) = (error.map(ToString::to_string), self.0.clock.now());
         let noted = async {
-            let mut work = self.0.stores.read(tenant).await?;
+            let mut work = self.0.stores.begin(tenant).await?;
             work.sources().note_directory_error(&access.id, message.as_deref(), now).await?;
             work.commit().await.map_err(Error::from)
         };
