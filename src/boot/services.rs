@@ -165,7 +165,6 @@ impl Services {
             keyed: keyed.clone(),
             outbound: outbound.clone(),
             rng: Arc::clone(&rng),
-            signal: Arc::default(),
         };
         let webhooks = WebhookService::new(stores.clone(), sealing.clone(), outbound.clone());
         let keys = Arc::new(KeyOpener::new(signing));

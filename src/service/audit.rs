@@ -46,7 +46,7 @@ impl UserStores {
         events: &[E],
     ) -> Result<()> {
         self.insert_audit_rows(&mut work, events).await?;
-        self.commit(work).await?;
+        work.commit().await?;
         events.iter().for_each(AuditEvent::log);
         Ok(())
     }

@@ -21,7 +21,7 @@ use tokio::sync::Semaphore;
 use uuid::Uuid;
 
 use super::audit::{AdminAction, AdminEvent, Administrator};
-use super::delivery::outbox::OutboxSignal;
+use super::delivery::commit_duties::UseCaseDuties;
 use super::{Code, Error, Result};
 use crate::correlation;
 use crate::stats::PARALLEL_COUNTS;
@@ -33,7 +33,7 @@ pub struct UserStores {
     plane: ControlPlane,
     pools: OpaqueArc<Arc<Pools>>,
     sealing: Sealing,
-    logout_signal: Arc<OutboxSignal>,
+    pub(crate) duties: Arc<UseCaseDuties>,
     webhook_signals: Arc<WebhookSignals>,
     /// Limits the counts of statistics that run in the background.
     pub(crate) count_permits: Arc<Semaphore>,
@@ -43,10 +43,10 @@ impl UserStores {
     /// `sealing` opens the DSNs of tenants.
     pub fn new(plane: ControlPlane, pools: Arc<Pools>, sealing: Sealing) -> Self {
         Self {
+            duties: Arc::new(UseCaseDuties::new(plane.clone())),
             plane,
             pools: OpaqueArc::new(pools),
             sealing,
-            logout_signal: Arc::default(),
             webhook_signals: Arc::default(),
             count_permits: Arc::new(Semaphore::new(PARALLEL_COUNTS)),
         }
@@ -61,11 +61,6 @@ impl UserStores {
 
     pub(super) fn webhook_signals(&self) -> &WebhookSignals {
         &self.webhook_signals
-    }
-
-    /// Set by commits that end sessions of which clients must be told.
-    pub(super) fn logout_signal(&self) -> &Arc<OutboxSignal> {
-        &self.logout_signal
     }
 
     /// The control plane.
@@ -117,8 +112,9 @@ impl UserStores {
     /// As [`Self::database`], and `storage_unavailable` when the database does not answer or has users of another
     /// generation of the tenant.
     pub async fn begin(&self, tenant: &Tenant) -> Result<UnitOfWork> {
-        let mut work =
+        let work =
             self.checked_database(tenant).await?.begin_in(&tenant.slug, &self.generation(tenant)).await?;
+        let mut work = work.with_duties(self.duties.clone());
         work.roles().follow_renames(tenant)?;
         work.roles().read_at(self.now())?;
         if tenant.settings.has_events() {

@@ -6,10 +6,13 @@
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use hellojohn_control::Slug;
 use hellojohn_domain::audit::AuditChanges;
+use hellojohn_domain::mail::MailKind;
 use sqlx::Executor as _;
 use tracing::Instrument as _;
 use uuid::Uuid;
@@ -71,6 +74,28 @@ use crate::pg::wrong_proofs::WrongProofs;
 #[derive(Debug)]
 pub struct UnitOfWork(Option<OpenTransaction>);
 
+/// What a commit does besides writing. A unit of work carries them, so that no caller can skip them.
+pub trait CommitDuties: std::fmt::Debug + Send + Sync {
+    /// Runs before the commit, for the users from whom `work` has taken a role.
+    fn end_lost_access<'a>(
+        &'a self,
+        work: &'a mut UnitOfWork,
+        users: &'a [Uuid],
+    ) -> BoxFuture<'a, Result<(), StoreError>>;
+
+    /// Runs after a commit that has queued messages.
+    fn wake_outboxes(&self, tenant: &Slug, queued: &QueuedMessages);
+}
+
+/// What a unit of work has written into the outboxes.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct QueuedMessages {
+    /// A client must be told that a session has ended.
+    pub has_logout_notices: bool,
+    pub mails: Vec<MailKind>,
+    pub text_messages: u64,
+}
+
 /// The transaction and its state.
 #[derive(Debug)]
 pub(super) struct OpenTransaction {
@@ -89,8 +114,8 @@ pub(super) struct OpenTransaction {
     failed: bool,
     /// Whether its commit keeps the request from running again after an outage.
     has_effect: bool,
-    /// A client must be told that a session has ended.
-    tells: bool,
+    duties: Option<Arc<dyn CommitDuties>>,
+    pub(super) queued: QueuedMessages,
     pub(super) roles: RoleNotes,
     pub(super) events: EventNotes,
     /// For the audit rows, by their target.
@@ -193,7 +218,7 @@ impl UnitOfWork {
         may_write: bool,
     ) -> Self {
         let limit = lease.first_statement_limit();
-        let (in_transaction, busy, failed, tells) = (lease.is_behind_pooler(), false, false, false);
+        let (in_transaction, busy, failed) = (lease.is_behind_pooler(), false, false);
         Self(Some(OpenTransaction {
             lease,
             tenant,
@@ -204,7 +229,8 @@ impl UnitOfWork {
             busy,
             failed,
             has_effect: false,
-            tells,
+            duties: None,
+            queued: QueuedMessages::default(),
             roles: RoleNotes::default(),
             events: EventNotes::default(),
             changes: BTreeMap::new(),
@@ -212,10 +238,24 @@ impl UnitOfWork {
         }))
     }
 
+    /// The same unit of work, whose commit runs these duties.
+    #[must_use]
+    pub fn with_duties(mut self, duties: Arc<dyn CommitDuties>) -> Self {
+        if let Some(session) = &mut self.0 {
+            session.duties = Some(duties);
+        }
+        self
+    }
+
     /// Makes everything that was done durable and visible.
     ///
     /// With `Unavailable` the outcome is unknown: the connection broke between the request and its answer.
     pub async fn commit(mut self) -> Result<(), StoreError> {
+        let session = self.session("commit")?;
+        let (duties, losers) = (session.duties.take(), std::mem::take(&mut session.roles.losers));
+        if let Some(duties) = duties.as_ref().filter(|_| !losers.is_empty()) {
+            duties.end_lost_access(&mut self, &losers).await?;
+        }
         if self.session("commit")?.deferred.is_some() {
             Box::pin(self.write_deferred("deferred_writes")).await?;
         }
@@ -239,6 +279,9 @@ impl UnitOfWork {
         }
         if let Some(session) = self.0.take() {
             session.lease.give_back();
+            if let Some(duties) = duties.filter(|_| session.queued != QueuedMessages::default()) {
+                duties.wake_outboxes(&session.tenant, &session.queued);
+            }
         }
         Ok(())
     }
@@ -260,7 +303,7 @@ impl UnitOfWork {
     /// Counts the sessions that a statement has ended. Each entry says whether a client must be told.
     pub(super) fn count_ended_sessions(&mut self, sessions: &[bool]) -> u64 {
         if let Some(session) = &mut self.0 {
-            session.tells |= sessions.contains(&true);
+            session.queued.has_logout_notices |= sessions.contains(&true);
         }
         u64::try_from(sessions.len()).unwrap_or(u64::MAX)
     }
@@ -270,22 +313,11 @@ impl UnitOfWork {
         self.0.as_ref().map(|session| &session.tenant)
     }
 
-    /// The tenant, if its clients must be told of a logout after the commit.
-    pub fn tenant_with_logout_notices(&self) -> Option<Slug> {
-        self.0.as_ref().filter(|session| session.tells).map(|session| session.tenant.clone())
-    }
-
     /// Makes the statement that locks an account read its roles too. That saves a round trip where they are needed.
     pub fn read_roles_with_lock(&mut self, is_wanted: bool) {
         if let Some(session) = &mut self.0 {
             session.roles.read_with_lock = is_wanted;
         }
-    }
-
-    /// The tenant and the users who have lost a role, if any has.
-    pub fn users_with_lost_roles(&self) -> Option<(Slug, Vec<Uuid>)> {
-        let session = self.0.as_ref().filter(|session| !session.roles.losers.is_empty())?;
-        Some((session.tenant.clone(), session.roles.losers.clone()))
     }
 
     pub(super) fn session(&mut self, operation: &'static str) -> Result<&mut OpenTransaction, StoreError> {

@@ -4,21 +4,20 @@
 use std::collections::HashMap;
 
 use hellojohn_control::{TenantEntry, Timestamp};
-use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::live_clients::LiveSessions;
 use hellojohn_store::pg::live_logins::SessionOrigin;
+use hellojohn_store::{StoreError, UnitOfWork};
 use uuid::Uuid;
 
 use super::check_allowed;
-use crate::Result;
 
-/// For users who have lost a role in `work`. [`UserStores::commit`](crate::user_store::UserStores::commit) calls it.
+/// For users who have lost a role in `work`. Its commit calls this.
 pub(crate) async fn end_lost_access(
     work: &mut UnitOfWork,
     entry: &TenantEntry,
     users: &[Uuid],
     now: Timestamp,
-) -> Result<()> {
+) -> Result<(), StoreError> {
     let clients: Vec<_> =
         entry.clients.values().filter(|client| client.access.is_some()).map(|client| client.id).collect();
     if !clients.is_empty() {
@@ -34,7 +33,7 @@ pub(crate) async fn without_access(
     work: &mut UnitOfWork,
     entry: &TenantEntry,
     families: &[SessionOrigin],
-) -> Result<Vec<Uuid>> {
+) -> Result<Vec<Uuid>, StoreError> {
     let restricted_client = |family: &SessionOrigin| {
         entry.clients.get(family.client_id.as_deref()?).filter(|client| client.access.is_some())
     };

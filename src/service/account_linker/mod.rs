@@ -74,14 +74,6 @@ pub(crate) struct EmailClaim<'a> {
     pub(crate) language: Language,
 }
 
-/// An account that was taken.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Takeover {
-    pub(crate) action: AccountAction,
-    /// The mail that leaves with the commit.
-    pub(crate) mail: Option<MailKind>,
-}
-
 /// Why an account is not taken. The text follows "an account has this email address, and".
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum LinkRefusal {
@@ -136,7 +128,7 @@ impl AccountLinker {
         work: &mut UnitOfWork,
         claim: &EmailClaim<'_>,
         user: &mut User,
-    ) -> Result<std::result::Result<Takeover, LinkRefusal>> {
+    ) -> Result<std::result::Result<AccountAction, LinkRefusal>> {
         let (rules, now) = (rules_of(claim.kind), self.clock.now());
         if let Some(refusal) = self.refusal(work, claim, user).await? {
             return Ok(Err(refusal));
@@ -177,8 +169,10 @@ impl AccountLinker {
             SourceKind::Directory => unlink_directory(work, user, now).await?,
             SourceKind::Scim => unlink_scim(work, user.id, now).await?,
         }
-        let is_mailed = rules.mails_owner && self.mail_owner(work, claim, user, mail).await?;
-        Ok(Ok(Takeover { action, mail: is_mailed.then_some(mail) }))
+        if rules.mails_owner {
+            self.mail_owner(work, claim, user, mail).await?;
+        }
+        Ok(Ok(action))
     }
 
     async fn refusal(
@@ -220,18 +214,17 @@ impl AccountLinker {
         claim: &EmailClaim<'_>,
         user: &User,
         kind: MailKind,
-    ) -> Result<bool> {
+    ) -> Result<()> {
         // A node with format 4 would send it as the notice about a new device.
         if self.plane.view().format() < APPLICATIONS_FORMAT {
-            return Ok(false);
+            return Ok(());
         }
         let (to, now) = (Recipient::of(Some(user), &user.email, claim.language), self.clock.now());
         let source = self.social.label(claim.entry, claim.name);
         let Some(notice) = self.mails.provider_linked(&claim.entry.tenant, kind, &to, &source, now)? else {
-            return Ok(false);
+            return Ok(());
         };
-        work.mail_tokens().queue_notice(user.id, &notice, now).await?;
-        Ok(true)
+        Ok(work.mail_tokens().queue_notice(user.id, &notice, now).await?)
     }
 }
 

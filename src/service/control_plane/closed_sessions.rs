@@ -164,7 +164,7 @@ impl ControlPlaneService {
                     closed.extend(without_access(&mut work, &entry, &page).await?);
                 }
                 work.live_logins().end(kind, &closed, self.plane.now()).await?;
-                stores.commit(work).await?;
+                work.commit().await?;
             }
         }
         Ok(())

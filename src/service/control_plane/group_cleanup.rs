@@ -70,7 +70,7 @@ impl ControlPlaneService {
             {
                 return Ok(());
             }
-            stores.commit(work).await?;
+            work.commit().await?;
         }
         Ok(())
     }

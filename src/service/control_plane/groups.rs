@@ -165,7 +165,7 @@ async fn empty_group(stores: &UserStores, tenant: &Tenant, name: &str) -> Result
     while has_more {
         let mut work = stores.begin(tenant).await?;
         has_more = clear_some(&mut work, tenant, name).await?;
-        stores.commit(work).await?;
+        work.commit().await?;
     }
     Ok(())
 }

@@ -77,7 +77,7 @@ impl ControlPlaneService {
                 work.users().find_for_update(user).await?;
                 work.roles().map(user, source, &[], self.plane.now()).await?;
             }
-            stores.commit(work).await?;
+            work.commit().await?;
         }
     }
 }

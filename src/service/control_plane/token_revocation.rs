@@ -130,12 +130,12 @@ pub(super) async fn revoke_all(
 ) -> Result<u64> {
     let mut total = 0;
     loop {
-        let mut work = database.begin(slug).await?;
+        let mut work = database.begin(slug).await?.with_duties(stores.duties.clone());
         if has_events(&stores.view(), slug) {
             work.switch_events_on(correlation::current().as_deref()).await?;
         }
         let some = work.refresh_tokens().revoke_some(all, now).await?;
-        stores.commit(work).await?;
+        work.commit().await?;
         if some == 0 {
             return Ok(total);
         }

@@ -10,11 +10,10 @@ use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp, View};
 use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_store::Database;
 use hellojohn_store::pg::outbox::{LogoutNotice, NotifiedClient, Taken};
-use hellojohn_store::{Database, UnitOfWork};
 
 use super::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};
-use crate::access::end_lost_access;
 use crate::tokens::TokenIssuer;
 use crate::user_store::UserStores;
 use crate::{Error, Result};
@@ -76,7 +75,7 @@ impl MessageSender for LogoutSender {
         ["hellojohn_logout_notices_waiting", "hellojohn_logout_notices_oldest_waiting_seconds"];
 
     fn signal<'a>(&'a self, stores: &'a UserStores) -> &'a Arc<OutboxSignal> {
-        stores.logout_signal()
+        &stores.duties.logouts
     }
 
     async fn lanes(&self, stores: &UserStores, view: &View, database: &Database) -> Result<Vec<Lane<Self>>> {
@@ -203,27 +202,11 @@ async fn drop_strangers(
     for client in strangers.iter().filter(|client| LogoutReceiver::find(&view, client).is_none()) {
         count("gone", database.drop_notices(client, stores.now()).await?);
     }
-    stores.logout_signal().sent.notify_waiters();
+    stores.duties.logouts.sent.notify_waiters();
     Ok(())
 }
 
 impl UserStores {
-    /// Commits, and has clients told of the sessions that have ended.
-    /// First it ends the tokens that depended on a role which `work` has taken away.
-    pub(crate) async fn commit(&self, mut work: UnitOfWork) -> Result<()> {
-        if let Some((slug, users)) = work.users_with_lost_roles()
-            && let Some(entry) = self.view().tenant(&slug).cloned()
-        {
-            Box::pin(end_lost_access(&mut work, &entry, &users, self.now())).await?;
-        }
-        let tenant = work.tenant_with_logout_notices();
-        work.commit().await?;
-        if let Some(entry) = tenant.and_then(|slug| self.view().tenant(&slug).cloned()) {
-            self.logout_signal().ring(&entry.tenant);
-        }
-        Ok(())
-    }
-
     /// Waits until clients were told that a session has ended, for 2 s at most: the browser should return to a client that
     /// knows (RP-Initiated Logout §3).
     pub(crate) async fn until_clients_know(&self, session: &BrowserSession) {
@@ -232,7 +215,7 @@ impl UserStores {
         let Some(Ok(database)) = database else { return };
         let told = async {
             loop {
-                let sent = self.logout_signal().sent.notified();
+                let sent = self.duties.logouts.sent.notified();
                 // If the database does not answer, there is nothing to wait for.
                 if !database.has_notices(&session.tenant, session.sid).await.unwrap_or(false) {
                     return;

@@ -58,8 +58,9 @@ impl SentCodes {
         if !work.sent_codes().issue((of.user, of.purpose), &hash, to.email.as_str(), now).await? {
             return Ok(false);
         }
-        if let Some(mail) = self.mails.code(of.tenant, kind, to, &code, now)? {
-            work.mail_tokens().queue_notice(of.user, &mail, now).await?;
+        match self.mails.code(of.tenant, kind, to, &code, now)? {
+            Some(mail) => work.mail_tokens().queue_notice(of.user, &mail, now).await?,
+            None => super::mail::count(kind, "no_server"),
         }
         Ok(true)
     }

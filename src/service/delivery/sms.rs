@@ -36,7 +36,6 @@ pub struct SmsSender {
     pub keyed: SubjectHasher,
     pub outbound: OutboundClient,
     pub rng: Arc<dyn Rng>,
-    pub signal: Arc<OutboxSignal>,
 }
 
 pub type SmsOutbox = Outbox<SmsSender>;
@@ -89,12 +88,6 @@ impl SmsSender {
             .await?)
     }
 
-    /// Wakes the delivery.
-    pub(crate) fn written(&self, tenant: &Tenant) {
-        count("queued");
-        self.signal.ring(tenant);
-    }
-
     fn gateway_of(&self, tenant: &Tenant) -> std::result::Result<SmsGateway, String> {
         let settings = tenant.settings.sms.clone().ok_or("the tenant has no SMS gateway")?;
         let open = |sealed| self.sealing.open_setting(&tenant.slug, SecretField::SmsSecret, sealed);
@@ -125,8 +118,8 @@ impl MessageSender for SmsSender {
     };
     const FIGURES: [&'static str; 2] = ["hellojohn_sms_waiting", "hellojohn_sms_oldest_waiting_seconds"];
 
-    fn signal<'a>(&'a self, _stores: &'a UserStores) -> &'a Arc<OutboxSignal> {
-        &self.signal
+    fn signal<'a>(&'a self, stores: &'a UserStores) -> &'a Arc<OutboxSignal> {
+        &stores.duties.text_messages
     }
 
     async fn lanes(&self, stores: &UserStores, view: &View, database: &Database) -> Result<Vec<Lane<Self>>> {
@@ -214,6 +207,6 @@ impl MessageSender for SmsSender {
     }
 }
 
-fn count(outcome: &'static str) {
+pub(super) fn count(outcome: &'static str) {
     metrics::counter!("hellojohn_sms_total", "outcome" => outcome).increment(1);
 }

@@ -29,11 +29,4 @@ impl LoginService {
         work.mail_tokens().queue_notice(user.id, &mail, now).await?;
         Ok(true)
     }
-
-    /// Wakes the mail delivery if a notice was queued. Call it after the commit.
-    pub(crate) fn wake_mail_delivery(&self, tenant: &Tenant, queued: bool) {
-        if queued {
-            self.0.mails.written(tenant, MailKind::NewDevice, true);
-        }
-    }
 }

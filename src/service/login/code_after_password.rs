@@ -40,9 +40,6 @@ impl LoginService {
             events.push(AccountEvent { action: AccountAction::SendCode, ..login.event });
         }
         let pending = self.store_pending_login(work, login, vec![METHOD], &events).await?;
-        if is_sent {
-            self.0.mails.written(tenant, kind, self.0.mails.has_server(tenant));
-        }
         Ok(LoginOutcome::MfaRequired(pending))
     }
 }

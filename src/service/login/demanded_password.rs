@@ -142,7 +142,7 @@ impl LoginService {
         }
         Self::store_new_password(&mut work, &mut user, new, self.0.clock.now()).await?;
         let by = Some(event.requester);
-        let told = self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
+        self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
         let login = VerifiedLogin {
             target: &target,
             user: &user,
@@ -153,7 +153,6 @@ impl LoginService {
             event: AccountEvent { action: AccountAction::Login, target: None, ..*event },
         };
         let outcome = self.complete_login(work, login).await?;
-        self.wake_mail_delivery(tenant, told);
         outcome.into_session()
     }
 }

@@ -185,10 +185,10 @@ impl LoginService {
         let new = NewPasskey { answer, name, holder: browser.expose().to_owned() };
         PasskeyKind::enrol(&mut self.0.factors.of_account(&mut work, tenant, &user).await?, new).await?;
         work.passkeys().note_opened(&answer.id).await?;
-        let told = was_in_use
-            && self
-                .queue_change_notice(&mut work, tenant, &user, MailKind::FactorAdded, Some(requester))
+        if was_in_use {
+            self.queue_change_notice(&mut work, tenant, &user, MailKind::FactorAdded, Some(requester))
                 .await?;
+        }
         let login = VerifiedLogin {
             target,
             user: &user,
@@ -202,8 +202,6 @@ impl LoginService {
             }),
             event: *event,
         };
-        let outcome = self.complete_login(work, login).await?;
-        self.wake_mail_delivery(tenant, told);
-        Ok(outcome)
+        self.complete_login(work, login).await
     }
 }

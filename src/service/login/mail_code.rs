@@ -71,9 +71,6 @@ impl LoginService {
                 ..AccountEvent::of_login(requester, &tenant.slug, None, target.client_id())
             };
             self.0.stores.commit_with_audit_without_waiting_for_disk(work, &[event]).await?;
-            if sent {
-                self.0.mails.written(tenant, MailKind::LoginCode, self.0.mails.has_server(tenant));
-            }
             Ok(())
         })
         .await
@@ -116,7 +113,7 @@ impl LoginService {
         if sent_to.as_deref() != Some(user.email.as_str()) {
             return Err(wrong("wrong_mail_code"));
         }
-        let (mut preceding, mut told) = (None, false);
+        let mut preceding = None;
         if !user.email_verified {
             // As a reset does, but without a new password.
             check_status(&user)?;
@@ -124,7 +121,7 @@ impl LoginService {
             self.0.linker.reclaim(&mut work, tenant, &mut user).await?;
             if had_password {
                 let (kind, by) = (MailKind::PasswordChanged, Some(event.requester));
-                told = self.queue_change_notice(&mut work, tenant, &user, kind, by).await?;
+                self.queue_change_notice(&mut work, tenant, &user, kind, by).await?;
             }
             preceding =
                 Some(AccountEvent { action: AccountAction::Reclaim, target: Some(user.id.0), ..*event });
@@ -138,9 +135,7 @@ impl LoginService {
             preceding,
             event: *event,
         };
-        let outcome = self.complete_login(work, login).await?;
-        self.wake_mail_delivery(tenant, told);
-        Ok(outcome)
+        self.complete_login(work, login).await
     }
 }
 

@@ -25,17 +25,9 @@ const KNOWN_FOR: Duration = Duration::from_secs(180 * 24 * 60 * 60);
 /// Least time between two mails to the owner of an account.
 const PAUSE: Duration = Duration::from_secs(60 * 60);
 
-/// What a login's device has led to.
-#[derive(Debug, Default)]
-pub(crate) struct DeviceVerdict {
-    /// The account has other devices, and not this one.
-    pub(crate) is_new: bool,
-    pub(crate) is_mailed: bool,
-}
-
 impl LoginService {
     /// Remembers the device of a login, and queues a mail if it is new. The account's row must be locked. No mail goes to an
-    /// unverified address, which may be somebody else's.
+    /// unverified address, which may be somebody else's. Returns whether the account has other devices, and not this one.
     pub(crate) async fn remember_device(
         &self,
         work: &mut UnitOfWork,
@@ -43,25 +35,24 @@ impl LoginService {
         user: &User,
         requester: &Requester,
         now: Timestamp,
-    ) -> Result<DeviceVerdict> {
+    ) -> Result<bool> {
         let can_mail = user.email_verified && self.0.mails.has_server(tenant);
         if !can_mail && !tenant.settings.has_events() {
-            return Ok(DeviceVerdict::default());
+            return Ok(false);
         }
         let user_agent = requester.user_agent.as_deref();
         let device = device_hash(user, user_agent);
         let known = work.known_devices().look_up(user.id, &device, now).await?;
         let is_new = known.any && !known.this;
         if is_new && can_mail {
-            let unmailed = DeviceVerdict { is_new, is_mailed: false };
             let due = work.known_devices().next_notice(user.id, now, PAUSE).await;
-            let Some(due) = due? else { return Ok(unmailed) };
+            let Some(due) = due? else { return Ok(is_new) };
             let mail = self.0.mails.notice(tenant, MailKind::NewDevice, user, Some(requester), now)?;
-            let Some(mail) = mail else { return Ok(unmailed) };
+            let Some(mail) = mail else { return Ok(is_new) };
             work.mail_tokens().queue_notice(user.id, &mail, due).await?;
         }
         work.known_devices().remember(user.id, &device, now, now.plus(KNOWN_FOR)).await?;
-        Ok(DeviceVerdict { is_new, is_mailed: is_new && can_mail })
+        Ok(is_new)
     }
 }
 

@@ -193,14 +193,14 @@ impl LoginService {
         let was_in_use = !account.is_newcomer();
         let user = Box::pin(self.use_reset_token(&mut work, presented, account, Some(hash))).await?;
         let by = Some(event.requester);
-        let told = was_in_use
-            && self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
+        if was_in_use {
+            self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
+        }
         let target = tenant_client
             .map(|client| LoginTarget::Tokens(client.clone(), RequestedTokens::OwnApi(None, None)));
         let target = self.optional_login(&mut work, target, &user).await?;
         let Some(target) = target else {
             self.0.stores.commit_with_audit(work, &[*event]).await?;
-            self.wake_mail_delivery(tenant, told);
             return Ok(None);
         };
 
@@ -221,7 +221,6 @@ impl LoginService {
         };
         // No second factor was presented, so no failure was counted or audited.
         let outcome = self.complete_login(work, login).await.map_err(|refusal| refusal.error)?;
-        self.wake_mail_delivery(tenant, told);
         Ok(Some(outcome))
     }
 

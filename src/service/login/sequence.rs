@@ -250,17 +250,13 @@ impl LoginService {
             Some(AccountAction::UseRecoveryLink) => Some(MailKind::RecoveryLinkUsed),
             _ => None,
         };
-        let told_of_code = match notice {
-            Some(kind) => {
-                self.queue_change_notice(&mut work, tenant, user, kind, Some(event.requester)).await?
-            }
-            None => false,
-        };
+        if let Some(kind) = notice {
+            self.queue_change_notice(&mut work, tenant, user, kind, Some(event.requester)).await?;
+        }
 
         // New password.
         if needs_new_password {
             let token = Box::pin(self.ask_for_new_password(work, &login, verified_factor)).await?;
-            self.wake_mail_delivery(tenant, told_of_code);
             let error = Error::password_change_required(token);
             return Err(AuditedError::after_audit(error, Code::PasswordChangeRequired.as_str()));
         }
@@ -270,19 +266,18 @@ impl LoginService {
         let grant = self.grant_of(&login, verified_factor, &facts, now).await?;
         if let Some(terms) = find_open_terms(&mut work, tenant, user.id).await? {
             let token = Box::pin(self.ask_for_terms(work, &login, verified_factor)).await?;
-            self.wake_mail_delivery(tenant, told_of_code);
             return Ok(LoginOutcome::TermsRequired(token, terms.clone()));
         }
 
         // Session.
         work.users().record_login_of_locked(user, first, now)?;
         work.sources().note_login(tenant, user.id, first, now).await?;
-        let device = self.remember_device(&mut work, tenant, user, event.requester, now).await?;
+        let is_new_device = self.remember_device(&mut work, tenant, user, event.requester, now).await?;
         let used_factor = matches!(first, FirstFactor::Passkey)
             || verified_factor.is_some_and(|factor| {
                 factor.amr.contains(&AMR_MFA) && factor.action != Some(AccountAction::UseTrustedDevice)
             });
-        report_login(&mut work, &event, used_factor.then_some(grant.amr()), device.is_new);
+        report_login(&mut work, &event, used_factor.then_some(grant.amr()), is_new_device);
         let mut session =
             self.0.sessions.start_session(&mut work, target, user, event.requester, grant, now).await?;
         if let NewSession::Browser(start) = &mut session {
@@ -306,8 +301,6 @@ impl LoginService {
             }
         };
         self.0.stores.commit_with_audit(work, &events).await?;
-        self.wake_mail_delivery(tenant, device.is_mailed);
-        self.wake_mail_delivery(tenant, told_of_code);
         Ok(LoginOutcome::Session(session))
     }
 }

@@ -94,7 +94,6 @@ impl OwnAccountService {
             .stores
             .commit_with_audit(work, &[event(requester, AccountAction::SendCode, &token_user, principal)])
             .await?;
-        self.0.codes.mails.written(tenant, MailKind::AddressCode, self.0.codes.mails.has_server(tenant));
         Ok(())
     }
 

@@ -215,10 +215,8 @@ impl OwnAccountService {
             }
         };
         let (tenant, by) = (&goal.entry().tenant, Some(event.requester));
-        let told =
-            self.0.login.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
+        self.0.login.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
         self.0.stores.commit_with_audit(work, &events_with_factor(event, used)).await?;
-        self.0.login.wake_mail_delivery(tenant, told);
         Ok(started)
     }
 }

@@ -166,9 +166,8 @@ impl OwnAccountService {
         events: &[AccountEvent<'_>],
     ) -> Result<()> {
         let by = events.first().map(|event| event.requester);
-        let told = self.0.login.queue_change_notice(&mut work, tenant, user, kind, by).await?;
+        self.0.login.queue_change_notice(&mut work, tenant, user, kind, by).await?;
         self.0.stores.commit_with_audit(work, events).await?;
-        self.0.login.wake_mail_delivery(tenant, told);
         Ok(())
     }
 

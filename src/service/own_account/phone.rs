@@ -48,7 +48,6 @@ impl OwnAccountService {
             .stores
             .commit_with_audit(work, &[event(requester, AccountAction::SendCode, &token_user, principal)])
             .await?;
-        self.0.codes.sms.written(&entry.tenant);
         Ok(())
     }
 

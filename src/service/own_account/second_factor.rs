@@ -230,9 +230,8 @@ impl OwnAccountService {
         let mut account = self.0.factors.of_account(&mut work, tenant, &user).await?;
         let codes = RecoveryCodeKind::enrol(&mut account, form).await?;
         let by = Some(event.requester);
-        let told = self.0.login.queue_change_notice(&mut work, tenant, &user, MailKind::MfaOn, by).await?;
+        self.0.login.queue_change_notice(&mut work, tenant, &user, MailKind::MfaOn, by).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
-        self.0.login.wake_mail_delivery(tenant, told);
         Ok(codes)
     }
 

@@ -101,7 +101,6 @@ impl SecondFactors {
         let event =
             AccountEvent::on_own_account(requester, AccountAction::SendCode, (&tenant.slug, user.id), None);
         self.0.stores.commit_with_audit(work, &[event]).await?;
-        self.0.codes.sms.written(tenant);
         Ok(())
     }
 }

@@ -145,13 +145,11 @@ impl UserService {
         self.0.linker.remove_unproven_login_methods(&mut work, &user).await?;
         work.users().end_doubt_of_owner(id).await?;
         let user = find_user(&mut work, id).await?;
-        let told = self
-            .0
+        self.0
             .login
             .queue_change_notice(&mut work, &entry.tenant, &user, MailKind::PasswordChanged, None)
             .await?;
         self.0.stores.commit_with_audit(work, &events).await?;
-        self.0.login.wake_mail_delivery(&entry.tenant, told);
         Ok(user)
     }
 }

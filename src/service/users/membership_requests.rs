@@ -119,12 +119,10 @@ impl UserService {
         work.roles().add_request(&request, request.created_at.plus(REQUEST_LIFE)).await?;
         let approvers = Box::pin(find_approvers(&mut work, tenant, &request)).await?;
         let kind = MailKind::AccessRequested;
-        let is_mailed =
-            Box::pin(self.mail_about_request(&mut work, &entry, kind, &request, &approvers)).await?;
+        Box::pin(self.mail_about_request(&mut work, &entry, kind, &request, &approvers)).await?;
         let (action, account) = (AccountAction::RequestAccess, (&tenant.slug, login.user.id));
         let event = AccountEvent::on_own_account(requester, action, account, Some(client_id.as_str()));
         self.0.stores.commit_with_audit(work, &[event]).await?;
-        self.0.login.wake_mail_delivery(tenant, is_mailed);
         Ok(())
     }
 
@@ -199,7 +197,7 @@ impl UserService {
             return Err(Code::Forbidden.into());
         }
         let object = request.user.id.to_string();
-        let (mut events, mut is_mailed) = (vec![event.to(&object)], false);
+        let mut events = vec![event.to(&object)];
         if is_approved {
             let now = self.0.clock.now();
             let until = end_of_approval(tenant, &request.group, &roles, login, now);
@@ -208,10 +206,9 @@ impl UserService {
                 events.push(AdminEvent { action: AdminAction::ChangeGroup, ..event.to(&request.group) });
             }
             let (kind, to) = (MailKind::AccessApproved, std::slice::from_ref(&request.user));
-            is_mailed = Box::pin(self.mail_about_request(&mut work, &entry, kind, &request, to)).await?;
+            Box::pin(self.mail_about_request(&mut work, &entry, kind, &request, to)).await?;
         }
         self.0.stores.commit_with_audit(work, &events).await?;
-        self.0.login.wake_mail_delivery(tenant, is_mailed);
         Ok(())
     }
 
@@ -228,7 +225,7 @@ impl UserService {
         Ok(facts.roles)
     }
 
-    /// Returns whether it has queued a mail. An unconfirmed email address gets none, because it may be another user's.
+    /// An unconfirmed email address gets none, because it may be another user's.
     async fn mail_about_request(
         &self,
         work: &mut UnitOfWork,
@@ -236,10 +233,10 @@ impl UserService {
         kind: MailKind,
         request: &MembershipRequest,
         recipients: &[User],
-    ) -> Result<bool> {
+    ) -> Result<()> {
         let name = entry.clients.get(request.client_id.as_str()).map(|client| &client.name);
         let application = name.filter(|name| !name.is_empty()).unwrap_or(&request.client_id);
-        let (now, mut is_mailed) = (self.0.clock.now(), false);
+        let now = self.0.clock.now();
         for user in recipients {
             if user.email_verified
                 && check_account(user, now).is_ok()
@@ -247,10 +244,9 @@ impl UserService {
                     self.0.mails.access_request_notice(&entry.tenant, kind, user, application, now)?
             {
                 work.mail_tokens().queue_notice(user.id, &mail, now).await?;
-                is_mailed = true;
             }
         }
-        Ok(is_mailed)
+        Ok(())
     }
 
     fn entry_of_login(&self, login: &BrowserUser) -> Result<Arc<TenantEntry>> {

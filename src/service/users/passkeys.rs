@@ -90,9 +90,8 @@ impl UserService {
             work.recovery_codes().delete(id).await?;
         }
         let kind = if has_another { MailKind::FactorRemoved } else { MailKind::MfaOff };
-        let told = self.0.login.queue_change_notice(&mut work, &entry.tenant, &user, kind, None).await?;
+        self.0.login.queue_change_notice(&mut work, &entry.tenant, &user, kind, None).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
-        self.0.login.wake_mail_delivery(&entry.tenant, told);
         Ok(())
     }
 }

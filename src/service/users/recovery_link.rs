@@ -55,7 +55,6 @@ impl UserService {
         let kind = MailKind::RecoveryLinkMade;
         let notified = self.0.login.queue_change_notice(&mut work, &entry.tenant, &user, kind, None).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
-        self.0.login.wake_mail_delivery(&entry.tenant, notified);
         let link = format!("{}&token={}", self.0.mails.page(&entry.tenant, "recover"), token.expose());
         Ok(NewRecoveryLink { link: link.into(), expires_at, notified })
     }

@@ -44,18 +44,14 @@ impl UserService {
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         // Locks the account first. A session that starts meanwhile is either ended here, or starts after this.
         let user = lock_user(&mut work, event.by, id).await?;
-        let told = !self.0.factors.methods_of(&mut work, &entry.tenant, &user).await?.is_empty()
-            && self
-                .0
-                .login
-                .queue_change_notice(&mut work, &entry.tenant, &user, MailKind::MfaOff, None)
-                .await?;
+        if !self.0.factors.methods_of(&mut work, &entry.tenant, &user).await?.is_empty() {
+            self.0.login.queue_change_notice(&mut work, &entry.tenant, &user, MailKind::MfaOff, None).await?;
+        }
         let reason = RevocationReason::MfaChanged;
         work.refresh_tokens().revoke_all_of_user(id, self.0.clock.now(), reason).await?;
         remove_second_factors(&mut work, id).await?;
         drop_pending_logins_and_trust(&mut work, id).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
-        self.0.login.wake_mail_delivery(&entry.tenant, told);
         Ok(())
     }
 }

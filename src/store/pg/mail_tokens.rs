@@ -188,7 +188,10 @@ impl MailTokens<'_> {
             .bind(token.email.key())
             .bind(token.shown_roles.as_deref())
             .bind(mail.map(|mail| mail.kind.as_str()));
-        call.run(query.fetch_one(connection)).await
+        let is_issued: bool = call.run(query.fetch_one(connection)).await?;
+        let queued = mail.filter(|_| is_issued).map(|mail| mail.kind);
+        self.0.session("mail_tokens.issue")?.queued.mails.extend(queued);
+        Ok(is_issued)
     }
 
     /// Records that the token is an administrator's invitation.
@@ -217,6 +220,7 @@ impl MailTokens<'_> {
             .bind(to_db(mail.expires_at))
             .bind(mail.kind.as_str());
         call.run(query.execute(connection)).await?;
+        self.0.session("mail_tokens.queue_notice")?.queued.mails.push(mail.kind);
         Ok(())
     }
 

@@ -1,5 +1,9 @@
 //! A user who loses access to an application loses its tokens, whatever took the access away.
 
+use std::sync::Arc;
+
+use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::role::Role;
 use serde_json::json;
 
 use super::ADA;
@@ -11,7 +15,7 @@ use crate::login::ANN;
 use crate::oauth::ASK;
 use crate::oauth::backchannel::LogoutListener;
 use crate::world::mailing::Mailing;
-use crate::world::{TokenPair, World, payload};
+use crate::world::{TokenPair, World, payload, slug};
 
 pub(crate) const LOOPBACK: [(&str, &str); 1] = [("SERVER_OUTBOUND_NETWORKS", "127.0.0.0/8")];
 
@@ -121,4 +125,21 @@ async fn a_group_that_includes_a_role_again_revives_no_token() {
     put_group(world, "interns", json!({"roles": ["finance"]})).await;
     assert_ended(world, &listener, &tokens).await;
     mailing.end().await;
+}
+
+#[tokio::test]
+async fn a_plain_commit_ends_the_tokens_that_needed_a_lost_role() {
+    let world = World::with_apps().await;
+    restrict(&world, "web").await;
+    let (ada, _) = (make_member(&world, ADA).await, make_member(&world, ANN).await);
+    let (of_ada, of_ann) = (world.login("acme", ADA).await, world.login("acme", ANN).await);
+    let tenant = Arc::clone(&world.plane.view().tenant(&slug("acme")).unwrap().tenant);
+    let (mut work, lost) =
+        (world.state.stores.begin(&tenant).await.unwrap(), [Role::parse("finance").unwrap()]);
+    work.roles().change_user(ada.parse().unwrap(), &[], &lost, world.clock.now()).await.unwrap();
+    work.commit().await.unwrap();
+    change_members(&world, "finance", json!({"add": [ada]})).await;
+    assert_eq!(world.refresh(&of_ada.refresh).await.status, 401);
+    assert_eq!(world.refresh(&of_ann.refresh).await.status, 200);
+    world.end().await;
 }

@@ -39,7 +39,6 @@ use uuid::Uuid;
 
 use self::content::MailContent;
 use self::debug_mails::DebugMailbox;
-use super::outbox::OutboxSignal;
 use crate::audit::Requester;
 use crate::{Error, Result};
 
@@ -176,15 +175,18 @@ struct MailWriterParts {
     settings: MailSettings,
     sealing: Sealing,
     rng: Arc<dyn Rng>,
-    signal: Arc<OutboxSignal>,
     debug_mailbox: DebugMailbox,
 }
 
 impl MailWriter {
     /// Writes mails according to `settings`.
     pub fn new(settings: MailSettings, sealing: Sealing, rng: Arc<dyn Rng>) -> Self {
-        let (signal, debug_mailbox) = (Arc::default(), DebugMailbox::default());
-        Self(OpaqueArc::new(MailWriterParts { settings, sealing, rng, signal, debug_mailbox }))
+        Self(OpaqueArc::new(MailWriterParts {
+            settings,
+            sealing,
+            rng,
+            debug_mailbox: DebugMailbox::default(),
+        }))
     }
 
     /// Whether the tenant's mails have a server. Without one no mail is written, because it might be sent much later.
@@ -394,7 +396,9 @@ impl MailWriter {
     /// To be called after the commit that issued a link.
     pub fn issued(&self, tenant: &Tenant, link: &MailedLink<'_>) {
         self.log_for_development(tenant, link);
-        self.written(tenant, link.kind, link.token.mail.is_some());
+        if link.token.mail.is_none() {
+            count(link.kind, "no_server");
+        }
     }
 
     /// Logs the link or code, and keeps the mail for the console, if `EMAIL_DEBUG_LINKS` says so.
@@ -408,20 +412,10 @@ impl MailWriter {
             tracing::warn!(tenant = tenant.slug.as_str(), kind = kind.as_str(), link, "EMAIL_DEBUG_LINKS");
         }
     }
-
-    /// To be called after the commit that wrote a mail.
-    pub fn written(&self, tenant: &Tenant, kind: MailKind, queued: bool) {
-        if !queued {
-            count(kind, "no_server");
-            return;
-        }
-        count(kind, "queued");
-        self.0.signal.ring(tenant);
-    }
 }
 
 /// Counts the outcome of a mail.
-fn count(kind: MailKind, outcome: &'static str) {
+pub(super) fn count(kind: MailKind, outcome: &'static str) {
     metrics::counter!("hellojohn_mail_total", "kind" => kind.stored_as().as_str(), "outcome" => outcome)
         .increment(1);
 }

@@ -62,8 +62,8 @@ impl MessageSender for MailSender {
     };
     const FIGURES: [&'static str; 2] = ["hellojohn_mail_waiting", "hellojohn_mail_oldest_waiting_seconds"];
 
-    fn signal<'a>(&'a self, _stores: &'a UserStores) -> &'a Arc<OutboxSignal> {
-        &self.writer.0.signal
+    fn signal<'a>(&'a self, stores: &'a UserStores) -> &'a Arc<OutboxSignal> {
+        &stores.duties.mails
     }
 
     async fn lanes(&self, stores: &UserStores, view: &View, database: &Database) -> Result<Vec<Lane<Self>>> {

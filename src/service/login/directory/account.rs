@@ -163,7 +163,7 @@ impl LoginService {
             language: Language::default(),
         };
         let why = match self.0.linker.take_by_email(work, &claim, &mut holder).await? {
-            Ok(taken) => return Ok(Some((holder, Some(taken.action)))),
+            Ok(action) => return Ok(Some((holder, Some(action)))),
             Err(why) => why,
         };
         let (tenant, holder) = (access.tenant.as_str(), holder.id);

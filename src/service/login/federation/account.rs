@@ -19,7 +19,7 @@ use hellojohn_store::pg::identities::{NewIdentity, ProviderLink, ProviderProfile
 
 use super::profile::{describe, follow_names, profile_of};
 use crate::access::{AccessPolicy, check_status};
-use crate::account_linker::{EmailClaim, Takeover, find_provider_link};
+use crate::account_linker::{EmailClaim, find_provider_link};
 use crate::audit::{AccountAction, AccountEvent};
 use crate::declared_attributes::exclude_provisioned;
 use crate::delivery::mail::Recipient;
@@ -164,8 +164,6 @@ pub(super) struct LinkedAccount {
     pub(super) user: User,
     /// The action that linked or created it.
     pub(super) action: Option<AccountAction>,
-    /// The mail that leaves with the commit.
-    pub(super) mail: Option<MailKind>,
 }
 
 impl LoginService {
@@ -192,7 +190,7 @@ impl LoginService {
                 Box::pin(arrival.check_reach(&self.0.access, &mut work, &user)).await?;
                 arrival.update_link(&mut work, link).await?;
                 self.follow_provider(&mut work, arrival, &mut user).await?;
-                return Ok(LinkedAccount { work, user, action: None, mail: None });
+                return Ok(LinkedAccount { work, user, action: None });
             }
             let (email, doubt) = self.address_of_newcomer(arrival)?;
             let tenant = &arrival.entry.tenant;
@@ -308,11 +306,11 @@ impl LoginService {
             language: arrival.event.requester.language,
         };
         let taken = self.0.linker.take_by_email(&mut work, &claim, &mut user).await?;
-        let Takeover { action, mail } = taken.map_err(|why| {
+        let action = taken.map_err(|why| {
             arrival.refuse(why.code(), &format!("the account {id} has the address, and {why}"))
         })?;
         let is_new = arrival.add_link(&mut work, id, now).await?;
-        Ok(is_new.then_some(LinkedAccount { work, user, action: Some(action), mail }))
+        Ok(is_new.then_some(LinkedAccount { work, user, action: Some(action) }))
     }
 
     /// Creates an account; `None` if the address was taken meanwhile.
@@ -337,7 +335,6 @@ impl LoginService {
         if !arrival.add_link(&mut work, id, now).await? {
             return Ok(None);
         }
-        let mut mail = None;
         if is_doubtful || user.is_registration_unconfirmed() {
             let (tenant, to) = (
                 &arrival.entry.tenant,
@@ -346,8 +343,7 @@ impl LoginService {
             let code = self.0.mails.link(tenant, MailKind::VerifyCode, &to, None, now)?;
             work.mail_tokens().issue(&code.token, now).await?;
             self.0.mails.log_for_development(tenant, &code);
-            mail = code.token.mail.is_some().then_some(MailKind::VerifyCode);
         }
-        Ok(Some(LinkedAccount { work, user, action: Some(AccountAction::Register), mail }))
+        Ok(Some(LinkedAccount { work, user, action: Some(AccountAction::Register) }))
     }
 }

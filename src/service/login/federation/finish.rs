@@ -281,7 +281,7 @@ impl LoginService {
         case: &ReturnedLogin<'_>,
         arrival: &ProviderLogin<'_>,
     ) -> AuditedResult<SocialOutcome> {
-        let LinkedAccount { mut work, mut user, action, mail } = self.find_or_create_account(arrival).await?;
+        let LinkedAccount { mut work, mut user, action } = self.find_or_create_account(arrival).await?;
         let (Provider { name, id, .. }, tenant) = (arrival.provider, &case.entry.tenant);
         // An application's login code is committed before its login is decided, and a link must not be.
         self.0.access.check_account_method(&mut work, tenant, &user, &case.first).await??;
@@ -296,11 +296,7 @@ impl LoginService {
         if let Some(subject) = &arrival.identity.saml_session {
             self.saml().note_login(&mut work, user.id, name, subject).await?;
         }
-        let outcome = self.start_provider_session(case, arrival, work, &user, action).await?;
-        if let Some(kind) = mail {
-            self.0.mails.written(&case.entry.tenant, kind, true);
-        }
-        Ok(outcome)
+        self.start_provider_session(case, arrival, work, &user, action).await
     }
 
     async fn start_provider_session(

@@ -65,7 +65,6 @@ impl LoginService {
             None,
         );
         self.0.stores.commit_with_audit(work, &[event]).await?;
-        self.wake_mail_delivery(tenant, notice.is_some());
         Ok(())
     }
 }
