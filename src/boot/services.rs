@@ -35,6 +35,7 @@ use hellojohn_http::{Edge, EdgeParts, EdgeSettings};
 use hellojohn_service::access::{AccessPolicy, AdminPolicy};
 use hellojohn_service::account_linker::AccountLinker;
 use hellojohn_service::account_settings::AccountSettings;
+use hellojohn_service::accounts::AccountChanges;
 use hellojohn_service::api_authorizer::ApiAuthorizer;
 use hellojohn_service::authenticator::Authenticator;
 use hellojohn_service::clock_watch::ClockWatch;
@@ -244,7 +245,10 @@ impl Services {
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
         });
+        let accounts =
+            AccountChanges { access: access.clone(), mails: mails.clone(), stores: stores.clone() };
         let linker = AccountLinker {
+            accounts: accounts.clone(),
             access: access.clone(),
             social: Arc::clone(&social),
             mails: mails.clone(),
@@ -252,6 +256,7 @@ impl Services {
             clock: Arc::clone(&clock),
         };
         let login_service = LoginService::new(LoginParts {
+            accounts: accounts.clone(),
             linker: linker.clone(),
             plane: plane.clone(),
             stores: stores.clone(),
@@ -274,6 +279,7 @@ impl Services {
         });
         let pictures = PictureService::new(Arc::clone(&config), stores.clone())?;
         let own_account = OwnAccountService::new(OwnAccountParts {
+            accounts: accounts.clone(),
             pictures: pictures.clone(),
             login: login_service.clone(),
             sessions: sessions.clone(),
@@ -290,6 +296,7 @@ impl Services {
             clock: Arc::clone(&clock),
         });
         let users = UserService::new(UserServiceParts {
+            accounts,
             login: login_service.clone(),
             factors,
             linker,

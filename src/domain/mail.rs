@@ -53,6 +53,8 @@ pub enum MailKind {
     AccessApproved,
     /// Join this organization.
     OrganizationInvite,
+    /// An organization's source has given the account another email address. It goes to the former one.
+    EmailChanged,
 }
 
 /// A text is not the name of a [`MailKind`].
@@ -62,7 +64,7 @@ pub struct InvalidMailKind;
 
 impl MailKind {
     /// Every kind.
-    pub const ALL: [Self; 24] = [
+    pub const ALL: [Self; 25] = [
         Self::Verify,
         Self::Reset,
         Self::Registered,
@@ -87,6 +89,7 @@ impl MailKind {
         Self::AccessRequested,
         Self::AccessApproved,
         Self::OrganizationInvite,
+        Self::EmailChanged,
     ];
 
     /// The name in the database, in metrics and in file names of templates.
@@ -116,6 +119,7 @@ impl MailKind {
             Self::AccessRequested => "access_requested",
             Self::AccessApproved => "access_approved",
             Self::OrganizationInvite => "organization_invite",
+            Self::EmailChanged => "email_changed",
         }
     }
 
@@ -137,6 +141,7 @@ impl MailKind {
             | Self::FactorRemoved
             | Self::AccessRequested
             | Self::AccessApproved
+            | Self::EmailChanged
             | Self::RecoveryCodeUsed => Self::NewDevice,
             Self::Verify | Self::Reset | Self::Registered | Self::NewDevice => self,
         }
@@ -169,6 +174,7 @@ impl MailKind {
             | Self::ApiKeyCreated
             | Self::FactorAdded
             | Self::AccessApproved
+            | Self::EmailChanged
             | Self::FactorRemoved => false,
         }
     }
@@ -195,6 +201,7 @@ impl MailKind {
             | Self::FactorRemoved
             | Self::AccessRequested
             | Self::AccessApproved
+            | Self::EmailChanged
             | Self::OrganizationInvite
             | Self::RecoveryCodeUsed => None,
         }

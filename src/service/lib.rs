@@ -6,6 +6,7 @@ pub mod access;
 pub mod account_fields;
 pub mod account_linker;
 pub mod account_settings;
+pub mod accounts;
 mod admin_rights;
 pub mod api_authorizer;
 pub mod audit;

@@ -246,17 +246,48 @@ fn commands_and_the_console_take_their_paths_from_the_contract() {
     }
 }
 
+/// Calls outside the store, and the only places in `src/service/` that may make them.
+const GUARDED_CALLS: &[(&[&str], &[&str])] = &[
+    (&[".users().insert", ".imports().insert"], &["new_accounts.rs"]),
+    (&[".users().set_email("], &["accounts/email.rs"]),
+    (
+        &[".set_password_hash(", ".replace_password_hash(", ".drop_password(", ".mail_tokens().reset("],
+        &["accounts/password.rs"],
+    ),
+    (&[".revoke_all_of_user(", ".revoke_others_of_user("], &["accounts/logins.rs"]),
+    (
+        &[
+            ".totp().activate(",
+            ".passkeys().insert(",
+            ".phone_numbers().set(",
+            ".delete_unproven(",
+            "remove_second_factors(work,",
+        ],
+        &["accounts/factors.rs"],
+    ),
+    // Each kind of factor has its part of `remove_second_factors`.
+    (
+        &[".totp().delete(", ".passkeys().delete(", ".phone_numbers().delete("],
+        &["accounts/factors.rs", "second_factors/"],
+    ),
+];
+
 #[test]
-fn one_module_creates_accounts() {
+fn each_change_of_an_account_has_one_home() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let mut creators = Vec::new();
+    let mut unseen: BTreeSet<&str> =
+        GUARDED_CALLS.iter().flat_map(|(calls, _)| calls.iter().copied()).collect();
     for source in workspace().into_iter().filter(|source| !source.path.starts_with("src/store/")) {
         let text: String = fs::read_to_string(root.join(&source.path)).unwrap().split_whitespace().collect();
-        if [".users().insert", ".imports().insert"].into_iter().any(|call| text.contains(call)) {
-            creators.push(source.path);
+        for (calls, homes) in GUARDED_CALLS {
+            let is_home = homes.iter().any(|home| source.path.starts_with(&format!("src/service/{home}")));
+            for call in calls.iter().filter(|call| text.contains(**call)) {
+                assert!(is_home, "{}: only {homes:?} may call {call}", source.path);
+                unseen.remove(call);
+            }
         }
     }
-    assert_eq!(creators, ["src/service/new_accounts.rs"]);
+    assert!(unseen.is_empty(), "the list names calls that nobody makes: {unseen:?}");
 }
 
 fn dependencies_in(manifest: &str) -> Vec<&str> {

@@ -17,7 +17,6 @@ use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_domain::audit::AccountAction;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use hellojohn_texts::Language;
@@ -27,6 +26,8 @@ pub(crate) use self::links::{
 };
 use self::strangers::has_factor_or_link;
 use crate::access::{AccessPolicy, AccessRefusal, check_status};
+use crate::accounts::AccountChanges;
+use crate::accounts::{LogoutCause, end_logins};
 use crate::delivery::MailWriter;
 use crate::delivery::mail::Recipient;
 use crate::organizations::BoundSource;
@@ -112,6 +113,7 @@ impl LinkRefusal {
 /// Links accounts to outside identities. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct AccountLinker {
+    pub accounts: AccountChanges,
     /// Knows who is an administrator.
     pub access: AccessPolicy,
     /// Knows the names of providers.
@@ -142,7 +144,7 @@ impl AccountLinker {
         };
         let was_doubted = is_unproven && user.email_verified;
         let (action, mail) = if is_unproven {
-            self.reclaim(work, &claim.entry.tenant, user).await?;
+            self.reclaim(work, &claim.entry.tenant, user, None).await?;
             (AccountAction::Reclaim, MailKind::Reclaimed)
         } else {
             (AccountAction::LinkProvider, MailKind::Linked)
@@ -160,8 +162,7 @@ impl AccountLinker {
             self.remove_factors_and_links(work, &claim.entry.tenant, user).await?;
         }
         if rules.ends_sessions {
-            work.mail_tokens().drop_all_of_user(user.id).await?;
-            work.refresh_tokens().revoke_all_of_user(user.id, now, RevocationReason::PasswordChanged).await?;
+            end_logins(work, user.id, LogoutCause::NewPassword(None), now).await?;
         }
         // What is left of a source of this kind belongs to one that was removed.
         match claim.kind {

@@ -7,15 +7,15 @@
 use std::collections::BTreeSet;
 
 use hellojohn_control::documents::{SourceKey, SourceKind, Tenant};
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::ProviderLink;
 
 use super::{AccountLinker, unlink_provider};
+use crate::accounts::{FactorChange, FactorChanger, PasswordUpdate};
+use crate::audit::Requester;
 use crate::declared_attributes::{WritableAttributes, exclude_provisioned, maps};
-use crate::second_factors::{has_own_factor, remove_second_factors};
-use crate::sessions::drop_pending_logins_and_trust;
+use crate::second_factors::has_own_factor;
 use crate::{Error, Result};
 
 impl AccountLinker {
@@ -26,25 +26,20 @@ impl AccountLinker {
             || (work.users().owner_is_doubted(user.id).await? && self.may_be_a_strangers(work, user).await?))
     }
 
-    /// For a user who has shown the mailbox: ends all logins, and removes what a stranger may have added.
-    /// The caller must store `user.custom`.
+    /// Follows the new password of a user who has shown the mailbox, and removes what a stranger may have added.
+    /// `user` is the account from before. The caller must store `user.custom`.
     pub(crate) async fn shut_out_strangers(
         &self,
         work: &mut UnitOfWork,
         tenant: &Tenant,
         user: &mut User,
     ) -> Result<()> {
-        work.mail_tokens().drop_all_of_user(user.id).await?;
-        work.refresh_tokens()
-            .revoke_all_of_user(user.id, self.clock.now(), RevocationReason::PasswordChanged)
-            .await?;
-        drop_pending_logins_and_trust(work, user.id).await?;
         let has_foreign_totp =
             work.totp().is_unproven(user.id).await? && self.may_be_a_strangers(work, user).await?;
         if has_foreign_totp {
-            remove_second_factors(work, user.id).await?;
+            self.remove_factors(work, tenant, user, FactorChange::RemoveAll).await?;
         }
-        let (links, had_keys) = self.remove_unproven_login_methods(work, user).await?;
+        let (links, had_keys) = self.remove_unproven_login_methods(work, tenant, user).await?;
         if !links.is_empty() || had_keys || has_foreign_totp || self.is_email_unproven(work, user).await? {
             // Consents, accepted terms and attributes may be a stranger's, too.
             work.consents().delete_all_of_user(user.id).await?;
@@ -90,7 +85,7 @@ impl AccountLinker {
         tenant: &Tenant,
         user: &mut User,
     ) -> Result<()> {
-        remove_second_factors(work, user.id).await?;
+        self.remove_factors(work, tenant, user, FactorChange::RemoveAll).await?;
         let links = work.identities().links(user.id).await?;
         for link in &links {
             if !link.is_ended {
@@ -109,11 +104,15 @@ impl AccountLinker {
         work: &mut UnitOfWork,
         tenant: &Tenant,
         user: &mut User,
+        requester: Option<&Requester>,
     ) -> Result<()> {
+        let was_verified = std::mem::replace(&mut user.email_verified, true);
+        self.accounts
+            .set_password(work, tenant, user, PasswordUpdate::Dropped { requester, own_session: None })
+            .await?;
+        user.email_verified = was_verified;
         self.shut_out_strangers(work, tenant, user).await?;
-        work.users().drop_password(user.id).await?;
-        (user.email_verified, user.password_hash, user.failed_logins, user.locked_until) =
-            (true, None, 0, None);
+        user.email_verified = true;
         user.updated_at = work.users().update(user, self.clock.now()).await?;
         Ok(())
     }
@@ -123,6 +122,7 @@ impl AccountLinker {
     pub(crate) async fn remove_unproven_login_methods(
         &self,
         work: &mut UnitOfWork,
+        tenant: &Tenant,
         user: &User,
     ) -> Result<(Vec<ProviderLink>, bool)> {
         let links = work.identities().unproven(user.id).await?;
@@ -130,12 +130,19 @@ impl AccountLinker {
             unlink_provider(work, link, self.clock.now()).await?;
         }
         let had_keys = self.may_be_a_strangers(work, user).await?
-            && work.passkeys().delete_unproven(user.id).await?
-                | work.phone_numbers().delete_unproven(user.id).await?;
-        if had_keys && work.totp().find(user.id).await?.is_none() {
-            work.recovery_codes().delete(user.id).await?;
-        }
+            && self.remove_factors(work, tenant, user, FactorChange::RemoveUnproven).await?;
         Ok((links, had_keys))
+    }
+
+    async fn remove_factors(
+        &self,
+        work: &mut UnitOfWork,
+        tenant: &Tenant,
+        user: &User,
+        change: FactorChange<'_>,
+    ) -> Result<bool> {
+        Box::pin(self.accounts.change_factor(work, tenant, user, change, FactorChanger::NewHolder(None)))
+            .await
     }
 
     /// For a right that is meant for the owner of the account's email address.

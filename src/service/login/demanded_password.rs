@@ -9,7 +9,6 @@ use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::password::Password;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::mfa::{PendingLogin, PendingTarget};
 use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_domain::user::User;
@@ -19,6 +18,7 @@ use subtle::ConstantTimeEq as _;
 use super::pending_login::{AwaitedStep, fingerprint};
 use super::sequence::{SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
+use crate::accounts::PasswordUpdate;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedResult, Requester};
 use crate::second_factors::{VerifiedFactor, earlier_factor};
 use crate::sessions::NewSession;
@@ -140,9 +140,10 @@ impl LoginService {
         if factor.is_none() {
             self.check_no_factor_added(&mut work, tenant, &user).await?;
         }
-        Self::store_new_password(&mut work, &mut user, new, self.0.clock.now()).await?;
-        let by = Some(event.requester);
-        self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
+        self.0
+            .accounts
+            .set_password(&mut work, tenant, &mut user, PasswordUpdate::ByUser(new, event.requester))
+            .await?;
         let login = VerifiedLogin {
             target: &target,
             user: &user,

@@ -8,7 +8,6 @@ use hellojohn_control::documents::{Client, SourceKind, source_name};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::mail_tokens::ResetToken;
@@ -19,6 +18,7 @@ use super::mailed_token::MailedToken;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{BrowserEntry, LoginService};
 use crate::access::linked_providers;
+use crate::accounts::{FactorChange, FactorChanger};
 use crate::audit::{AccountAction, AccountEvent, AuditedError, AuditedResult, Requester};
 use crate::limits::LimitedAction;
 use crate::login_target::LoginTarget;
@@ -180,15 +180,14 @@ impl LoginService {
             return Err(Code::ProviderNotAllowed.into());
         }
         let was_in_use = !account.is_newcomer();
-        let user = Box::pin(self.use_reset_token(&mut work, presented, account, None)).await?;
+        let user = Box::pin(self.use_reset_token(&mut work, presented, account, None, requester)).await?;
         let name = device(requester.language, requester.user_agent.as_deref());
         let new = NewPasskey { answer, name, holder: browser.expose().to_owned() };
-        PasskeyKind::enrol(&mut self.0.factors.of_account(&mut work, tenant, &user).await?, new).await?;
+        let new =
+            PasskeyKind::enrol(&mut self.0.factors.of_account(&mut work, tenant, &user).await?, new).await?;
+        let by = FactorChanger::NewHolder(was_in_use.then_some(requester));
+        self.0.accounts.change_factor(&mut work, tenant, &user, FactorChange::AddPasskey(&new), by).await?;
         work.passkeys().note_opened(&answer.id).await?;
-        if was_in_use {
-            self.queue_change_notice(&mut work, tenant, &user, MailKind::FactorAdded, Some(requester))
-                .await?;
-        }
         let login = VerifiedLogin {
             target,
             user: &user,

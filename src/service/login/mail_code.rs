@@ -117,12 +117,7 @@ impl LoginService {
         if !user.email_verified {
             // As a reset does, but without a new password.
             check_status(&user)?;
-            let had_password = user.password_hash.is_some();
-            self.0.linker.reclaim(&mut work, tenant, &mut user).await?;
-            if had_password {
-                let (kind, by) = (MailKind::PasswordChanged, Some(event.requester));
-                self.queue_change_notice(&mut work, tenant, &user, kind, by).await?;
-            }
+            self.0.linker.reclaim(&mut work, tenant, &mut user, Some(event.requester)).await?;
             preceding =
                 Some(AccountEvent { action: AccountAction::Reclaim, target: Some(user.id.0), ..*event });
         }

@@ -5,7 +5,6 @@
 
 mod audited;
 mod browser_login;
-mod change_notice;
 mod code_after_password;
 mod constant_time;
 mod demanded_password;
@@ -71,6 +70,7 @@ use crate::access::AccessPolicy;
 use crate::account_fields::password_policy_of;
 use crate::account_linker::AccountLinker;
 use crate::account_settings::AccountSettings;
+use crate::accounts::AccountChanges;
 use crate::authenticator::Authenticator;
 use crate::delivery::MailWriter;
 use crate::delivery::sent_codes::SentCodes;
@@ -89,6 +89,7 @@ pub(crate) const BUSY_RETRY: Duration = Duration::from_secs(1);
 /// The parts of a [`LoginService`].
 #[derive(Debug)]
 pub struct LoginParts {
+    pub accounts: AccountChanges,
     /// Tenants and clients.
     pub plane: ControlPlane,
     /// The user databases.

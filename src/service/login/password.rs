@@ -21,6 +21,7 @@ use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::typed_name::TypedName;
 use super::{LoginService, parse_password};
 use crate::access::{check_password_api, check_secret, check_status};
+use crate::accounts::store_rehashed_password;
 use crate::audit::{AccountEvent, AuditedResult, Requester};
 use crate::limits::LimitedAction;
 use crate::login_target::{LoginTarget, RequestedTokens, TenantClient};
@@ -188,9 +189,7 @@ impl LoginService {
         // This lock keeps the account, its password and its second factor as they are until the commit.
         let mut user = self.lock_verified_account(&mut work, user).await?;
         if let Some(new) = renewed {
-            let old = user.password_hash.as_ref();
-            work.users().replace_password_hash(user.id, old, &new).await?;
-            user.password_hash = Some(new);
+            store_rehashed_password(&mut work, &mut user, new).await?;
         }
         let (proof, device) = (credentials.proof.as_ref(), credentials.device.as_ref());
         let login = VerifiedLogin {

@@ -4,7 +4,6 @@ use hellojohn_control::ClientId;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::user::{PasswordHash, User};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::mail_tokens::ResetToken;
@@ -14,6 +13,7 @@ use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
 use crate::access::check_password_api;
 use crate::account_fields::{FieldErrors, password_policy_of};
+use crate::accounts::PasswordUpdate;
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::limits::LimitedAction;
 use crate::login_target::{LoginTarget, RequestedTokens, TenantClient};
@@ -164,13 +164,13 @@ impl LoginService {
         work: &mut UnitOfWork,
         presented: &MailedToken,
         mut account: User,
-        password: Option<&PasswordHash>,
+        new: Option<&PasswordHash>,
+        requester: &Requester,
     ) -> Result<User> {
-        let now = self.0.clock.now();
-        let reset = work.mail_tokens().reset(&presented.hash, password, now).await?;
-        reset.filter(|reset| *reset == account.id).ok_or(Code::InvalidMailToken)?;
-        self.0.linker.shut_out_strangers(work, &presented.entry.tenant, &mut account).await?;
-        let mut user = work.users().find_by_id(account.id).await?.ok_or(Code::InvalidMailToken)?;
+        let (tenant, now, mut user) = (&presented.entry.tenant, self.0.clock.now(), account.clone());
+        let update = PasswordUpdate::ByLink { token: &presented.hash, new, requester };
+        self.0.accounts.set_password(work, tenant, &mut user, update).await?;
+        self.0.linker.shut_out_strangers(work, tenant, &mut account).await?;
         if user.custom != account.custom {
             user.custom = account.custom;
             user.updated_at = work.users().update(&user, now).await?;
@@ -189,13 +189,8 @@ impl LoginService {
         let tenant = &presented.entry.tenant;
         let mut work = self.0.stores.begin(tenant).await?;
         let account = self.lock_reset_account(&mut work, tenant, token, &FirstFactor::Password).await?;
-        // An invited user has changed nothing.
-        let was_in_use = !account.is_newcomer();
-        let user = Box::pin(self.use_reset_token(&mut work, presented, account, Some(hash))).await?;
-        let by = Some(event.requester);
-        if was_in_use {
-            self.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
-        }
+        let user = Box::pin(self.use_reset_token(&mut work, presented, account, Some(hash), event.requester))
+            .await?;
         let target = tenant_client
             .map(|client| LoginTarget::Tokens(client.clone(), RequestedTokens::OwnApi(None, None)));
         let target = self.optional_login(&mut work, target, &user).await?;

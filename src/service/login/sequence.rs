@@ -251,7 +251,7 @@ impl LoginService {
             _ => None,
         };
         if let Some(kind) = notice {
-            self.queue_change_notice(&mut work, tenant, user, kind, Some(event.requester)).await?;
+            self.0.accounts.notify(&mut work, tenant, user, kind, Some(event.requester)).await?;
         }
 
         // New password.

@@ -148,6 +148,13 @@ impl<'a> BoundSource<'a> {
         Ok(true)
     }
 
+    /// Whether the user is a member of another organization, also of a disabled one.
+    pub(crate) async fn is_member_elsewhere(&self, work: &mut UnitOfWork, user: UserId) -> Result<bool> {
+        let own = OrganizationId::parse(self.organization).ok();
+        let memberships = work.organizations().of_user(user, None, 2).await?;
+        Ok(memberships.iter().any(|membership| Some(membership.organization.id) != own))
+    }
+
     async fn read_member(&self, work: &mut UnitOfWork, user: UserId) -> Result<Option<OrganizationMember>> {
         let Some((id, _)) = self.organization_id() else { return Ok(None) };
         Ok(work.organizations().membership(&id.into(), user).await?.map(|membership| membership.member))

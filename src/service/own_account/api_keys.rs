@@ -14,9 +14,7 @@ use hellojohn_domain::user::User;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
-use crate::access::{
-    AccessPoint, AccessRefusal, AccessRequest, AccountFacts, FactSource, Grant, organization_choices,
-};
+use crate::access::{AccessPoint, AccessRequest, AccountFacts, FactSource, Grant, organization_choices};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::sessions::api_keys::{ListedApiKeys, read_api_keys};
 use crate::tokens::resources::find_allowed;
@@ -138,7 +136,11 @@ impl OwnAccountService {
             client_id: Some(client.client_id.as_str()),
             ..event(requester, AccountAction::CreateApiKey, &token_user, principal)
         };
-        self.commit_with_notice(work, (&entry.tenant, &user), MailKind::ApiKeyCreated, &[event]).await?;
+        self.0
+            .accounts
+            .notify(&mut work, &entry.tenant, &user, MailKind::ApiKeyCreated, Some(requester))
+            .await?;
+        self.0.stores.commit_with_audit(work, &[event]).await?;
         metrics::counter!("hellojohn_tokens_issued_total", "kind" => "api_key").increment(1);
         Ok(created)
     }

@@ -3,22 +3,19 @@
 //! An old address that was never confirmed gets none: it may be mistyped. Whether the new one has an account is told only to
 //! somebody who has read its code.
 
-use hellojohn_control::documents::Tenant;
 use hellojohn_domain::email::Email;
-use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::sent_code::CodePurpose;
-use hellojohn_domain::user::User;
-use hellojohn_store::UnitOfWork;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
+use crate::accounts::EmailChanger;
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::token_user_of;
 use crate::delivery::mail::Recipient;
 use crate::delivery::sent_codes::{CodeUse, too_recent};
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::{Code, Error, Principal, Result};
+use crate::{Code, Principal, Result};
 
 impl OwnAccountService {
     /// Whether the address is its owner's to change: the tenant allows that, and no directory or SCIM source has set it.
@@ -29,22 +26,12 @@ impl OwnAccountService {
         let (token_user, mut work) = self.begin(principal).await?;
         let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
         let user = work.users().find_by_id(token_user.user).await?.ok_or(Code::InvalidToken)?;
-        Ok(!self.is_address_managed(&mut work, &entry.tenant, &user).await?)
-    }
-
-    /// Whether administrators, a directory, a SCIM source or a provider with `ssoOnly` decide about the address.
-    async fn is_address_managed(&self, work: &mut UnitOfWork, tenant: &Tenant, user: &User) -> Result<bool> {
-        Ok(!tenant.settings.self_email_change
-            || work.users().is_managed(user.id).await?
-            || self.0.access.check_account_method(work, tenant, user, &FirstFactor::Password).await?.is_err())
-    }
-
-    async fn check_owns_address(&self, work: &mut UnitOfWork, tenant: &Tenant, user: &User) -> Result<()> {
-        if self.is_address_managed(work, tenant, user).await? {
-            let detail = "an administrator or the source of the account sets the email address";
-            return Err(Error::new(Code::Forbidden).detail(detail));
-        }
-        Ok(())
+        Ok(self
+            .0
+            .accounts
+            .check_email_change(&mut work, &entry.tenant, &user, EmailChanger::User)
+            .await?
+            .is_ok())
     }
 
     /// Mails the codes.
@@ -72,7 +59,7 @@ impl OwnAccountService {
         let FreshAccount { mut work, entry, user, .. } = self.begin_fresh(principal).await?;
         // The new mailbox could set a password.
         self.check_may_add_method(&mut work, &entry, &token_user).await?;
-        self.check_owns_address(&mut work, &entry.tenant, &user).await?;
+        self.0.accounts.check_email_change(&mut work, &entry.tenant, &user, EmailChanger::User).await??;
         // Another email address does not prove the one that allowed the registration.
         if user.is_registration_unconfirmed() {
             return Err(Code::EmailUnverified.into());
@@ -115,21 +102,17 @@ impl OwnAccountService {
             let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
             let mut user = work.users().find_for_update(token_user.user).await?.ok_or(Code::InvalidToken)?;
             // The rules may have changed since the codes were sent.
-            self.check_owns_address(&mut work, &entry.tenant, &user).await?;
+            self.0.accounts.check_email_change(&mut work, &entry.tenant, &user, EmailChanger::User).await??;
             let within = token_user.session.0.as_bytes();
             let of = |purpose| CodeUse { tenant: &entry.tenant, user: token_user.user, purpose, within };
             let old = self.0.codes.use_code(&mut work, of(CodePurpose::OldAddress), old_code).await?;
             let new = self.0.codes.use_code(&mut work, of(CodePurpose::NewAddress), new_code).await?;
             let new = new.filter(|_| !user.email_verified || old.as_deref() == Some(user.email.as_str()));
+            let new = new.and_then(|new| Email::parse(&new).ok()).ok_or(Code::InvalidMailToken)?;
             self.0
-                .stores
-                .keep_email_searchable(&mut work, &token_user.tenant, &user, self.0.clock.now())
-                .await?;
-            user.email = new.and_then(|new| Email::parse(&new).ok()).ok_or(Code::InvalidMailToken)?;
-            user.email_verified = true;
-            work.users().end_doubt_of_owner(user.id).await?;
-            work.users().update(&user, self.0.clock.now()).await?;
-            work.mail_tokens().drop_all_of_user(user.id).await?;
+                .accounts
+                .change_email(&mut work, &entry.tenant, &mut user, new, true, EmailChanger::User)
+                .await??;
             self.0.stores.commit_with_audit(work, &[event]).await.map(|()| user.email)
         });
         let account = Some(LimitedAccount::User(&token_user.tenant, token_user.user));

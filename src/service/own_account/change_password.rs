@@ -4,7 +4,6 @@ use hellojohn_control::{ClientId, ScopeName};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::refresh_token::{Authentication, FamilyGrant};
 use hellojohn_domain::user::{PasswordHash, User};
 use hellojohn_store::UnitOfWork;
@@ -13,10 +12,11 @@ use super::OwnAccountService;
 use crate::access::{
     AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening, check_password_api,
 };
+use crate::accounts::PasswordUpdate;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedResult, Requester};
 use crate::authenticator::{TokenUser, token_user_of};
 use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login::{LoginService, parse_password};
+use crate::login::parse_password;
 use crate::login_target::{LoginTarget, RequestedTokens};
 use crate::second_factors::both_factors::ShownBothFactors;
 use crate::second_factors::{SecondFactorProof, events_with_factor};
@@ -193,7 +193,8 @@ impl OwnAccountService {
         if !work.users().record_login(user.id, old, &FirstFactor::Password, now).await? {
             return Err(Error::internal("an account changed while it was locked").into());
         }
-        LoginService::store_new_password(&mut work, &mut user, new, now).await?;
+        let update = PasswordUpdate::ByUser(new, event.requester);
+        self.0.accounts.set_password(&mut work, &goal.entry().tenant, &mut user, update).await?;
         let started = match goal {
             LoginTarget::Browser(_) => {
                 self.0.sessions.start_session(&mut work, goal, &user, event.requester, grant, now).await?
@@ -214,8 +215,6 @@ impl OwnAccountService {
                 )
             }
         };
-        let (tenant, by) = (&goal.entry().tenant, Some(event.requester));
-        self.0.login.queue_change_notice(&mut work, tenant, &user, MailKind::PasswordChanged, by).await?;
         self.0.stores.commit_with_audit(work, &events_with_factor(event, used)).await?;
         Ok(started)
     }

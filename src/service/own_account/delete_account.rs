@@ -3,7 +3,6 @@
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
@@ -86,10 +85,7 @@ impl OwnAccountService {
         let ShownBothFactors { mut work, used, .. } = shown;
         let (now, old) = (self.0.clock.now(), user.password_hash.as_ref());
         Box::pin(leave_owned_organizations(&mut work, tenant, user.id, now)).await?;
-        self.0.stores.keep_email_searchable(&mut work, &tenant.slug, &user, now).await?;
-        // Revoked before the rows are deleted with the account, so that clients are notified of the logout.
-        let reason = RevocationReason::UserDisabled;
-        work.refresh_tokens().revoke_all_of_user(user.id, now, reason).await?;
+        self.0.accounts.prepare_deletion(&mut work, tenant, &user).await?;
         if !work.users().delete(user.id, old, now).await? {
             return Err(Error::internal("an account changed while it was locked").into());
         }

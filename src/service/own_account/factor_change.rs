@@ -1,4 +1,4 @@
-//! What adding and removing any factor has in common: a fresh login before, recovery codes and a notice after.
+//! What adding and removing any factor has in common: a fresh login before, and recovery codes after.
 
 use std::sync::Arc;
 
@@ -6,21 +6,18 @@ use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::recovery_code::RecoveryCodeForm;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::api_key::ApiKeyFate;
-use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::mfa::RECENT_LOGIN;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
 use super::{OwnAccountService, event};
 use crate::access::is_closed_to_an_organization;
+use crate::accounts::{FactorChange, FactorChanger};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::authenticator::TokenUser;
 use crate::second_factors::both_factors::has_both_factors;
 use crate::second_factors::recovery_code::RecoveryCodeKind;
 use crate::second_factors::{SecondFactor, has_own_factor};
-use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Principal, Result};
 
 /// The codes that come with an account's first second factor; empty with a later one.
@@ -115,73 +112,23 @@ impl OwnAccountService {
         Ok(codes)
     }
 
-    /// Commits a new factor. The first one ends the other sessions, which began without it.
-    pub(super) async fn commit_added(
+    /// Makes and commits the change. The first factor comes with recovery codes.
+    pub(super) async fn commit_factor_change(
         &self,
-        mut account: FreshAccount,
+        FreshAccount { mut work, entry, token_user, user, had_factor }: FreshAccount,
+        change: FactorChange<'_>,
         event: &AccountEvent<'_>,
     ) -> Result<NewRecoveryCodes> {
-        let mut codes = Vec::new();
-        if !account.had_factor {
-            self.end_other_logins(&mut account.work, &account.token_user, ApiKeyFate::Kept).await?;
-            codes = self.new_recovery_codes(&mut account.work, &account.entry.tenant, &account.user).await?;
+        let is_first =
+            !had_factor && matches!(change, FactorChange::AddPasskey(_) | FactorChange::SetPhone(_));
+        let (tenant, by) = (&entry.tenant, FactorChanger::User(token_user.session, event.requester));
+        if !Box::pin(self.0.accounts.change_factor(&mut work, tenant, &user, change, by)).await? {
+            return Ok(Vec::new());
         }
-        self.commit_with_notice(
-            account.work,
-            (&account.entry.tenant, &account.user),
-            MailKind::FactorAdded,
-            &[*event],
-        )
-        .await?;
+        let codes =
+            if is_first { self.new_recovery_codes(&mut work, tenant, &user).await? } else { Vec::new() };
+        self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(codes)
-    }
-
-    /// Commits the removal of a factor. Whoever has it now may have logged in with it, so the other sessions end.
-    pub(super) async fn commit_removed(
-        &self,
-        mut work: UnitOfWork,
-        (tenant, user): (&Tenant, &User),
-        token_user: &TokenUser,
-        events: &[AccountEvent<'_>],
-    ) -> Result<()> {
-        self.end_other_logins(&mut work, token_user, ApiKeyFate::Revoked).await?;
-        let has_another = has_own_factor(&mut work, user.id).await?;
-        if !has_another {
-            // The first factor alone could then set up the next one.
-            if tenant.settings.requires_mfa() {
-                return Err(Error::new(Code::UnmetAuthenticationRequirements)
-                    .detail("the tenant requires MFA: add another second factor first"));
-            }
-            work.recovery_codes().delete(user.id).await?;
-        }
-        let kind = if has_another { MailKind::FactorRemoved } else { MailKind::MfaOff };
-        self.commit_with_notice(work, (tenant, user), kind, events).await
-    }
-
-    pub(super) async fn commit_with_notice(
-        &self,
-        mut work: UnitOfWork,
-        (tenant, user): (&Tenant, &User),
-        kind: MailKind,
-        events: &[AccountEvent<'_>],
-    ) -> Result<()> {
-        let by = events.first().map(|event| event.requester);
-        self.0.login.queue_change_notice(&mut work, tenant, user, kind, by).await?;
-        self.0.stores.commit_with_audit(work, events).await?;
-        Ok(())
-    }
-
-    pub(super) async fn end_other_logins(
-        &self,
-        work: &mut UnitOfWork,
-        token_user: &TokenUser,
-        keys: ApiKeyFate,
-    ) -> Result<()> {
-        let (now, reason) = (self.0.clock.now(), RevocationReason::MfaChanged);
-        work.refresh_tokens()
-            .revoke_others_of_user(token_user.user, token_user.session, now, reason, keys)
-            .await?;
-        drop_pending_logins_and_trust(work, token_user.user).await
     }
 
     async fn new_recovery_codes(
@@ -192,35 +139,5 @@ impl OwnAccountService {
     ) -> Result<NewRecoveryCodes> {
         let mut account = self.0.factors.of_account(work, tenant, user).await?;
         RecoveryCodeKind::enrol(&mut account, RecoveryCodeForm::Digits).await
-    }
-
-    /// Refuses a change after which nothing opens the account.
-    ///
-    /// # Errors
-    /// `invalid_parameter`.
-    pub(super) async fn check_way_in_is_left(
-        &self,
-        work: &mut UnitOfWork,
-        entry: &TenantEntry,
-        user: &User,
-    ) -> Result<()> {
-        use hellojohn_domain::first_factor::FirstFactor::{MailCode, Passkey, Password};
-        let has_passkey = work.passkeys().opens_alone(user.id).await?;
-        let mut is_left = user.directory.is_some()
-            || work.identities().links(user.id).await?.iter().any(|link| !link.is_ended);
-        for (first, has_it) in [
-            (Password, user.password_hash.is_some()),
-            (MailCode, user.email_verified),
-            (Passkey, has_passkey),
-        ] {
-            is_left |= has_it
-                && self.0.access.allows_method(entry, None, &first)
-                && self.0.access.check_account_method(work, &entry.tenant, user, &first).await?.is_ok();
-        }
-        if is_left {
-            Ok(())
-        } else {
-            Err(Error::bad_input(Code::InvalidParameter, "this is the only way into the account"))
-        }
     }
 }

@@ -37,6 +37,7 @@ pub use tiles::ApplicationTile;
 
 use crate::access::AccessPolicy;
 use crate::account_settings::AccountSettings;
+use crate::accounts::AccountChanges;
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::authenticator::{TokenUser, token_user_of};
 use crate::delivery::sent_codes::SentCodes;
@@ -54,6 +55,7 @@ use crate::{Code, Principal, Result};
 /// The parts of an [`OwnAccountService`].
 #[derive(Debug)]
 pub struct OwnAccountParts {
+    pub accounts: AccountChanges,
     /// Checks passwords, and mails notices.
     pub login: LoginService,
     /// Starts the session that follows a new password.

@@ -8,7 +8,9 @@ use serde_json::Value;
 
 use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, Passkey, event};
+use crate::accounts::FactorChange;
 use crate::audit::{AccountAction, Requester};
+use crate::authenticator::token_user_of;
 use crate::second_factors::SecondFactor;
 use crate::second_factors::passkey::{MAX_PASSKEYS, NewPasskey, PasskeyKind};
 use crate::{Code, Principal, Result};
@@ -68,9 +70,11 @@ impl OwnAccountService {
             self.check_may_add_method(work, entry, token_user).await?;
         }
         let new = NewPasskey { answer, name, holder: token_user.session.to_string() };
-        PasskeyKind::enrol(&mut self.0.factors.of_account(work, &entry.tenant, user).await?, new).await?;
+        let new =
+            PasskeyKind::enrol(&mut self.0.factors.of_account(work, &entry.tenant, user).await?, new).await?;
         let token_user = token_user.clone();
-        self.commit_added(account, &event(requester, AccountAction::AddPasskey, &token_user, principal)).await
+        let event = event(requester, AccountAction::AddPasskey, &token_user, principal);
+        self.commit_factor_change(account, FactorChange::AddPasskey(&new), &event).await
     }
 
     /// Gives a passkey another name.
@@ -95,13 +99,9 @@ impl OwnAccountService {
         principal: &Principal,
         id: &[u8],
     ) -> Result<()> {
-        let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_fresh(principal).await?;
-        if !work.passkeys().delete(user.id, Some(id)).await? {
-            return Ok(());
-        }
-        self.check_way_in_is_left(&mut work, &entry, &user).await?;
+        let (token_user, account) = (token_user_of(principal)?, self.begin_fresh(principal).await?);
         let event = event(requester, AccountAction::RemovePasskey, &token_user, principal);
-        self.commit_removed(work, (&entry.tenant, &user), &token_user, &[event]).await
+        self.commit_factor_change(account, FactorChange::RemovePasskey(id), &event).await.map(drop)
     }
 }
 

@@ -5,6 +5,7 @@ use hellojohn_domain::sent_code::CodePurpose;
 
 use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, event};
+use crate::accounts::FactorChange;
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::token_user_of;
 use crate::delivery::sent_codes::CodeUse;
@@ -64,11 +65,12 @@ impl OwnAccountService {
         let (token_user, mut account) = (token_user_of(principal)?, self.begin_fresh(principal).await?);
         let mut factors =
             self.0.factors.of_account(&mut account.work, &account.entry.tenant, &account.user).await?;
-        if !SmsCodeKind::enrol(&mut factors, (token_user.session, code)).await? {
+        let Some(number) = SmsCodeKind::enrol(&mut factors, (token_user.session, code)).await? else {
             account.work.commit().await?;
             return Err(Code::InvalidMfaCode.into());
-        }
-        self.commit_added(account, &event(requester, AccountAction::AddPhone, &token_user, principal)).await
+        };
+        let event = event(requester, AccountAction::AddPhone, &token_user, principal);
+        self.commit_factor_change(account, FactorChange::SetPhone(&number), &event).await
     }
 
     /// Removes the number, and ends the other sessions.
@@ -76,11 +78,8 @@ impl OwnAccountService {
     /// # Errors
     /// `reauthentication_required`, `invalid_token`, `storage_unavailable`.
     pub async fn remove_phone_number(&self, requester: &Requester, principal: &Principal) -> Result<()> {
-        let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_fresh(principal).await?;
-        if !work.phone_numbers().delete(user.id).await? {
-            return Ok(());
-        }
+        let (token_user, account) = (token_user_of(principal)?, self.begin_fresh(principal).await?);
         let event = event(requester, AccountAction::RemovePhone, &token_user, principal);
-        self.commit_removed(work, (&entry.tenant, &user), &token_user, &[event]).await
+        self.commit_factor_change(account, FactorChange::RemovePhone, &event).await.map(drop)
     }
 }

@@ -3,18 +3,16 @@
 use hellojohn_control::documents::{SourceKind, Tenant, source_name};
 use hellojohn_crypto::address_code;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::api_key::ApiKeyFate;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_store::pg::identities::ProviderLink;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
 use crate::account_linker::remove_provider_roles;
+use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AccountAction, Requester};
 use crate::authenticator::token_user_of;
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::{ProviderRedirect, SocialStart, SocialTarget};
-use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Principal, Result};
 
 /// A link as its user sees it.
@@ -133,17 +131,8 @@ impl OwnAccountService {
         }
         work.identities().end(user.id, link, now).await?;
         remove_provider_roles(&mut work, link, now).await?;
-        self.check_way_in_is_left(&mut work, &entry, &user).await?;
-        work.refresh_tokens()
-            .revoke_others_of_user(
-                user.id,
-                token_user.session,
-                now,
-                RevocationReason::LogoutAll,
-                ApiKeyFate::Revoked,
-            )
-            .await?;
-        drop_pending_logins_and_trust(&mut work, user.id).await?;
+        self.0.accounts.check_login_method_is_left(&mut work, &entry, &user).await?;
+        end_logins(&mut work, user.id, LogoutCause::LinkEnded(token_user.session), now).await?;
         let event = event(requester, AccountAction::UnlinkProvider, &token_user, principal);
         self.0.stores.commit_with_audit(work, &[event]).await
     }

@@ -3,15 +3,12 @@
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::recovery_code::RecoveryCodeForm;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::api_key::ApiKeyFate;
-use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::mfa::{RECENT_LOGIN, TotpCode};
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
-use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
+use crate::accounts::{FactorChange, FactorChanger};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedError, AuditedResult, Requester};
 use crate::authenticator::{TokenUser, token_user_of};
 use crate::limits::{LimitedAccount, LimitedAction};
@@ -22,7 +19,6 @@ use crate::second_factors::{
     SecondFactor as _, SecondFactorProof, VerifiedFactor, events_with_factor, has_own_factor,
     is_by_recovery_link,
 };
-use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Principal, Result};
 
 /// The factors that a user shows again.
@@ -161,7 +157,7 @@ impl OwnAccountService {
     }
 
     /// Activates the waiting secret in place of the present one, and returns recovery codes. Every other session and every pending
-    /// login ends, and all devices lose their trust, because they began without this factor.
+    /// login ends, and all devices lose their trust, because they began without this factor. A replacement revokes the API keys too.
     ///
     /// # Errors
     /// `mfa_enrolment_not_found`; `invalid_mfa_code`, counted for the enrolment; `too_many_requests`; `invalid_token`;
@@ -217,20 +213,16 @@ impl OwnAccountService {
                 return Err(AuditedError::after_audit(Error::new(Code::InvalidMfaCode).context(why), why));
             }
         };
-        // Sessions before devices, in the same order as all other code, to prevent deadlocks.
-        let reason = RevocationReason::MfaChanged;
-        work.refresh_tokens()
-            .revoke_others_of_user(user.id, token_user.session, now, reason, ApiKeyFate::Kept)
-            .await?;
         if completes_login && !has_own_factor(&mut work, user.id).await? {
             Box::pin(self.add_factor_to_session(&mut work, token_user, &user, TotpKind::AMR)).await?;
         }
-        work.totp().activate(user.id, enrolment.id, &enrolment.secret, step, now).await?;
-        drop_pending_logins_and_trust(&mut work, user.id).await?;
+        let (change, by) = (
+            FactorChange::SetTotp(&enrolment, step),
+            FactorChanger::User(token_user.session, event.requester),
+        );
+        Box::pin(self.0.accounts.change_factor(&mut work, tenant, &user, change, by)).await?;
         let mut account = self.0.factors.of_account(&mut work, tenant, &user).await?;
         let codes = RecoveryCodeKind::enrol(&mut account, form).await?;
-        let by = Some(event.requester);
-        self.0.login.queue_change_notice(&mut work, tenant, &user, MailKind::MfaOn, by).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(codes)
     }
@@ -252,12 +244,11 @@ impl OwnAccountService {
         let disable = async {
             let ConfirmedAccount { mut work, user, used } =
                 self.confirm_both_factors(&event, &token_user, typed, proof).await?;
-            work.totp().delete(user.id).await?;
             let view = self.0.plane.view();
             let tenant = &view.tenant(&token_user.tenant).ok_or(Code::InvalidToken)?.tenant;
-            Ok(self
-                .commit_removed(work, (tenant, &user), &token_user, &events_with_factor(&event, Some(used)))
-                .await?)
+            let by = FactorChanger::User(token_user.session, requester);
+            self.0.accounts.change_factor(&mut work, tenant, &user, FactorChange::RemoveTotp, by).await?;
+            Ok(self.0.stores.commit_with_audit(work, &events_with_factor(&event, Some(used))).await?)
         };
         let account = LimitedAccount::User(&token_user.tenant, token_user.user);
         let disabled = self
@@ -273,13 +264,12 @@ impl OwnAccountService {
     /// # Errors
     /// `reauthentication_required`, `invalid_token`, `storage_unavailable`.
     pub async fn remove_totp(&self, requester: &Requester, principal: &Principal) -> Result<()> {
-        let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_fresh(principal).await?;
-        if user.password_hash.is_some() {
+        let (token_user, account) = (token_user_of(principal)?, self.begin_fresh(principal).await?);
+        if account.user.password_hash.is_some() {
             return Err(Code::ReauthenticationRequired.into());
         }
-        work.totp().delete(user.id).await?;
         let event = event(requester, AccountAction::MfaDisable, &token_user, principal);
-        self.commit_removed(work, (&entry.tenant, &user), &token_user, &[event]).await
+        self.commit_factor_change(account, FactorChange::RemoveTotp, &event).await.map(drop)
     }
 
     /// Replaces all recovery codes and returns the new ones.

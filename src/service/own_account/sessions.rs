@@ -1,11 +1,10 @@
 //! List one's own sessions, and end one of them or all others.
 
-use hellojohn_domain::api_key::ApiKeyFate;
 use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, Session};
 
 use super::{OwnAccountService, event};
+use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Principal, Result};
 
 impl OwnAccountService {
@@ -57,11 +56,8 @@ impl OwnAccountService {
     pub async fn end_other_sessions(&self, requester: &Requester, principal: &Principal) -> Result<()> {
         let (token_user, mut work) = self.begin(principal).await?;
         work.users().find_for_update(token_user.user).await?;
-        let (now, reason) = (self.0.clock.now(), RevocationReason::LogoutAll);
-        work.refresh_tokens()
-            .revoke_others_of_user(token_user.user, token_user.session, now, reason, ApiKeyFate::Kept)
-            .await?;
-        drop_pending_logins_and_trust(&mut work, token_user.user).await?;
+        let cause = LogoutCause::UserRequest(Some(token_user.session));
+        end_logins(&mut work, token_user.user, cause, self.0.clock.now()).await?;
         // The target is the session that stays. That of a logout everywhere is the user.
         let event = AccountEvent {
             target: Some(token_user.session.0),

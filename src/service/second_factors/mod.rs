@@ -110,7 +110,7 @@ pub(crate) trait SecondFactor {
 
     /// What the owner gives to add one.
     type Enrolment<'a>;
-    /// What the owner is shown after that.
+    /// What the owner is shown after that, or what `change_factor` stores.
     type Enrolled;
     /// What the page of the second step needs to ask for it.
     type Challenge;
@@ -118,7 +118,7 @@ pub(crate) trait SecondFactor {
     /// Whether the account has it.
     async fn is_enrolled(account: &mut FactorAccount<'_>) -> Result<bool>;
 
-    /// Adds it to an account whose owner has just shown every factor that the account has.
+    /// Prepares it for an account whose owner has just shown every factor that the account has.
     async fn enrol(account: &mut FactorAccount<'_>, given: Self::Enrolment<'_>) -> Result<Self::Enrolled>;
 
     /// How to ask the browser with this form cookie for it; `None` if the account does not have it.

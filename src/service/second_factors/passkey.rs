@@ -26,12 +26,18 @@ pub(crate) struct NewPasskey<'a> {
     pub(crate) holder: String,
 }
 
+/// A passkey that the account may get.
+pub(crate) struct VerifiedPasskey {
+    pub(crate) relying_party: String,
+    pub(crate) passkey: Passkey,
+}
+
 impl SecondFactor for PasskeyKind {
     const NAME: &'static str = "passkey";
     const AMR: &'static [&'static str] = &[AMR_PASSKEY, AMR_MFA];
 
     type Enrolment<'a> = NewPasskey<'a>;
-    type Enrolled = ();
+    type Enrolled = VerifiedPasskey;
     /// The options for the browser.
     type Challenge = Value;
 
@@ -43,7 +49,7 @@ impl SecondFactor for PasskeyKind {
     async fn enrol(
         account: &mut FactorAccount<'_>,
         NewPasskey { answer, name, holder }: Self::Enrolment<'_>,
-    ) -> Result<()> {
+    ) -> Result<VerifiedPasskey> {
         let refused = |why| Error::new(Code::InvalidMfaCode).context(why);
         let FactorAccount { parts, work, tenant, user, .. } = account;
         let party = parts.passkeys.relying_party(tenant)?;
@@ -58,12 +64,8 @@ impl SecondFactor for PasskeyKind {
         if work.passkeys().of_user(user.id).await?.len() >= MAX_PASSKEYS {
             return Err(refused("too_many_passkeys"));
         }
-        let new = Passkey { credential, name, created_at: parts.clock.now(), last_used_at: None };
-        if work.passkeys().insert(user, party.id, &new).await? {
-            Ok(())
-        } else {
-            Err(refused("known_passkey"))
-        }
+        let passkey = Passkey { credential, name, created_at: parts.clock.now(), last_used_at: None };
+        Ok(VerifiedPasskey { relying_party: party.id.to_owned(), passkey })
     }
 
     async fn challenge(account: &mut FactorAccount<'_>, browser: &SecretString) -> Result<Option<Value>> {

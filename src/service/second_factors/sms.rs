@@ -25,8 +25,8 @@ impl SecondFactor for SmsCodeKind {
 
     /// The session that has asked for a code to the new number, and that code.
     type Enrolment<'a> = (FamilyId, &'a str);
-    /// Whether the code was right. A wrong one is counted at the commit.
-    type Enrolled = bool;
+    /// The number, if the code was right. A wrong one is counted at the commit.
+    type Enrolled = Option<String>;
     /// The end of the number.
     type Challenge = String;
 
@@ -34,13 +34,14 @@ impl SecondFactor for SmsCodeKind {
         Ok(account.number_for_codes().await?.is_some())
     }
 
-    async fn enrol(account: &mut FactorAccount<'_>, (session, code): Self::Enrolment<'_>) -> Result<bool> {
+    async fn enrol(
+        account: &mut FactorAccount<'_>,
+        (session, code): Self::Enrolment<'_>,
+    ) -> Result<Option<String>> {
         let FactorAccount { parts, work, tenant, user, .. } = account;
         let of =
             CodeUse { tenant, user: user.id, purpose: CodePurpose::NewNumber, within: session.0.as_bytes() };
-        let Some(number) = parts.codes.use_code(work, of, code).await? else { return Ok(false) };
-        work.phone_numbers().set(user, &number, parts.clock.now()).await?;
-        Ok(true)
+        parts.codes.use_code(work, of, code).await
     }
 
     async fn challenge(account: &mut FactorAccount<'_>, _: &SecretString) -> Result<Option<String>> {

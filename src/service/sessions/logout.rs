@@ -7,10 +7,11 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
 use hellojohn_domain::user::UserId;
 
+use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::authenticator::{TokenUser, token_user_of};
 use crate::login_target::TenantClient;
-use crate::sessions::{Sessions, drop_pending_logins_and_trust};
+use crate::sessions::Sessions;
 use crate::{Code, Principal, Result};
 
 /// The tokens of a logout. Both are optional and may have expired.
@@ -54,8 +55,7 @@ impl Sessions {
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         // Locks the account first. A session that starts meanwhile is either ended here, or starts after this.
         work.users().find_for_update(token_user.user).await?;
-        work.refresh_tokens().revoke_all_of_user(token_user.user, now, RevocationReason::LogoutAll).await?;
-        drop_pending_logins_and_trust(&mut work, token_user.user).await?;
+        end_logins(&mut work, token_user.user, LogoutCause::UserRequest(None), now).await?;
         work.denied_jtis().insert(&token_user.token_id, token_user.expires_at).await?;
         let account = (&token_user.tenant, token_user.user);
         let client_id = principal.client_id.as_deref();

@@ -15,15 +15,12 @@ use hellojohn_cluster::ControlPlane;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::rng::Rng;
-use hellojohn_domain::user::UserId;
-use hellojohn_store::UnitOfWork;
 
 pub use self::api_keys::offers_api_keys;
 pub use self::browser::{BrowserUser, NewBrowserSession};
 pub use self::logout::LogoutTokens;
 pub use self::refresh::{AuthenticatedRefresh, RefreshRequest};
 pub use self::start::NewSession;
-use crate::Result;
 use crate::access::AccessPolicy;
 use crate::account_settings::AccountSettings;
 use crate::authenticator::Authenticator;
@@ -63,13 +60,4 @@ impl Sessions {
     pub fn forget_old_keys(&self) {
         self.0.tokens.forget_old_keys(&self.0.plane.view());
     }
-}
-
-/// Deletes pending logins, sent codes, trusted devices, and a TOTP secret that waits for its first code. Everything that ends all sessions of
-/// an account calls this.
-pub(crate) async fn drop_pending_logins_and_trust(work: &mut UnitOfWork, user: UserId) -> Result<()> {
-    work.mfa_tokens().delete_of_user(user).await?;
-    work.sent_codes().delete_of_user(user).await?;
-    work.trusted_devices().delete_of_user(user).await?;
-    Ok(work.totp().delete_enrolment(user).await?)
 }

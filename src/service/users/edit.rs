@@ -5,21 +5,18 @@ use hellojohn_api::operations::users::UserPatch;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Patch;
 use hellojohn_domain::email::Email;
-use hellojohn_domain::event::{EventType, NewEvent};
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::{User, UserId};
 use serde_json::json;
 use serde_json::{Map, Value};
 
 use super::expiry::check_does_not_outlast;
-use super::{UserService, find_user, lock_user};
+use super::{UserService, lock_user};
 use crate::account_fields::FieldErrors;
 use crate::account_linker::unlink_directory;
-use crate::audit::{AdminAction, AdminEvent, Administrator, AuditChanges};
+use crate::accounts::{EmailChanger, PasswordUpdate};
+use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::declared_attributes::convert_attribute_patch;
 use crate::own_account::{check_profile, update_account};
-use crate::sessions::drop_pending_logins_and_trust;
 use crate::usernames::reserve_preferred_username;
 use crate::{Code, Result};
 
@@ -119,12 +116,17 @@ impl UserService {
         if user.preferred_username() != present.preferred_username() {
             reserve_preferred_username(&mut work, &user).await?;
         }
-        if hash.is_some() || user.email.key() != present.email.key() {
-            // Mailed links were for the old password or address.
-            work.mail_tokens().drop_all_of_user(id).await?;
-        }
-        if user.email.key() != present.email.key() {
-            self.0.stores.keep_email_searchable(&mut work, tenant, &present, self.0.clock.now()).await?;
+        if let Some(email) = fields.email.filter(|email| email.as_str() != user.email.as_str()) {
+            let (is_verified, by) = (user.email_verified, EmailChanger::Administrator);
+            Box::pin(self.0.accounts.change_email(
+                &mut work,
+                &entry.tenant,
+                &mut user,
+                email,
+                is_verified,
+                by,
+            ))
+            .await??;
         }
         if user.email_verified && !present.email_verified {
             work.users().end_doubt_of_owner(id).await?;
@@ -135,20 +137,11 @@ impl UserService {
         };
         let now = self.0.clock.now();
         unlink_directory(&mut work, &mut user, now).await?;
-        work.users().set_password_hash(id, &hash, now).await?;
-        work.audit().note_changes(id.to_string(), AuditChanges::of_fields(["password".to_owned()]))?;
-        work.report(|tenant| NewEvent::new(tenant, EventType::UserPasswordChanged, Some(id.0), json!({})));
-        let reason = RevocationReason::PasswordChanged;
-        work.refresh_tokens().revoke_all_of_user(id, now, reason).await?;
-        drop_pending_logins_and_trust(&mut work, id).await?;
+        let update = PasswordUpdate::ByAdministrator(hash);
+        Box::pin(self.0.accounts.set_password(&mut work, &entry.tenant, &mut user, update)).await?;
         // As at a reset: the password goes to the owner of the address, and a stranger may have made the account.
-        self.0.linker.remove_unproven_login_methods(&mut work, &user).await?;
+        self.0.linker.remove_unproven_login_methods(&mut work, &entry.tenant, &user).await?;
         work.users().end_doubt_of_owner(id).await?;
-        let user = find_user(&mut work, id).await?;
-        self.0
-            .login
-            .queue_change_notice(&mut work, &entry.tenant, &user, MailKind::PasswordChanged, None)
-            .await?;
         self.0.stores.commit_with_audit(work, &events).await?;
         Ok(user)
     }
@@ -158,11 +151,8 @@ impl UserFields {
     /// # Errors
     /// `validation_failed` if the merged custom attributes are too large.
     fn apply(&self, user: &mut User) -> Result<()> {
-        if let Some(email) = &self.email {
-            if email.key() != user.email.key() {
-                user.email_verified = false;
-            }
-            user.email = email.clone();
+        if self.email.as_ref().is_some_and(|email| email.key() != user.email.key()) {
+            user.email_verified = false;
         }
         self.email_verified.clone().apply_or_default(&mut user.email_verified);
         self.profile.apply(user);

@@ -4,7 +4,6 @@ use hellojohn_api::operations::users::AccountLink;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{SourceKind, Tenant, source_name};
 use hellojohn_domain::audit::AdminAction;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::ProviderLink;
@@ -15,7 +14,7 @@ use super::status::blocks;
 use super::{UserService, find_user, lock_user};
 use crate::Result;
 use crate::account_linker::{unlink_directory, unlink_provider, unlink_scim};
-use crate::sessions::drop_pending_logins_and_trust;
+use crate::accounts::{LogoutCause, end_logins};
 use crate::users::{AdminEvent, Administrator};
 
 /// Names one link of an account. It is derived from the link, because links have no id of their own.
@@ -107,8 +106,7 @@ impl UserService {
             StoredLink::Scim => unlink_scim(&mut work, id, now).await.map(|()| false)?,
         };
         if was_login_method {
-            work.refresh_tokens().revoke_all_of_user(id, now, RevocationReason::Revoked).await?;
-            drop_pending_logins_and_trust(&mut work, id).await?;
+            end_logins(&mut work, id, LogoutCause::Administrator, now).await?;
         }
         self.0.stores.commit_with_audit(work, &[*event]).await
     }

@@ -47,7 +47,6 @@ use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::opaque_arc::OpaqueArc;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::rng::Rng;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserId};
@@ -66,6 +65,7 @@ pub use scim::{ScimCaller, ScimChange, ScimResource};
 use crate::access::AccessPolicy;
 use crate::account_linker::AccountLinker;
 use crate::account_settings::AccountSettings;
+use crate::accounts::AccountChanges;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::MailWriter;
 use crate::implied_tenant::{client_with_uuid, implied_tenant};
@@ -78,6 +78,7 @@ use crate::{AdminRights, Code, Error, Principal, Result};
 /// The parts of a [`UserService`].
 #[derive(Debug)]
 pub struct UserServiceParts {
+    pub accounts: AccountChanges,
     /// Mails notices.
     pub login: LoginService,
     /// Knows the second factors of accounts.
@@ -141,10 +142,7 @@ impl UserService {
         let entry = self.entry(event.by, tenant)?;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         let user = lock_user(&mut work, event.by, id).await?;
-        self.0.stores.keep_email_searchable(&mut work, tenant, &user, self.0.clock.now()).await?;
-        // Revoked before the rows are deleted with the account, so that clients are notified of the logout.
-        let reason = RevocationReason::UserDisabled;
-        work.refresh_tokens().revoke_all_of_user(id, self.0.clock.now(), reason).await?;
+        self.0.accounts.prepare_deletion(&mut work, &entry.tenant, &user).await?;
         if !work.users().remove(id).await? {
             return Err(Code::UserNotFound.into());
         }

@@ -2,8 +2,6 @@
 
 use hellojohn_api::operations::users::UserPasskey;
 use hellojohn_control::Slug;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::pg::passkeys::Passkey;
 use sha2::{Digest as _, Sha256};
@@ -11,9 +9,8 @@ use uuid::Uuid;
 
 use super::{UserService, find_user, lock_user};
 use crate::Result;
+use crate::accounts::{FactorChange, FactorChanger};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::second_factors::has_own_factor;
-use crate::sessions::drop_pending_logins_and_trust;
 
 /// Names a passkey in a URL. It is derived from the credential id, which can have 1,023 bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,17 +77,9 @@ impl UserService {
         let Some(passkey) = passkeys.iter().find(|passkey| PasskeyId::of(passkey) == wanted) else {
             return Ok(());
         };
-        work.passkeys().delete(id, Some(passkey.credential.id.as_slice())).await?;
-        work.refresh_tokens()
-            .revoke_all_of_user(id, self.0.clock.now(), RevocationReason::MfaChanged)
-            .await?;
-        drop_pending_logins_and_trust(&mut work, id).await?;
-        let has_another = has_own_factor(&mut work, id).await?;
-        if !has_another {
-            work.recovery_codes().delete(id).await?;
-        }
-        let kind = if has_another { MailKind::FactorRemoved } else { MailKind::MfaOff };
-        self.0.login.queue_change_notice(&mut work, &entry.tenant, &user, kind, None).await?;
+        let (change, by) =
+            (FactorChange::RemovePasskey(&passkey.credential.id), FactorChanger::Administrator);
+        self.0.accounts.change_factor(&mut work, &entry.tenant, &user, change, by).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(())
     }

@@ -53,7 +53,7 @@ impl UserService {
         }
         let (token, expires_at) = self.0.factors.issue_recovery_link(&mut work, &entry.tenant, &user).await?;
         let kind = MailKind::RecoveryLinkMade;
-        let notified = self.0.login.queue_change_notice(&mut work, &entry.tenant, &user, kind, None).await?;
+        let notified = self.0.accounts.notify(&mut work, &entry.tenant, &user, kind, None).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         let link = format!("{}&token={}", self.0.mails.page(&entry.tenant, "recover"), token.expose());
         Ok(NewRecoveryLink { link: link.into(), expires_at, notified })

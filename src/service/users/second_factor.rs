@@ -1,15 +1,12 @@
 //! Tell a user's second factors, and remove them from a user who lost them.
 
 use hellojohn_control::Slug;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::UserId;
 
 use super::{UserService, find_user, lock_user};
 use crate::Result;
+use crate::accounts::{FactorChange, FactorChanger};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::second_factors::remove_second_factors;
-use crate::sessions::drop_pending_logins_and_trust;
 
 impl UserService {
     /// The kinds of second factors that an account has.
@@ -44,13 +41,8 @@ impl UserService {
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         // Locks the account first. A session that starts meanwhile is either ended here, or starts after this.
         let user = lock_user(&mut work, event.by, id).await?;
-        if !self.0.factors.methods_of(&mut work, &entry.tenant, &user).await?.is_empty() {
-            self.0.login.queue_change_notice(&mut work, &entry.tenant, &user, MailKind::MfaOff, None).await?;
-        }
-        let reason = RevocationReason::MfaChanged;
-        work.refresh_tokens().revoke_all_of_user(id, self.0.clock.now(), reason).await?;
-        remove_second_factors(&mut work, id).await?;
-        drop_pending_logins_and_trust(&mut work, id).await?;
+        let (change, by) = (FactorChange::RemoveAll, FactorChanger::Administrator);
+        self.0.accounts.change_factor(&mut work, &entry.tenant, &user, change, by).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(())
     }

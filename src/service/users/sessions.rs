@@ -6,8 +6,8 @@ use hellojohn_domain::user::UserId;
 
 use super::{UserService, find_user, lock_user};
 use crate::Result;
+use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::sessions::drop_pending_logins_and_trust;
 
 impl UserService {
     /// Lists at most `limit` live sessions of an account, ordered by id, after `after`.
@@ -42,9 +42,7 @@ impl UserService {
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         // Locks the account first. A session that starts meanwhile is either ended here, or starts after this.
         lock_user(&mut work, event.by, id).await?;
-        let reason = RevocationReason::Revoked;
-        let ended = work.refresh_tokens().revoke_all_of_user(id, self.0.clock.now(), reason).await?;
-        drop_pending_logins_and_trust(&mut work, id).await?;
+        let ended = end_logins(&mut work, id, LogoutCause::Administrator, self.0.clock.now()).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(ended)
     }

@@ -4,16 +4,15 @@
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{SourceKind, Tenant, source_name};
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::{User, UserId, UserStatus};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::scim::ScimOwner;
 
 use super::expiry::check_does_not_outlast;
 use super::{UserService, find_user, lock_user};
+use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::organizations::BoundSource;
-use crate::sessions::drop_pending_logins_and_trust;
 use crate::{Code, Error, Result};
 
 impl UserService {
@@ -42,10 +41,7 @@ impl UserService {
     pub(super) async fn disable_locked(&self, work: &mut UnitOfWork, id: UserId) -> Result<()> {
         let (from, now) = ([UserStatus::Active, UserStatus::Locked], self.0.clock.now());
         work.users().set_status(id, &from, UserStatus::Disabled, now).await?;
-        work.mail_tokens().drop_all_of_user(id).await?;
-        work.refresh_tokens().revoke_all_of_user(id, now, RevocationReason::UserDisabled).await?;
-        // They must not work again after the account is enabled.
-        drop_pending_logins_and_trust(work, id).await
+        end_logins(work, id, LogoutCause::Disabled, now).await.map(drop)
     }
 
     /// Lifts the administrators' block. The account stays disabled while its SCIM source blocks it. Its old sessions stay ended, and a

@@ -67,8 +67,27 @@ const PUT: &str = "INSERT INTO organization_invitations \
     invited_by = excluded.invited_by, created_at = excluded.created_at, expires_at = excluded.expires_at";
 const DELETE: &str =
     "DELETE FROM organization_invitations WHERE tenant = $1 AND organization_id = $2 AND id = $3";
+const SETTLE: &str = "DELETE FROM organization_invitations i USING organization_members m, users u \
+    WHERE u.tenant = $1 AND u.id = $2 AND m.tenant = $1 AND m.user_id = $2 AND m.organization_id = COALESCE($3, m.organization_id) \
+    AND i.tenant = $1 AND i.organization_id = m.organization_id AND i.email_key = u.email_key";
 
 impl OrganizationRows<'_> {
+    /// Deletes the invitations of a member: to one organization, or to all in which the user is a member.
+    pub async fn settle_invitations(
+        &mut self,
+        user: UserId,
+        only: Option<OrganizationId>,
+    ) -> Result<(), StoreError> {
+        statement!(
+            self.0,
+            "organization_invitations.settle",
+            query(SETTLE),
+            [user.0, only.map(|id| id.0)],
+            execute
+        )
+        .map(drop)
+    }
+
     /// The open invitation whose token has this hash.
     pub async fn find_invitation(
         &mut self,

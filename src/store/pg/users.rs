@@ -92,11 +92,15 @@ const INSERT_UNLESS_TAKEN: &str = insert!(" ON CONFLICT (tenant, email_key) DO N
 
 // `updated_at` serves as version. It always grows, even within one millisecond.
 // A registration that was confirmed stays so when the email address changes.
-const UPDATE: &str = "UPDATE users SET email = $3, email_key = $4, given_name = $5, family_name = $6, \
-    picture = $7, locale = $8, custom = $9, status = $10, email_verified = $11, given_key = $14, family_key = $15, \
+const UPDATE: &str = "UPDATE users SET given_name = $3, family_name = $4, \
+    picture = $5, locale = $6, custom = $7, status = $8, email_verified = $9, given_key = $12, family_key = $13, \
     must_confirm_email = must_confirm_email AND NOT email_verified, \
-    updated_at = GREATEST($13, updated_at + interval '1 millisecond') \
-    WHERE tenant = $1 AND id = $2 AND updated_at = $12 RETURNING updated_at";
+    updated_at = GREATEST($11, updated_at + interval '1 millisecond') \
+    WHERE tenant = $1 AND id = $2 AND updated_at = $10 RETURNING updated_at";
+
+const SET_EMAIL: &str = "UPDATE users SET email = $3, email_key = $4, email_verified = $5, \
+    must_confirm_email = must_confirm_email AND NOT email_verified, \
+    updated_at = GREATEST($6, updated_at + interval '1 millisecond') WHERE tenant = $1 AND id = $2 RETURNING updated_at";
 
 // One statement, so that concurrent failures all count. The first failure after a lock starts a new count. A failure
 // during a lock does not extend it, so nobody can be locked out for ever. An account without a password has none to
@@ -239,16 +243,28 @@ impl Users<'_> {
         Ok(call.run(query.execute(connection)).await?.rows_affected() == 1)
     }
 
-    /// Stores address, names, picture, locale, custom attributes, status and verification of an account and returns
-    /// its new `updated_at`. `Conflict` if it was changed or deleted since it was read; `EmailTaken` as for
-    /// [`Users::insert`]. Password, login counters and administrator flag stay.
+    /// Stores the email address and verification of a locked account, and returns its new `updated_at`. `EmailTaken` as
+    /// for [`Users::insert`].
+    pub async fn set_email(&mut self, user: &User, now: Timestamp) -> Result<Timestamp, StoreError> {
+        let User { id, email, email_verified, .. } = user;
+        statement!(
+            self.0,
+            "users.set_email",
+            sqlx::query_scalar(SET_EMAIL),
+            [id.0, email.as_str(), email.key(), *email_verified, to_db(now)],
+            fetch_one
+        )
+        .map(from_db)
+    }
+
+    /// Stores names, picture, locale, custom attributes, status and verification of an account and returns its new
+    /// `updated_at`. `Conflict` if it was changed or deleted since it was read. Email address, password, login counters
+    /// and administrator flag stay.
     pub async fn update(&mut self, user: &User, now: Timestamp) -> Result<Timestamp, StoreError> {
         let (connection, tenant, call) = self.0.call("users.update")?;
         let query = sqlx::query_scalar(UPDATE)
             .bind(tenant.as_str())
             .bind(user.id.0)
-            .bind(user.email.as_str())
-            .bind(user.email.key())
             .bind(&user.given_name)
             .bind(&user.family_name)
             .bind(&user.picture)

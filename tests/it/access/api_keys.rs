@@ -313,3 +313,24 @@ async fn an_api_key_acts_in_one_organization_of_its_user() {
     assert_eq!(world.inspect_api_key(&server, &key).await["active"], false);
     world.end().await;
 }
+
+#[tokio::test]
+async fn an_api_key_survives_the_first_totp_secret_but_not_its_replacement() {
+    let world = World::new().await;
+    let server = Box::pin(world.offer_api_keys()).await;
+    world.make_user(ADA, true).await;
+    let access = world.login("acme", ADA).await.access;
+    let (_, key) = world.make_api_key(&access, json!({})).await;
+    let lost = world.enrol_totp(&access).await;
+    assert_eq!(world.inspect_api_key(&server, &key).await["active"], true);
+
+    let proof = json!({"password": PASSWORD, "code": world.next_code(&lost)});
+    let secret =
+        text_of(&world.ask("POST", "/v1/mfa/totp/enroll", &access, proof).await.json(), "secret_base32");
+    let replaced =
+        world.ask("POST", "/v1/mfa/totp/verify", &access, json!({"code": world.next_code(&secret)})).await;
+    assert_eq!(replaced.status, 200, "{}", replaced.text());
+    assert_eq!(world.inspect_api_key(&server, &key).await["active"], false);
+    assert!(world.accepts(&access).await);
+    world.end().await;
+}

@@ -9,6 +9,7 @@ mod budgets;
 mod company;
 mod confirmed_elsewhere;
 mod demanded_password;
+mod email_changes;
 mod expiry;
 mod factors;
 mod forward_auth;

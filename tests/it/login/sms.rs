@@ -162,3 +162,27 @@ async fn each_gateway_gets_its_own_form_and_a_message_lives_for_minutes() {
     drop(ann);
     texting.mailing.end().await;
 }
+
+#[tokio::test]
+async fn an_api_key_survives_the_first_phone_number_but_not_its_replacement() {
+    const KEYS: &str =
+        "SELECT count(*) FROM token_families WHERE api_key_hash IS NOT NULL AND revoked_at IS NULL";
+    let texting = Texting::new().await;
+    let (world, mut ann) = (&texting.mailing.world, texting.mailing.world.visitor());
+    Box::pin(world.offer_api_keys()).await;
+    world.make_api_key(&world.login("acme", ANN).await.access, json!({})).await;
+    Box::pin(texting.enrol()).await;
+    assert_eq!(world.count(KEYS).await, 1);
+
+    let page = ann.reach_second_step().await;
+    ann.submit(&page, &[("do", "sms")]).await;
+    let code = texting.posted(2, 0).await.code();
+    assert_eq!(ann.submit(&page, &[("code", &code)]).await.answer.status, 303);
+    texting.ask_for(&mut ann, "+34600654321").await.shows(200, "Enter the code");
+    let code = texting.posted(3, 0).await.code();
+    ann.use_page(PHONE, &[("do", "confirm"), ("code", &code)]).await;
+    assert_eq!(world.count(KEYS).await, 0);
+    assert!(ann.is_logged_in("acme").await);
+    drop(ann);
+    texting.mailing.end().await;
+}

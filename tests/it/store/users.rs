@@ -181,5 +181,5 @@ async fn a_change_of_an_account_that_was_changed_meanwhile_is_a_conflict() {
     let mut work = database.begin_in(&tenant("acme"), &life()).await.unwrap();
     let mut taken = first.clone();
     taken.email = Email::parse("BOB@example.com").unwrap();
-    assert!(matches!(work.users().update(&taken, now()).await, Err(StoreError::EmailTaken)));
+    assert!(matches!(work.users().set_email(&taken, now()).await, Err(StoreError::EmailTaken)));
 }

@@ -309,7 +309,7 @@ impl MailWriter {
             ip: by.map(|by| by.ip.to_string()),
             user_agent: agent.as_ref().map(short),
             whole_user_agent: agent,
-            link: Some(self.page(tenant, "forgot")),
+            link: Some(self.page(tenant, if kind == MailKind::EmailChanged { "account" } else { "forgot" })),
             ..MailContent::to(&to)
         };
         self.mail(tenant, kind, content, now.plus(NOTICE_LIFE))

@@ -15,6 +15,7 @@ use hellojohn_texts::Language;
 use super::directory_failed;
 use super::route::has_domain;
 use crate::account_linker::EmailClaim;
+use crate::accounts::EmailChanger;
 use crate::audit::AccountAction;
 use crate::login::{BUSY_RETRY, LoginService};
 use crate::login_target::LoginTarget;
@@ -188,16 +189,21 @@ impl LoginService {
             *here = valid_name(told.as_deref()).or(here.take());
         }
         if let Some((email, is_vouched)) = address_of(access, directory_user, Some(&before.email)) {
-            if email.key() == user.email.key() {
-                user.email = email;
-                user.email_verified |= is_vouched;
-            } else if work.users().find_by_email(&email).await?.is_none() {
-                (user.email, user.email_verified) = (email, is_vouched);
+            let is_same = email.key() == user.email.key();
+            let is_verified = is_vouched || is_same && user.email_verified;
+            if email.as_str() == user.email.as_str() {
+                user.email_verified = is_verified;
+            } else if is_same || work.users().find_by_email(&email).await?.is_none() {
+                let by = EmailChanger::Source(SourceKind::Directory, &access.name);
+                if let Err(reason) =
+                    Box::pin(self.0.accounts.change_email(work, tenant, user, email, is_verified, by)).await?
+                {
+                    tracing::warn!(directory = access.name, user = %user.id, %reason, "an account keeps its email address");
+                }
             }
         }
         follow_attributes(tenant, &access.name, &directory_user.attributes, user);
-        // Email addresses that differ only in case are equal.
-        if *user != before || user.email.as_str() != before.email.as_str() {
+        if *user != before {
             user.updated_at = work.users().update(user, now).await?;
         }
         if tenant.settings.has_provisioning() {

@@ -8,16 +8,15 @@ use data_encoding::HEXLOWER;
 use futures::StreamExt as _;
 use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryUser};
 use hellojohn_control::documents::{SourceKind, Tenant};
-use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
 
 use super::directory_failed;
 use crate::Result;
+use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::login::LoginService;
 use crate::organizations::BoundSource;
-use crate::sessions::drop_pending_logins_and_trust;
 
 /// With the time for a round, a user is out within five minutes.
 const EVERY: Duration = Duration::from_secs(4 * 60);
@@ -129,8 +128,7 @@ impl LoginService {
             if let Some(source) = source {
                 Box::pin(source.dismiss(&mut work, id, now)).await?;
             }
-            work.refresh_tokens().revoke_all_of_user(id, now, RevocationReason::UserDisabled).await?;
-            drop_pending_logins_and_trust(&mut work, id).await?;
+            end_logins(&mut work, id, LogoutCause::Disabled, now).await?;
             if tenant.settings.has_provisioning() {
                 work.directory_entries().note_left(id, true).await?;
             }

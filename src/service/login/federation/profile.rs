@@ -4,6 +4,7 @@
 //! or an administrator has changed it here, and it stays.
 
 use hellojohn_connectors::providers::{ProviderAddress, ProviderIdentity};
+use hellojohn_control::documents::SourceKind;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::personal_name::valid_name;
 use hellojohn_domain::user::User;
@@ -13,6 +14,7 @@ use hellojohn_store::pg::identities::ProviderProfile;
 use super::account::ProviderLogin;
 use crate::Result;
 use crate::account_fields::FieldErrors;
+use crate::accounts::EmailChanger;
 use crate::login::LoginService;
 
 /// The valid values of what the provider says.
@@ -78,7 +80,16 @@ impl LoginService {
                     holder = %holder.id,
                     "an account keeps its old address: another account has the new one that its provider tells"
                 ),
-                None => (user.email, user.email_verified, last.email) = (email, true, told.email),
+                None => {
+                    let (tenant, name) = (&arrival.entry.tenant, arrival.provider.name.as_str());
+                    let by = EmailChanger::Source(SourceKind::Provider, name);
+                    match Box::pin(self.0.accounts.change_email(work, tenant, user, email, true, by)).await? {
+                        Ok(()) => last.email = told.email,
+                        Err(reason) => {
+                            tracing::warn!(provider = name, user = %user.id, %reason, "an account keeps its email address");
+                        }
+                    }
+                }
             },
             _ => {}
         }

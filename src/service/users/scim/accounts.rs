@@ -15,6 +15,7 @@ use serde_json::Value;
 use super::profile::follow_profile;
 use super::{ScimCaller, ScimResource};
 use crate::account_linker::{EmailClaim, unlink_scim};
+use crate::accounts::EmailChanger;
 use crate::audit::{AdminAction, AuditChanges};
 use crate::mapped_attributes::follow_attributes;
 use crate::new_accounts::{AccountOrigin, create_account};
@@ -63,37 +64,10 @@ impl UserService {
         follow_profile(&mut user, before, &scim_user.attributes);
         let values = mapped_values(&caller.settings.attributes, &scim_user.attributes);
         follow_attributes(&caller.entry.tenant, &caller.name, &values, &mut user);
-        // Applications may compare email addresses exactly, so the spelling changes only when the source changes it.
-        if let Some((address, before)) = address.as_ref().zip(before)
-            && address.key() == user.email.key()
-            && address.as_str() != user.email.as_str()
-        {
-            let former =
-                address_of(caller, &ScimResource { attributes: before.clone(), ..scim_user.clone() })
-                    .ok()
-                    .flatten();
-            if former.is_none_or(|former| former.as_str() != address.as_str())
-                && !self.0.access.is_administrator(work, &user).await?
-            {
-                user.email = address.clone();
-            }
+        if let Some(address) = address {
+            Box::pin(self.follow_address(work, caller, &mut user, address, before, scim_user)).await?;
         }
-        if let Some(address) = address.filter(|address| address.key() != user.email.key()) {
-            // Whoever sets the address can reset the password.
-            if self.0.access.is_administrator(work, &user).await? {
-                tracing::warn!(source = caller.name, user = %user.id, "SCIM does not change the address of an administrator");
-            } else if !user.email.is_placeholder() && !is_listed(caller, &user.email) {
-                // An administrator may have given the account to another company's user.
-                tracing::warn!(source = caller.name, user = %user.id, "SCIM does not change an address outside its domains");
-            } else if is_off(&scim_user.attributes) && work.users().find_by_email(&address).await?.is_some() {
-                // Switching off must not fail for an address that another account has by now.
-                tracing::warn!(source = caller.name, user = %user.id, "the address that SCIM has sent is taken");
-            } else {
-                (user.email, user.email_verified) = (address, true);
-                work.mail_tokens().drop_all_of_user(user.id).await?;
-            }
-        }
-        if user != unchanged || user.email.as_str() != unchanged.email.as_str() {
+        if user != unchanged {
             work.users().update(&user, now).await?;
             work.audit().note_changes(user.id.to_string(), AuditChanges::of_profile(&unchanged, &user))?;
         }
@@ -111,6 +85,45 @@ impl UserService {
             AdminAction::EditUser
         };
         Ok(if before.is_some() { action } else { AdminAction::CreateUser })
+    }
+
+    /// An address that the account cannot take fails no request, because the rest of it may switch the user off.
+    async fn follow_address(
+        &self,
+        work: &mut UnitOfWork,
+        caller: &ScimCaller,
+        user: &mut User,
+        address: Email,
+        before: Option<&ScimObject>,
+        scim_user: &ScimResource,
+    ) -> Result<()> {
+        let is_same = address.key() == user.email.key();
+        if is_same {
+            // Applications may compare email addresses exactly, so the spelling changes only when the source changes it.
+            let Some(before) = before.filter(|_| address.as_str() != user.email.as_str()) else {
+                return Ok(());
+            };
+            let former =
+                address_of(caller, &ScimResource { attributes: before.clone(), ..scim_user.clone() });
+            if former.ok().flatten().is_some_and(|former| former.as_str() == address.as_str()) {
+                return Ok(());
+            }
+        } else if !user.email.is_placeholder() && !is_listed(caller, &user.email) {
+            // An administrator may have given the account to another company's user.
+            tracing::warn!(source = caller.name, user = %user.id, "SCIM does not change an address outside its domains");
+            return Ok(());
+        } else if is_off(&scim_user.attributes) && work.users().find_by_email(&address).await?.is_some() {
+            tracing::warn!(source = caller.name, user = %user.id, "the address that SCIM has sent is taken");
+            return Ok(());
+        }
+        let (is_verified, by) =
+            (!is_same || user.email_verified, EmailChanger::Source(SourceKind::Scim, &caller.name));
+        if let Err(reason) =
+            self.0.accounts.change_email(work, &caller.entry.tenant, user, address, is_verified, by).await?
+        {
+            tracing::warn!(source = caller.name, user = %user.id, %reason, "an account keeps its email address");
+        }
+        Ok(())
     }
 
     /// Sets the source's block. Whether that has disabled the account.
@@ -154,6 +167,13 @@ impl UserService {
                     self.0.linker.move_saml_name(work, &former, name, None).await?;
                 }
             }
+        }
+        // The link may be that of a provider which opens the user's other organizations.
+        if old != new
+            && let Some(source) = caller.bound_source()
+            && source.is_member_elsewhere(work, user.id).await?
+        {
+            return Ok(());
         }
         for (old, successor) in old.iter().zip(&new) {
             if let Some(old) =
@@ -200,8 +220,10 @@ impl UserService {
                 // A successor gets the address, and not the account.
                 Some(_) if holder.status == UserStatus::Disabled => {
                     self.0.linker.move_saml_name(work, &holder, &email, None).await?;
-                    (holder.email, holder.email_verified) = (Email::placeholder(&name, holder.id.0), false);
-                    work.users().update(&holder, now).await?;
+                    let (tenant, none) = (&caller.entry.tenant, Email::placeholder(&name, holder.id.0));
+                    let by = EmailChanger::Succession;
+                    Box::pin(self.0.accounts.change_email(work, tenant, &mut holder, none, false, by))
+                        .await??;
                 }
                 Some(_) => return taken(&"an administrator has enabled it"),
                 None => {

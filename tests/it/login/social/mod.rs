@@ -4,6 +4,7 @@ mod accounts;
 mod attacks;
 mod choice;
 mod collect;
+mod email_changes;
 mod google;
 mod group_roles;
 mod habits;

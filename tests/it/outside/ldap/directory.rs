@@ -355,3 +355,28 @@ async fn the_department_travels_from_openldap() {
     drop(browser);
     mailing.end().await;
 }
+
+#[tokio::test]
+async fn the_takeover_of_a_confirmed_account_ends_its_pending_logins_and_trusted_devices() {
+    const DEVICES: &str = "SELECT count(*) FROM trusted_devices";
+    let Some(ldap) = OpenLdap::start() else { return };
+    let mailing = with_directory(ldap.settings()).await;
+    let world = &mailing.world;
+    world.set_directory(json!({"enabled": false})).await;
+    let secret = Box::pin(world.holder("acme", ADA)).await.secret;
+    world.sql("UPDATE users SET email_verified = true").await;
+    let finish = async |pending: TestAnswer| {
+        let proof = json!({"mfa_token": pending.json()["mfa_token"], "code": world.next_code(&secret), "remember_device": true});
+        world.post("/v1/mfa/totp/challenge", &proof).await.status
+    };
+    assert_eq!(finish(world.try_login("acme", ADA, PASSWORD).await).await, 200);
+    assert_eq!(world.count(DEVICES).await, 1);
+    let by_password = world.try_login("acme", ADA, PASSWORD).await;
+
+    world.set_directory(json!({"enabled": true, "linkByEmail": true})).await;
+    let by_directory = world.at_directory("ada").await;
+    assert_eq!((world.count(DEVICES).await, world.count("SELECT count(*) FROM mfa_tokens").await), (0, 1));
+    assert!(finish(by_password).await.is_client_error());
+    assert_eq!(finish(by_directory).await, 200);
+    mailing.end().await;
+}

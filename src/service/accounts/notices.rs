@@ -1,18 +1,19 @@
-//! Tells the owner of an account by mail that its password or its second factor was changed, or a recovery code used.
+//! Tells a user by email about a change of the account, or about the use of a recovery code.
 
 use hellojohn_control::documents::Tenant;
+use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
-use super::LoginService;
+use super::AccountChanges;
 use crate::Result;
 use crate::audit::Requester;
 
-impl LoginService {
+impl AccountChanges {
     /// Queues the notice in the transaction of the change, and returns whether it did. `by` is `None` for
     /// administrators. An unverified address gets none, because it may be somebody else's.
-    pub(crate) async fn queue_change_notice(
+    pub(crate) async fn notify(
         &self,
         work: &mut UnitOfWork,
         tenant: &Tenant,
@@ -21,11 +22,11 @@ impl LoginService {
         by: Option<&Requester>,
     ) -> Result<bool> {
         // An older node would send it as the notice about a new device.
-        if !user.email_verified || !self.all_nodes_know_codes() {
+        if !user.email_verified || self.stores.view().format() < APPLICATIONS_FORMAT {
             return Ok(false);
         }
-        let now = self.0.clock.now();
-        let Some(mail) = self.0.mails.notice(tenant, kind, user, by, now)? else { return Ok(false) };
+        let now = self.stores.now();
+        let Some(mail) = self.mails.notice(tenant, kind, user, by, now)? else { return Ok(false) };
         work.mail_tokens().queue_notice(user.id, &mail, now).await?;
         Ok(true)
     }

@@ -1,0 +1,45 @@
+//! The changes of an account that decide who can open it. Each exists once, and is told who acts.
+//!
+//! Each knows who may make it, which logins end, and who is notified. All need the lock of the account's row. The layer
+//! test keeps other modules from these writes.
+
+mod email;
+mod factors;
+mod logins;
+mod notices;
+mod password;
+
+use hellojohn_control::documents::Tenant;
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
+
+pub(crate) use self::email::EmailChanger;
+pub(crate) use self::factors::{FactorChange, FactorChanger};
+pub(crate) use self::logins::{LogoutCause, end_logins};
+pub(crate) use self::password::{PasswordUpdate, store_rehashed_password};
+use crate::Result;
+use crate::access::AccessPolicy;
+use crate::delivery::MailWriter;
+use crate::user_store::UserStores;
+
+/// Changes the email addresses, passwords and second factors of accounts. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct AccountChanges {
+    pub access: AccessPolicy,
+    pub mails: MailWriter,
+    pub stores: UserStores,
+}
+
+impl AccountChanges {
+    /// Runs before the account's rows are deleted, so that clients are notified of the logout.
+    pub(crate) async fn prepare_deletion(
+        &self,
+        work: &mut UnitOfWork,
+        tenant: &Tenant,
+        user: &User,
+    ) -> Result<()> {
+        let now = self.stores.now();
+        self.stores.keep_email_searchable(work, &tenant.slug, user, now).await?;
+        end_logins(work, user.id, LogoutCause::Disabled, now).await.map(drop)
+    }
+}
