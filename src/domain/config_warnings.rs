@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use hellojohn_control::documents::{ClaimSource, Scope};
+use hellojohn_control::documents::{ClaimSource, Scope, is_same_resource};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -29,6 +29,8 @@ pub enum ConfigWarning<'a> {
     WritableAttribute { value: &'a str },
     /// The client receives an attribute that the tenant neither declares nor maps, and `meant` has a similar name.
     MistypedAttribute { value: &'a str, meant: &'a str },
+    /// A service gets these scopes from its APIs, although it does not list them. Commas separate them.
+    UnlistedScopes { value: String },
     /// This workload issuer has pasted keys, although it publishes keys. Only a node can find that out.
     PastedKeys { value: &'a str },
 }
@@ -41,6 +43,7 @@ impl fmt::Display for ConfigWarning<'_> {
             Self::OpenGroup { value } => write!(f, "anybody can register and so join the default group '{value}'; set the tenant's selfRegistration or registrationDomains"),
             Self::WritableAttribute { value } => write!(f, "users can change the attribute '{value}', which this application receives; base no identity or right on it, or set its user to read"),
             Self::MistypedAttribute { value, meant } => write!(f, "the source 'custom.{value}' names no declared or mapped attribute; did you mean 'custom.{meant}'?"),
+            Self::UnlistedScopes { value } => write!(f, "this service gets scopes of its APIs that it does not list: {value}; add those that it needs to its scopes, and set only_listed_scopes"),
             Self::PastedKeys { value } => write!(f, "the pasted keys of the issuer '{value}' stop working when it changes its key; its URL publishes keys, so set jwks to null unless other clusters share that URL"),
             Self::OpenToStrangers => f.write_str(
                 "anybody can register and then use this application; allow only groups that new users do not join, \
@@ -75,7 +78,26 @@ pub fn find_warnings<'a>(
     warnings.extend(find_mistyped(settings, &sent));
     let writable = sent.into_iter().filter(|name| settings["attributes"][*name]["user"] == "write");
     warnings.extend(writable.map(|value| ConfigWarning::WritableAttribute { value }));
+    warnings.extend(find_unlisted_scopes(settings, client, scopes));
     warnings
+}
+
+/// No user consents to the grant `client_credentials`, so nobody sees that its tokens have more than the client lists.
+fn find_unlisted_scopes<'a>(settings: &Value, client: &Value, scopes: &[Scope]) -> Option<ConfigWarning<'a>> {
+    if client["only_listed_scopes"] == true
+        || !texts(&client["grant_types"]).any(|grant| grant == "client_credentials")
+    {
+        return None;
+    }
+    let is_open = |url: &str| texts(&client["resources"]).any(|own| is_same_resource(own, url));
+    let unlisted: BTreeSet<&str> = values(&settings["apis"])
+        .filter(|api| api["resource"].as_str().is_some_and(is_open))
+        .flat_map(|api| texts(&api["scopes"]))
+        .filter(|name| scopes.iter().any(|known| known.name.as_str() == *name))
+        .filter(|name| !texts(&client["scopes"]).any(|own| own == *name))
+        .collect();
+    let value = Vec::from_iter(unlisted).join(", ");
+    (!value.is_empty()).then_some(ConfigWarning::UnlistedScopes { value })
 }
 
 /// The attributes that the client's own fields, and the `claim_sources` of its scopes, put into claims and SAML attributes.
@@ -218,6 +240,28 @@ mod tests {
         let client = json!({"scopes": ["own", "replaced"], "claim_sources": {"replaced": {"x": "roles"}}});
         let warnings = find_warnings(&tenant, Some((&client, scopes.as_slice())));
         assert_eq!(warnings, [ConfigWarning::WritableAttribute { value: "own" }]);
+    }
+
+    #[test]
+    fn a_service_is_warned_of_the_scopes_that_only_its_apis_list() {
+        let apis = json!({"orders": {"resource": "https://orders.example", "scopes": ["read", "write", "pay", "gone"]},
+            "mail": {"resource": "https://mail.example", "scopes": ["send"]}});
+        let tenant = json!({"settings": {"selfRegistration": false, "apis": apis}});
+        let scopes: [Scope; 4] = ["read", "write", "pay", "send"]
+            .map(|name| serde_json::from_value(json!({"name": name})).unwrap());
+        let service = json!({"grant_types": ["client_credentials"], "scopes": ["read"],
+            "resources": ["https://Orders.example/"]});
+        let expected = [ConfigWarning::UnlistedScopes { value: "pay, write".to_owned() }];
+        assert_eq!(find_warnings(&tenant, Some((&service, scopes.as_slice()))), expected);
+        for (field, value) in [
+            ("only_listed_scopes", json!(true)),
+            ("scopes", json!(["read", "write", "pay"])),
+            ("grant_types", json!(["token_exchange"])),
+        ] {
+            let mut client = service.clone();
+            client[field] = value;
+            assert!(find_warnings(&tenant, Some((&client, scopes.as_slice()))).is_empty(), "{field}");
+        }
     }
 
     #[test]

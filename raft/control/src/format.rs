@@ -40,6 +40,9 @@ pub const CLAIMS_FORMAT: u16 = 7;
 /// The first format in which a restored cluster names its predecessors, and a moved tenant is remembered.
 pub const OWNERS_FORMAT: u16 = 8;
 
+/// The first format in which a client can be confined to the scopes that it lists.
+pub const LISTED_SCOPES_FORMAT: u16 = 8;
+
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which
 /// its nodes could go back.
 pub const FIRST_PUBLISHED_FORMAT: u16 = REGISTRATION_FORMAT;

@@ -154,7 +154,9 @@ pub(super) async fn list(visit: Visit) -> Shown {
         let shown = json!(ShownClient::from(client));
         let warnings = find_warnings(&tenant, Some((&shown, entry.scopes.scopes.as_slice())));
         let is_open = warnings.contains(&ConfigWarning::OpenToStrangers);
-        rows.push((ApplicationSummary::of(&visit, client), is_open));
+        let gets_more =
+            warnings.iter().any(|warning| matches!(warning, ConfigWarning::UnlistedScopes { .. }));
+        rows.push((ApplicationSummary::of(&visit, client), is_open, gets_more));
     }
     let any_exceptions = entry.clients.values().any(|client| has_exceptions(client));
     let total = list_total(&visit, &page, Some(entry.clients.len()));
@@ -197,7 +199,10 @@ fn editor_of<'a>(visit: &'a Visit, OpenApplication { entry, client }: &OpenAppli
     if is_service(client) {
         return editor
             .without(&["saml"])
-            .section("app_rights", &["scopes", "resources", "admin_role", "service_roles"])
+            .section(
+                "app_rights",
+                &["scopes", "only_listed_scopes", "resources", "admin_role", "service_roles"],
+            )
             .fold("app_workload", &["workload.issuer", "workload.subject", "workload"])
             .rest();
     }
@@ -231,6 +236,7 @@ fn editor_of<'a>(visit: &'a Visit, OpenApplication { entry, client }: &OpenAppli
                     "ends_with_session",
                     "require_dpop",
                     "api_key_max_days",
+                    "only_listed_scopes",
                     "default_scopes",
                     "default_audiences",
                     "claims",

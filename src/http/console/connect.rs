@@ -6,7 +6,7 @@ use hellojohn_api::operations::tenants::PutTenant;
 use hellojohn_config::value::Invalid;
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::documents::{Client, ClientType, Tenant};
-use hellojohn_control::format::{ACCESS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT};
+use hellojohn_control::format::{ACCESS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT, LISTED_SCOPES_FORMAT};
 use hellojohn_control::{TenantEntry, field};
 use hellojohn_domain::applications::{
     APPLICATIONS, Application, ApplicationValues, SAML_PRESETS, SamlPreset, proxy_client,
@@ -45,8 +45,12 @@ pub(super) async fn connect(visit: Visit) -> Shown {
     if known.is_none() && !PLAIN.contains(&visit.id.as_str()) {
         return Err(Error::new(Code::RouteNotFound).into());
     }
-    let rights: &[&str] = if visit.id == "service" { &["admin_role", "service_roles"] } else { &[] };
-    let (editor, mut problem) = (Editor::new(&visit, &CLIENT).section("app_rights", rights), None);
+    let editor = if visit.id == "service" {
+        service_editor(&visit, &entry, &["admin_role", "service_roles"])
+    } else {
+        Editor::new(&visit, &CLIENT)
+    };
+    let mut problem = None;
     if visit.is_post() {
         match Box::pin(make_client(&visit, &entry, known, editor.patch())).await {
             // These have no secret to show.
@@ -59,6 +63,27 @@ pub(super) async fn connect(visit: Visit) -> Shown {
     values["product"] = json!(known.map(|known| json!({"title": known.title, "url": known.url})));
     values["rights"] = json!(editor.view(&Value::Null, 0, problem.as_ref()));
     visit.show_again("connect", values, problem.as_ref())
+}
+
+/// The rights of a new service: its APIs and their scopes, then the fields in `more`.
+pub(super) fn service_editor<'a>(visit: &'a Visit, entry: &TenantEntry, more: &[&str]) -> Editor<'a> {
+    let apis = &entry.tenant.settings.apis;
+    let names = entry.scopes.scopes.iter().map(|scope| &scope.name);
+    let of_apis = names.filter(|name| apis.values().any(|api| api.scopes.contains(name)));
+    let fields = [["resources", "scopes", "only_listed_scopes"].as_slice(), more].concat();
+    let editor = Editor::new(visit, &CLIENT)
+        .choices("scopes", of_apis.map(|name| (name.to_string(), name.to_string())))
+        .section("app_rights", &fields);
+    if visit.app().control_plane.plane().view().format() >= LISTED_SCOPES_FORMAT {
+        editor.preset(&field!(Client.only_listed_scopes), json!(true))
+    } else {
+        editor.without(&["only_listed_scopes"])
+    }
+}
+
+/// The chosen scopes of a new service. Without the field, it would get the usual scopes of an application.
+pub(super) fn service_scopes(client: &Value) -> Value {
+    texts_in(field!(Client.scopes).of(client)).collect()
 }
 
 /// Connects a service provider by a preset, by its metadata, or by its entity ID and ACS URL.
@@ -241,7 +266,7 @@ async fn make_client(
 /// Completes the document of a client of one of the [`PLAIN`] kinds.
 fn plain_client(kind: &str, redirect_uri: &str, mut client: Value) -> Value {
     let scopes = match kind {
-        "service" => json!([]),
+        "service" => service_scopes(&client),
         "web" | "spa" => json!(["openid", "profile", "email"]),
         _ => json!(["openid", "profile", "email", "offline_access"]),
     };

@@ -8,9 +8,7 @@ use serde_json::{Value, json};
 
 use super::Shown;
 use super::api::ApiProblem;
-use super::connect::{create, setup_page};
-use super::editor::Editor;
-use super::fields::CLIENT;
+use super::connect::{create, service_editor, service_scopes, setup_page};
 use super::visit::{Visit, go_to};
 
 /// The choice of an issuer that the tenant does not trust yet. No issuer can have this name.
@@ -19,7 +17,7 @@ const NEW_ISSUER: &str = "_new";
 pub(super) async fn connect(visit: Visit) -> Shown {
     visit.rights().check_task(AdminTask::Manage)?;
     let entry = visit.read_tenant().await?;
-    let editor = Editor::new(&visit, &CLIENT).section("app_rights", &["resources", "admin_role"]);
+    let editor = service_editor(&visit, &entry, &["admin_role"]);
     let mut problem = None;
     if visit.is_post() {
         match Box::pin(make_client(&visit, &entry, editor.patch())).await {
@@ -63,7 +61,8 @@ async fn make_client(visit: &Visit, entry: &TenantEntry, mut client: Value) -> R
     field!(Client.workload).set(&mut client, workload);
     field!(Client.client_type).set(&mut client, json!("confidential"));
     field!(Client.grant_types).set(&mut client, json!(["client_credentials"]));
-    field!(Client.scopes).set(&mut client, json!([]));
+    let scopes = service_scopes(&client);
+    field!(Client.scopes).set(&mut client, scopes);
     create(visit, &client).await?;
     Ok(())
 }

@@ -77,7 +77,8 @@ fn split_names(text: &str) -> Result<Vec<&str>> {
 
 /// The requested scopes if the client may have all of them, otherwise an error. Without a request, all scopes that
 /// the client is registered for (RFC 6749 §3.3), but `offline_access` only if somebody chose its scopes. The scopes
-/// of the APIs among `resources` count as the client's. The client's `default_scopes` are always added.
+/// of the APIs among `resources` count as the client's, unless it has `only_listed_scopes`. The client's
+/// `default_scopes` are always added.
 ///
 /// An agent cannot be configured, and asks for all scopes of discovery or for none. It gets those that it may have.
 ///
@@ -110,7 +111,7 @@ fn check_requested(
             registered.retain(|scope| scope.as_str() != OFFLINE_SCOPE);
         }
         for scope in entry.tenant.settings.apis_among(resources).flat_map(|(_, api)| &api.scopes) {
-            if entry.scopes.contains(scope) && !registered.contains(scope) {
+            if allows_scope_at_any(entry, client, resources, scope) && !registered.contains(scope) {
                 registered.push(scope.clone());
             }
         }

@@ -17,7 +17,7 @@ use super::{OwnAccountService, event};
 use crate::access::{AccessPoint, AccessRequest, AccountFacts, FactSource, Grant, organization_choices};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::sessions::api_keys::{ListedApiKeys, read_api_keys};
-use crate::tokens::resources::find_allowed;
+use crate::tokens::resources::{allows_scope_at_any, find_allowed};
 use crate::{Code, Error, Principal, Result, client_ip};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
@@ -62,6 +62,7 @@ impl OwnAccountService {
                 if find_allowed(&entry.tenant, client, &api.resource).is_none() {
                     continue;
                 }
+                let Some(offered) = offered_scopes(&entry, client, api) else { continue };
                 let request = self.key_request((&entry, client, &user), login.clone(), api, &[], None);
                 let organizations = organization_choices(&request, &facts);
                 let verdict = self.0.access.check(FactSource::Known(&facts), request).await?;
@@ -71,7 +72,8 @@ impl OwnAccountService {
                 ) {
                     continue;
                 }
-                let scopes = entry.scopes.scopes.iter().filter(|known| api.scopes.contains(&known.name));
+                let scopes =
+                    entry.scopes.scopes.iter().filter(|known| offered.contains(&known.name.as_str()));
                 offers.push(ApiKeyOffer {
                     client_id: client.client_id.clone(),
                     client_name: client.name.clone(),
@@ -212,6 +214,15 @@ fn parse_organization(client: &Client, wanted: &NewApiKey) -> Result<Option<Orga
     OrganizationRef::parse(named).map(Some).map_err(|error| invalid(error.to_string()))
 }
 
+/// The scopes that a key can have. `None` if the API has scopes, and the client may have none of them.
+fn offered_scopes<'a>(entry: &TenantEntry, client: &Client, api: &'a TenantApi) -> Option<Vec<&'a str>> {
+    let resources = std::slice::from_ref(&api.resource);
+    let allowed = api.scopes.iter().filter(|scope| allows_scope_at_any(entry, client, resources, scope));
+    let offered: Vec<&str> = allowed.map(ScopeName::as_str).collect();
+    let has_scopes = api.scopes.iter().any(|scope| entry.scopes.contains(scope));
+    (!has_scopes || !offered.is_empty()).then_some(offered)
+}
+
 /// The client and the API, if they offer such a key.
 fn find_offer<'a>(
     entry: &'a TenantEntry,
@@ -234,8 +245,11 @@ fn find_offer<'a>(
         let message = format!("must be at most {max_days}");
         return Err(Error::invalid_field("expires_in_days", "out_of_range", message));
     }
-    let offered: Vec<&str> =
-        api.scopes.iter().filter(|scope| entry.scopes.contains(scope)).map(ScopeName::as_str).collect();
+    let Some(offered) = offered_scopes(entry, client, api) else {
+        let message =
+            "this application may have no scope of this API: an administrator must add one to its scopes";
+        return Err(Error::invalid_field("api", "invalid_value", message));
+    };
     if wanted.scopes.is_empty() != offered.is_empty()
         || wanted.scopes.iter().any(|scope| !offered.contains(&scope.as_str()))
     {

@@ -38,15 +38,17 @@ pub(crate) fn select_requested(left: Vec<String>, wanted: &[String]) -> Result<V
     })
 }
 
-/// Whether the tenant has the scope, and it belongs to the client or to an API among `resources`.
+/// Whether the tenant has the scope, and it belongs to the client or to an API among `resources`. The APIs add nothing
+/// for a client with `only_listed_scopes`.
 pub(crate) fn allows_scope_at_any(
     entry: &TenantEntry,
     client: &Client,
     resources: &[String],
     scope: &ScopeName,
 ) -> bool {
-    let mut apis = entry.tenant.settings.apis_among(resources);
-    (client.scopes.contains(scope) || apis.any(|(_, api)| api.scopes.contains(scope)))
+    let is_of_an_api =
+        || entry.tenant.settings.apis_among(resources).any(|(_, api)| api.scopes.contains(scope));
+    (client.scopes.contains(scope) || (!client.only_listed_scopes && is_of_an_api()))
         && entry.scopes.contains(scope)
 }
 

@@ -69,6 +69,24 @@ pub(super) fn key_on(page: &VisitedPage) -> Option<String> {
 }
 
 #[tokio::test]
+async fn an_api_key_keeps_only_listed_scopes() {
+    let world = World::new().await;
+    let server = Box::pin(world.offer_api_keys()).await;
+    world.make_user(ADA, true).await;
+    let access = world.login("acme", ADA).await.access;
+    let both = json!({"scopes": ["orders:read", "orders:write"]});
+    let (_, key) = world.make_api_key(&access, both.clone()).await;
+
+    world.put_client("acme", "web", json!({"only_listed_scopes": true})).await;
+    assert_eq!(world.request_api_key(&access, json!({})).await.errors(), ["api: invalid_value"]);
+    world.put_client("acme", "web", json!({"scopes": ["openid", "orders:read"]})).await;
+    assert_eq!(world.inspect_api_key(&server, &key).await["scope"], "orders:read");
+    assert_eq!(world.request_api_key(&access, both).await.errors(), ["scopes: invalid_value"]);
+    world.make_api_key(&access, json!({})).await;
+    world.end().await;
+}
+
+#[tokio::test]
 async fn an_api_key_has_its_users_present_rights_at_its_api_and_opens_nothing_else() {
     let mailing = Mailing::new().await;
     let world = &mailing.world;

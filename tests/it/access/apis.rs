@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::ADA;
 use crate::oauth::{ASK, basic, encoded, oauth_error, sent, value, with};
-use crate::world::{TokenPair, World, part, text_of};
+use crate::world::{PASSWORD, TokenPair, World, part, text_of};
 
 pub(super) const WIKI: (&str, &str) = ("resource", "https://wiki.example");
 const MAIL: (&str, &str) = ("resource", "https://mail.example/v1");
@@ -86,6 +86,58 @@ async fn the_scopes_of_an_api_come_only_with_that_api() {
     assert_eq!(oauth_error(&grant().await).1, "invalid_target");
     world.put_client("acme", "server", json!({"resources": [WIKI.1], "scopes": []})).await;
     assert_eq!(grant().await.json()["scope"], READ.1);
+    world.end().await;
+}
+
+/// Every user may use the wiki, which has a second scope.
+async fn world_with_writable_wiki() -> World {
+    let world = world_with_apis().await;
+    world.wait_for_newest_format().await;
+    world.add_scopes("acme", json!([{"name": "wiki:write"}])).await;
+    let wiki = json!({"scopes": ["wiki:read", "wiki:write"], "allow": [], "everybody": true});
+    world.set(json!({"apis": {"wiki": wiki}})).await;
+    world
+}
+
+#[tokio::test]
+async fn a_service_with_only_listed_scopes_gets_and_keeps_no_other() {
+    let world = Box::pin(world_with_writable_wiki()).await;
+    world.put_client("acme", "server", json!({"resources": [WIKI.1], "scopes": [READ.1]})).await;
+    let server = basic("server", &world.secret("acme", "server").await);
+    let headers = [("authorization", server.as_str())];
+    let grant = [("grant_type", "client_credentials"), WIKI];
+    let before = world.form("/oauth2/token", &headers, &grant).await.json();
+    assert_eq!(before["scope"], "wiki:read wiki:write");
+
+    world.put_client("acme", "server", json!({"only_listed_scopes": true})).await;
+    assert_eq!(world.form("/oauth2/token", &headers, &grant).await.json()["scope"], READ.1);
+    let refused = world.form("/oauth2/token", &headers, &with(&grant, &[("scope", "wiki:write")])).await;
+    assert_eq!(oauth_error(&refused).1, "invalid_scope");
+    let token = text_of(&before, "access_token");
+    let state = world.form("/oauth2/introspect", &headers, &[("token", token.as_str())]).await.json();
+    assert_eq!(state["scope"], READ.1, "{state}");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_users_tokens_keep_only_listed_scopes() {
+    let world = Box::pin(world_with_writable_wiki()).await;
+    world.put_client("acme", "app", json!({"scopes": [READ.1], "first_party": true})).await;
+    let cookie = world.log_in_browser(ADA).await;
+    let ask = with(&ASK, &[WIKI, ("scope", "wiki:read wiki:write")]);
+    let before = TokenPair::of(&world.redeem(&world.auth_code(&cookie, &ask).await, &[]).await);
+    assert_eq!(before.claims().scope, "wiki:read wiki:write");
+    let code = world.auth_code(&cookie, &ask).await;
+
+    world.put_client("acme", "app", json!({"only_listed_scopes": true})).await;
+    assert_eq!(value(&sent(&world.authorize(&cookie, &ask).await), "error"), Some("invalid_scope"));
+    assert_eq!(TokenPair::of(&world.redeem(&code, &[]).await).claims().scope, READ.1);
+    assert_eq!(TokenPair::of(&world.refresh(&before.refresh).await).claims().scope, READ.1);
+
+    let web = json!({"resources": [WIKI.1], "scopes": [READ.1], "only_listed_scopes": true});
+    world.put_client("acme", "web", web).await;
+    let login = json!({"tenant_id": "acme", "client_id": "web", "email": ADA, "password": PASSWORD, "resource": WIKI.1});
+    assert_eq!(TokenPair::of(&world.post("/v1/auth/login", &login).await).claims().scope, READ.1);
     world.end().await;
 }
 

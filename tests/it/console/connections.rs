@@ -262,3 +262,39 @@ async fn the_console_leaves_the_password_api_only_to_a_proxy() {
     }
     world.end().await;
 }
+
+#[tokio::test]
+async fn the_console_preselects_only_listed_scopes_and_warns_of_a_service_without_it() {
+    const ORDERS: &str = "https://orders.example";
+    const LIST: &str = "/tenants/acme/applications";
+    let world = World::with_console().await;
+    world.wait_for_newest_format().await;
+    world.add_scopes("acme", json!([{"name": "orders:read"}, {"name": "orders:write"}])).await;
+    world
+        .set(json!({"apis": {"orders": {"resource": ORDERS, "scopes": ["orders:read", "orders:write"]}}}))
+        .await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    for kind in ["service", "workload"] {
+        let form = root.visit(&format!("/tenants/acme/connect/{kind}")).await.text();
+        let mut tags = form.split(['<', '>']);
+        assert!(
+            tags.any(|tag| tag.contains("name=\"only_listed_scopes\"") && tag.contains(" checked")),
+            "{kind}"
+        );
+    }
+    let fields = [
+        ("client_id", "reports"),
+        ("resources", ORDERS),
+        ("scopes", "orders:read"),
+        ("only_listed_scopes", "true"),
+    ];
+    root.fill_in("/tenants/acme/connect/service", &fields).await.says(200, "is registered");
+    let client = stored(&world, "/clients/reports").await;
+    assert_eq!((&client["scopes"], &client["only_listed_scopes"]), (&json!(["orders:read"]), &json!(true)));
+    assert!(!root.visit(LIST).await.text().contains("Gets unlisted scopes"));
+
+    world.put_client("acme", "reports", json!({"only_listed_scopes": false})).await;
+    root.visit(LIST).await.says(200, "Gets unlisted scopes");
+    root.visit(&format!("{LIST}/reports")).await.says(200, "that it does not list: orders:write.");
+    world.end().await;
+}

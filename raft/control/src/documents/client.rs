@@ -17,7 +17,9 @@ use super::{
     Alg, ClaimSource, ClientAccess, ClientExceptions, ClientJwks, Patch, RedirectKind, Scope, SecretHash,
     TenantRole,
 };
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT, OIDC_FORMAT};
+use crate::format::{
+    ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT, LISTED_SCOPES_FORMAT, OIDC_FORMAT,
+};
 use crate::validate::{DocumentError, DocumentErrors, is_on_loopback_origin};
 use crate::{ClientId, ScopeName, Timestamp, limits, redirect_uri_matches};
 
@@ -319,6 +321,9 @@ document! {
                 [TextRule::WebUrl("https://app.example.com/login")] = None, since CLAIMS_FORMAT;
             /// Exceptions from the rules for redirect URIs, secrets and grants. By default there are none.
             RecentLogin exceptions: Option<ClientExceptions> = None, since CLAIMS_FORMAT;
+            /// Whether the client gets only the scopes in `scopes`. Otherwise it also gets all scopes of each API that it
+            /// requests. Default: false.
+            RecentLogin only_listed_scopes / "onlyListedScopes": bool = false, since LISTED_SCOPES_FORMAT;
         }
         stored_last {
             /// Counter of changes, from 1, never reused for the name; the ETag.

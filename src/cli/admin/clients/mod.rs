@@ -372,6 +372,7 @@ fn describe(answer: &ApiAnswer<ShownClient>) -> String {
         ("login URL", cell(field!(Client.initiate_login_uri).of(body))),
         ("after a logout", cell(field!(Client.post_logout_redirect_uris).of(body))),
         ("scopes", cell(field!(Client.scopes).of(body))),
+        ("only listed", cell(&field!(Client.only_listed_scopes).of(body).as_bool().filter(|only| *only))),
         ("default scopes", cell(field!(Client.default_scopes).of(body))),
         ("resources", cell(field!(Client.resources).of(body))),
         ("audiences", cell(field!(Client.default_audiences).of(body))),

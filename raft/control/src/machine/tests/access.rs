@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::support::{ACME, finding, findings, raised, slug};
 use crate::documents::SourceKind::Scim;
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT, LISTED_SCOPES_FORMAT};
 use crate::{Command, Issuer, Machine, Reject};
 
 #[test]
@@ -73,6 +73,14 @@ fn groups_and_access_wait_for_the_format() {
     ] {
         assert!(matches!(machine.try_client("web", patch, 1), Err(Reject::UpgradePending { .. })));
     }
+}
+
+#[test]
+fn only_listed_scopes_waits_for_its_format() {
+    let patch = json!({"only_listed_scopes": true});
+    let too_early = raised(&[GRANTS_FORMAT]).try_client("web", patch.clone(), 1);
+    assert!(matches!(too_early, Err(Reject::UpgradePending { needed: LISTED_SCOPES_FORMAT, .. })));
+    assert!(raised(&[LISTED_SCOPES_FORMAT]).try_client("web", patch, 1).is_ok());
 }
 
 #[test]
