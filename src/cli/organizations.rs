@@ -1,5 +1,6 @@
 //! `hellojohn organizations …`: the organizations of a tenant, and their members.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
@@ -11,8 +12,8 @@ use hellojohn_api::operations::organization_invitations::{
 use hellojohn_api::operations::organizations::{
     CreateOrganization, DeleteOrganization, EditOrganization, GetOrganization, ListOrganizationMembers,
     ListOrganizations, ListUserOrganizations, NewOrganization, OrganizationBody, OrganizationMemberBody,
-    OrganizationMemberChange, OrganizationPatch, OrganizationSearch, PutOrganizationMember,
-    RemoveOrganizationMember, UserOrganization,
+    OrganizationMemberChange, OrganizationMemberSearch, OrganizationPatch, OrganizationSearch,
+    PutOrganizationMember, RemoveOrganizationMember, UserOrganization,
 };
 use hellojohn_client::ApiAnswer;
 use hellojohn_control::Slug;
@@ -34,6 +35,7 @@ pub enum OrganizationsCommand {
     /// List the organizations of a tenant, or of one user
     #[command(after_long_help = "Examples:
   hellojohn organizations list --tenant acme --search glob
+  hellojohn organizations list --tenant acme --custom plan=team
   hellojohn organizations list --tenant acme --user ann@example.com")]
     List(ListOrganizationsArgs),
     /// Show an organization
@@ -60,7 +62,8 @@ pub enum OrganizationsCommand {
     Delete(OrganizationArgs),
     /// List the members of an organization
     #[command(after_long_help = "Examples:
-  hellojohn organizations members --tenant acme globex --search ann")]
+  hellojohn organizations members --tenant acme globex --search ann
+  hellojohn organizations members --tenant acme globex --role owner")]
     Members(ListOrganizationMembersArgs),
     /// Add a user to an organization, or replace a member's roles
     ///
@@ -95,6 +98,12 @@ pub struct ListOrganizationsArgs {
     /// Part of the slug or the name
     #[arg(long, value_name = "TEXT", conflicts_with = "user")]
     search: Option<String>,
+    /// Only the organization with this slug
+    #[arg(long, value_name = "SLUG", value_parser = Slug::parse, conflicts_with = "user")]
+    slug: Option<Slug>,
+    /// Only organizations with this custom value; repeatable
+    #[arg(long, value_name = "NAME=VALUE", value_parser = parse_custom_filter, conflicts_with = "user")]
+    custom: Vec<(String, String)>,
     /// Id or email address of a user, whose organizations and roles are listed
     #[arg(long, value_name = "USER", value_parser = UserArgument::parse)]
     user: Option<UserArgument>,
@@ -155,6 +164,12 @@ pub struct ListOrganizationMembersArgs {
     /// Part of the email address or the name
     #[arg(long, value_name = "TEXT")]
     search: Option<String>,
+    /// Only the member with this email address
+    #[arg(long, value_name = "EMAIL")]
+    email: Option<String>,
+    /// Only members with this role in the organization
+    #[arg(long, value_name = "ROLE")]
+    role: Option<String>,
     #[command(flatten)]
     organization: OrganizationArgs,
 }
@@ -227,10 +242,15 @@ impl OrganizationsCommand {
                         .terminal
                         .show(&json!({"removed": named}), || format!("removed organization {named}"))?;
                 }
-                Self::Members(ListOrganizationMembersArgs { search, organization }) => {
+                Self::Members(ListOrganizationMembersArgs { search, email, role, organization }) => {
+                    let search = OrganizationMemberSearch {
+                        q: search.clone(),
+                        email: email.clone(),
+                        role: role.clone(),
+                    };
                     let call = ListOrganizationMembers::call(&organization.named)
                         .tenant(&organization.tenant)
-                        .query(&OrganizationSearch { q: search.clone() });
+                        .query(&search);
                     let list = organization.connection.authorised(context).await?.list(call).await?;
                     let members = list.body()?;
                     context.terminal.show(&json!({"items": list.json}), || member_table(&members))?;
@@ -279,6 +299,11 @@ impl OrganizationsCommand {
     }
 }
 
+fn parse_custom_filter(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = text.split_once('=').ok_or("must be NAME=VALUE, such as plan=team")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
 impl ListOrganizationsArgs {
     async fn run(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
         let api = self.connection.authorised(context).await?;
@@ -293,7 +318,11 @@ impl ListOrganizationsArgs {
             headings.push("ROLES");
             (json!({"items": list.json}), Vec::from_iter(list.body()?.iter().map(with_roles)))
         } else {
-            let search = OrganizationSearch { q: self.search.clone() };
+            let custom: BTreeMap<String, String> = self.custom.iter().cloned().collect();
+            if custom.len() < self.custom.len() {
+                return Err(CommandError::usage("--custom has one name twice").remedy("give each name once"));
+            }
+            let search = OrganizationSearch { q: self.search.clone(), slug: self.slug.clone(), custom };
             let list = api.list(ListOrganizations::call().tenant(&self.tenant).query(&search)).await?;
             (json!({"items": list.json}), Vec::from_iter(list.body()?.iter().map(row)))
         };

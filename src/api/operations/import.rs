@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::email::Email;
+use hellojohn_domain::organization::OrganizationRef;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{UserId, UserStatus};
 use schemars::JsonSchema;
@@ -45,10 +46,22 @@ operations! {
     ExportUsers() = Get "/v1/admin/users/export" {
         tag: "users", plane: User, guard: Auth::MANAGE,
         parameters: [TENANT_ID, LIMIT, CURSOR],
+        query: UserExportFilter,
         response: PageOf<ExportedUser>,
         statuses: [200: body("A page of accounts, in the order of their ids.")],
-        codes: [TenantNotFound, TenantDbMissing, TenantDbError],
+        codes: [TenantNotFound, OrganizationsOff, OrganizationNotFound, TenantDbMissing, TenantDbError],
     }
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct UserExportFilter {
+    /// The user with this email address, in any case.
+    #[schemars(with = "Email", extend("example" = "ann@example.com"))]
+    pub email: Option<String>,
+    /// Members of the organization with this slug or id.
+    #[schemars(with = "Option<String>", extend("example" = "globex"))]
+    pub organization: Option<OrganizationRef>,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]

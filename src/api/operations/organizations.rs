@@ -1,9 +1,11 @@
 //! Organizations and their members, for administrators.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use hellojohn_control::documents::{LoginRequirement, LoginRequirementPatch, Patch};
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::email::Email;
 use hellojohn_domain::organization::{Organization, OrganizationId, OrganizationRef, OrganizationStatus};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
@@ -21,13 +23,18 @@ use crate::schema::{schema_of, with_document_fields};
 pub(crate) const ORGANIZATION: Parameter = Parameter::path("organization", schema_of::<OrganizationRef>)
     .about("The slug or the id of the organization.")
     .example("globex");
+const CUSTOM_FILTER: Parameter =
+    Parameter::query("custom.NAME", |_| json_schema!({"type": "string", "minLength": 1})).about(
+        "Organizations whose custom value is exactly this one. Replace `NAME` with its name, as in \
+         `custom.plan=team`. A request can have 16 of these filters.",
+    );
 const ONE: ResponseSpec = body("The organization.");
 
 operations! {
     /// List the organizations of a tenant
     ListOrganizations() = Get "/v1/admin/organizations" {
         tag: "organizations", plane: User, guard: Auth::FIND_USERS,
-        parameters: [TENANT_ID, LIMIT, CURSOR],
+        parameters: [TENANT_ID, LIMIT, CURSOR, CUSTOM_FILTER],
         query: OrganizationSearch,
         response: PageOf<OrganizationBody>,
         statuses: [200: body("A page of organizations, in the order of their slugs.")],
@@ -85,7 +92,7 @@ operations! {
     ListOrganizationMembers(organization: ORGANIZATION) = Get "/v1/admin/organizations/{organization}/members" {
         tag: "organizations", plane: User, guard: Auth::FIND_USERS,
         parameters: [TENANT_ID, LIMIT, CURSOR],
-        query: OrganizationSearch,
+        query: OrganizationMemberSearch,
         response: PageOf<OrganizationMemberBody>,
         statuses: [200: body("A page of members, in the order of their ids.")],
         codes: [TenantNotFound, OrganizationsOff, OrganizationNotFound, TenantDbMissing, TenantDbError],
@@ -130,9 +137,30 @@ operations! {
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OrganizationSearch {
-    /// A part of an organization's slug or name, or of a member's email address or name, in any case.
+    /// A part of an organization's slug or name, in any case.
     #[schemars(extend("example" = "glob"))]
     pub q: Option<String>,
+    /// The organization with this slug.
+    #[schemars(with = "Option<String>", extend("example" = "globex"))]
+    pub slug: Option<Slug>,
+    // Each entry is a parameter `custom.NAME`, which the handler reads from the query.
+    #[serde(skip_deserializing)]
+    #[schemars(skip)]
+    pub custom: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct OrganizationMemberSearch {
+    /// A part of a member's email address or name, in any case.
+    #[schemars(extend("example" = "ann"))]
+    pub q: Option<String>,
+    /// The member with this email address, in any case.
+    #[schemars(with = "Email", extend("example" = "ann@example.com"))]
+    pub email: Option<String>,
+    /// Members who have this role in the organization.
+    #[schemars(length(min = 1), extend("example" = "member"))]
+    pub role: Option<String>,
 }
 
 /// An organization, as administrators see it.

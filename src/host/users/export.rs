@@ -4,7 +4,7 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use hellojohn_api::operations::import::{ExportUsers, ExportedUser};
+use hellojohn_api::operations::import::{ExportUsers, ExportedUser, UserExportFilter};
 use hellojohn_api::page::{MAX_LIMIT, PageOf};
 use hellojohn_cli::connection::ApiConnection;
 use hellojohn_cli::context::CommandContext;
@@ -13,6 +13,7 @@ use hellojohn_cli::response_field::read_field;
 use hellojohn_cli::users::sender::BulkClient;
 use hellojohn_client::CallError;
 use hellojohn_control::{Slug, field};
+use hellojohn_domain::organization::OrganizationRef;
 use hellojohn_domain::user::UserId;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
@@ -29,6 +30,7 @@ use super::host_secrets::HostSecrets;
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn users export --tenant acme | jq -r .email
+  hellojohn users export globex.jsonl --tenant acme --organization globex
   hellojohn --env-file .local/node1.env users export users.jsonl --tenant acme --with-secrets")]
 pub struct ExportUsersArgs {
     /// New file, which only you can read, or - for standard output
@@ -37,6 +39,12 @@ pub struct ExportUsersArgs {
     /// Tenant of the users
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
+    /// Only the user with this email address
+    #[arg(long, value_name = "EMAIL")]
+    email: Option<String>,
+    /// Only the members of the organization with this slug or id
+    #[arg(long, value_name = "ORGANIZATION", value_parser = OrganizationRef::parse)]
+    organization: Option<OrganizationRef>,
     /// Add password hashes and TOTP secrets
     #[arg(long)]
     with_secrets: bool,
@@ -89,8 +97,10 @@ impl ExportUsersArgs {
     ) -> Result<usize, CommandError> {
         let mut client = BulkClient::new(&self.connection, context).await?;
         let (mut next, mut count) = (Some(String::new()), 0);
+        let filter = UserExportFilter { email: self.email.clone(), organization: self.organization.clone() };
         while let Some(cursor) = next {
-            let call = ExportUsers::call().tenant(&self.tenant).limit(MAX_LIMIT).cursor(&cursor);
+            let call =
+                ExportUsers::call().tenant(&self.tenant).query(&filter).limit(MAX_LIMIT).cursor(&cursor);
             let page: PageOf<Value> = serde_json::from_value(client.get(&call, context).await?.json)
                 .map_err(|_| CallError::Strange("the answer is no page of users".to_owned()))?;
             let mut lines = Vec::new();

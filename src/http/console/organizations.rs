@@ -6,8 +6,8 @@ use hellojohn_api::operations::organization_invitations::{
 };
 use hellojohn_api::operations::organizations::{
     CreateOrganization, EditOrganization, GetOrganization, ListOrganizationMembers, ListOrganizations,
-    NewOrganization, OrganizationMemberChange, OrganizationPatch, OrganizationSearch, PutOrganizationMember,
-    RemoveOrganizationMember,
+    NewOrganization, OrganizationMemberChange, OrganizationMemberSearch, OrganizationPatch,
+    OrganizationSearch, PutOrganizationMember, RemoveOrganizationMember,
 };
 use hellojohn_api::page::MAX_LIMIT;
 use hellojohn_control::documents::Patch;
@@ -43,7 +43,8 @@ pub(super) async fn list(visit: Visit) -> Shown {
         return visit.show_again("organization_new", typed, problem.as_ref());
     }
     let call = ListOrganizations::call().tenant(&visit.slug).cursor(visit.value("cursor"));
-    let page = visit.read(call.query(&OrganizationSearch { q: visit.given("q") })).await?;
+    let search = OrganizationSearch { q: visit.given("q"), ..OrganizationSearch::default() };
+    let page = visit.read(call.query(&search)).await?;
     let total = list_total(&visit, &page, None);
     visit.show("organizations", json!({"page": page, "total": total, "q": visit.value("q")}))
 }
@@ -79,7 +80,8 @@ pub(super) async fn show(visit: Visit) -> Shown {
     }
     let organization = visit.read(GetOrganization::call(&visit.id).tenant(&visit.slug)).await?;
     let call = ListOrganizationMembers::call(&visit.id).tenant(&visit.slug).cursor(visit.value("cursor"));
-    let page = visit.read(call.query(&OrganizationSearch { q: visit.given("q") })).await?;
+    let search = OrganizationMemberSearch { q: visit.given("q"), ..OrganizationMemberSearch::default() };
+    let page = visit.read(call.query(&search)).await?;
     let invitations = ListOrganizationInvitations::call(&visit.id).tenant(&visit.slug).limit(MAX_LIMIT);
     let invitations = visit.read(invitations).await?.items;
     let of_rule = problem.as_ref().filter(|_| visit.value("do").is_empty());

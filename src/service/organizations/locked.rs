@@ -245,7 +245,7 @@ impl<'a> LockedOrganization<'a> {
     /// # Errors
     /// Those of [`Self::remove_member`].
     pub(crate) async fn leave(&self, work: &mut UnitOfWork, user: UserId) -> Result<()> {
-        let members = work.organizations().page_of_members(self.organization.id, "", None, 2).await?.len();
+        let members = work.organizations().page_of_members(self.organization.id, None, 2).await?.len();
         self.remove_member(work, user, if members > 1 { LastOwner::Stays } else { LastOwner::MayGo }).await
     }
 

@@ -6,13 +6,14 @@ use hellojohn_control::documents::Tenant;
 use hellojohn_domain::user::UserId;
 use hellojohn_domain::username::UsernameStem;
 use hellojohn_store::pg::bulk_export::UserWithRoles;
+use hellojohn_store::pg::user_criteria::UserCriterion;
 
 use super::UserService;
 use crate::Result;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 
 impl UserService {
-    /// The next users by id.
+    /// The next users by id, of those that meet the criteria.
     ///
     /// # Errors
     /// `tenant_not_found`, `storage_unavailable`.
@@ -20,23 +21,28 @@ impl UserService {
         &self,
         by: &Administrator,
         tenant: &Slug,
+        criteria: &[UserCriterion],
         after: Option<UserId>,
         limit: usize,
     ) -> Result<Vec<ExportedUser>> {
         let event = AdminEvent::of_tenant(by, AdminAction::ExportUsers, tenant);
-        self.0.stores.audit_refusal(&event, self.try_export_users(&event, tenant, after, limit).await).await
+        self.0
+            .stores
+            .audit_refusal(&event, self.try_export_users(&event, tenant, criteria, after, limit).await)
+            .await
     }
 
     async fn try_export_users(
         &self,
         event: &AdminEvent<'_>,
         tenant: &Slug,
+        criteria: &[UserCriterion],
         after: Option<UserId>,
         limit: usize,
     ) -> Result<Vec<ExportedUser>> {
         let entry = self.entry(event.by, tenant)?;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let page = work.users().page_with_roles(after, limit).await?;
+        let page = work.users().page_with_roles(&entry.tenant, criteria, after, limit).await?;
         let mut users = Vec::with_capacity(page.len());
         for found in page {
             let self_registered =

@@ -2,7 +2,7 @@
 
 use hellojohn_api::operations::organizations::{
     NewOrganization, OrganizationBody, OrganizationMemberBody, OrganizationMemberChange, OrganizationPatch,
-    OrganizationSearch, UserOrganization,
+    UserOrganization,
 };
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{OrganizationSettings, Patch, Tenant, source_name};
@@ -14,6 +14,8 @@ use hellojohn_domain::organization::{
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_domain::{pasted, rng};
 use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::organization_members::OrganizationMemberQuery;
+use hellojohn_store::pg::organizations::OrganizationQuery;
 
 use super::edit::merge;
 use super::{UserService, find_user, lock_user};
@@ -30,14 +32,14 @@ impl UserService {
         &self,
         by: &Administrator,
         tenant: &Slug,
-        search: &OrganizationSearch,
+        search: &OrganizationQuery,
         after: Option<&Slug>,
         limit: usize,
     ) -> Result<Vec<OrganizationBody>> {
         let entry = self.entry(by, tenant)?;
         organization_settings(&entry.tenant)?;
         let mut work = self.0.stores.read(&entry.tenant).await?;
-        let found = work.organizations().page(&search_text(search), after, limit).await?;
+        let found = work.organizations().page(search, after, limit).await?;
         Ok(found.into_iter().map(OrganizationBody::from).collect())
     }
 
@@ -145,7 +147,7 @@ impl UserService {
         by: &Administrator,
         tenant: &Slug,
         named: &OrganizationRef,
-        search: &OrganizationSearch,
+        search: &OrganizationMemberQuery,
         after: Option<UserId>,
         limit: usize,
     ) -> Result<Vec<OrganizationMemberBody>> {
@@ -153,7 +155,11 @@ impl UserService {
         let settings = organization_settings(&entry.tenant)?;
         let mut work = self.0.stores.read(&entry.tenant).await?;
         let id = find_organization(&mut work, &entry.tenant, named).await?.id;
-        let found = work.organizations().page_of_members(id, &search_text(search), after, limit).await?;
+        // A removed role is still stored, but does not count.
+        if search.role.as_deref().is_some_and(|role| !settings.has_role(role)) {
+            return Ok(Vec::new());
+        }
+        let found = work.organizations().search_members(id, search, after, limit).await?;
         Ok(found.iter().map(|row| member_body(settings, &row.member, &row.user)).collect())
     }
 
@@ -253,11 +259,6 @@ pub(super) async fn find_organization(
     named: &OrganizationRef,
 ) -> Result<Organization> {
     work.organizations().find(named).await?.ok_or_else(|| organization_not_found(tenant, named))
-}
-
-/// PostgreSQL refuses a text with NUL.
-fn search_text(search: &OrganizationSearch) -> String {
-    pasted::trim(search.q.as_deref().unwrap_or_default()).replace('\0', " ")
 }
 
 fn patched(before: &Organization, patch: &OrganizationPatch) -> Organization {

@@ -156,7 +156,7 @@ impl UserService {
         let tenant = &session.entry.tenant;
         let (settings, mut work) = (organization_settings(tenant)?, self.0.stores.read(tenant).await?);
         let id = self.check_owner(&mut work, session, named).await?.id;
-        let found = work.organizations().page_of_members(id, "", after, limit).await?;
+        let found = work.organizations().page_of_members(id, after, limit).await?;
         Ok(found.iter().map(|row| member_body(settings, &row.member, &row.user)).collect())
     }
 

@@ -1,5 +1,6 @@
 //! Reads all users of a tenant page by page, for a move to another installation.
 
+use hellojohn_control::documents::Tenant;
 use hellojohn_domain::held_roles::HeldRoles;
 use hellojohn_domain::mfa::SealedTotpSecret;
 use hellojohn_domain::user::{PasswordHash, User, UserId};
@@ -9,7 +10,10 @@ use sqlx::types::Json;
 use uuid::Uuid;
 
 use super::factor_tables::other_factors;
+use super::organizations::OfDomain;
 use super::rows::{DomainRow, read_row, to_db};
+use super::user_criteria::{SearchFilters, UserCriterion};
+use super::user_reach::SearchReach;
 use super::users::{Users, user_columns};
 use crate::error::StoreError;
 
@@ -83,20 +87,25 @@ impl DomainRow for StoredSecrets {
 }
 
 impl Users<'_> {
-    /// The next users by id.
+    /// The next users by id, of those that meet the criteria.
     pub async fn page_with_roles(
         &mut self,
+        tenant: &Tenant,
+        criteria: &[UserCriterion],
         after: Option<UserId>,
         limit: usize,
     ) -> Result<Vec<UserWithRoles>, StoreError> {
-        let now = to_db(self.0.roles().now()?);
-        let (connection, tenant, call) = self.0.call("users.page_with_roles")?;
-        let query = sqlx::query(PAGE)
-            .bind(tenant.as_str())
+        let (now, reach) = (self.0.roles().now()?, SearchReach::All);
+        let filters = SearchFilters { tenant, criteria, reach: &reach, now };
+        let (connection, slug, call) = self.0.call("users.page_with_roles")?;
+        let query = filters
+            .narrow::<OfDomain<UserWithRoles>>(PAGE)
+            .bind(slug.as_str())
             .bind(after.map_or(Uuid::nil(), |id| id.0))
             .bind(i64::try_from(limit).unwrap_or(i64::MAX))
-            .bind(now);
-        call.run(query.try_map(read_row).fetch_all(connection)).await
+            .bind(to_db(now));
+        let rows = call.run(filters.bind_to(query).fetch_all(connection)).await?;
+        Ok(rows.into_iter().map(|row| row.0).collect())
     }
 
     /// The secrets of those of these users that exist. No route may answer with them.

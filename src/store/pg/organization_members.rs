@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::OrganizationSettings;
+use hellojohn_domain::email::Email;
 use hellojohn_domain::organization::{
     Organization, OrganizationId, OrganizationMember, OrganizationMembership, OrganizationRef,
 };
@@ -43,6 +44,16 @@ impl DomainRow for OrganizationMembership {
     fn read(row: &PgRow) -> sqlx::Result<Self> {
         Ok(Self { organization: Organization::read(row)?, member: OrganizationMember::read(row)? })
     }
+}
+
+/// A search for the members of an organization. They must meet all of its parts.
+#[derive(Debug, Default)]
+pub struct OrganizationMemberQuery {
+    /// A part of the email address or the name.
+    pub text: String,
+    pub email: Option<Email>,
+    /// A stored role in the organization.
+    pub role: Option<String>,
 }
 
 /// A member with the account.
@@ -91,6 +102,8 @@ const PAGE: &str = concat!(
     user_columns!(),
     " FROM users WHERE tenant = $1 AND id = m.user_id OFFSET 0) u \
      WHERE m.tenant = $1 AND m.organization_id = $2 AND m.user_id > $3 \
+     AND ($6::text IS NULL OR m.user_id = (SELECT id FROM users WHERE tenant = $1 AND email_key COLLATE \"C\" = $6)) \
+     AND ($7::text IS NULL OR $7 = ANY(m.roles)) \
      AND strpos(lower(concat_ws(' ', u.email, u.given_name, u.family_name)), $4) > 0 ORDER BY m.user_id LIMIT $5"
 );
 
@@ -168,20 +181,32 @@ impl OrganizationRows<'_> {
         Ok(())
     }
 
-    /// The next members by id, of those whose email address or name contains `text`.
+    /// The next members by id.
     pub async fn page_of_members(
         &mut self,
         organization: OrganizationId,
-        text: &str,
+        after: Option<UserId>,
+        limit: usize,
+    ) -> Result<Vec<MemberWithUser>, StoreError> {
+        self.search_members(organization, &OrganizationMemberQuery::default(), after, limit).await
+    }
+
+    /// The next members by id, of those that match the search.
+    pub async fn search_members(
+        &mut self,
+        organization: OrganizationId,
+        search: &OrganizationMemberQuery,
         after: Option<UserId>,
         limit: usize,
     ) -> Result<Vec<MemberWithUser>, StoreError> {
         let (after, limit) = (after.map_or(Uuid::nil(), |id| id.0), i64::try_from(limit).unwrap_or(i64::MAX));
+        let OrganizationMemberQuery { text, email, role } = search;
+        // It is planned each time, so that PostgreSQL drops the conditions without a value.
         statement!(
             self.0,
             "organization_members.page",
-            query_as(PAGE),
-            [organization.0, after, name_key(text), limit],
+            query_as(PAGE).persistent(false),
+            [organization.0, after, name_key(text), limit, email.as_ref().map(Email::key), role.as_deref()],
             fetch_all
         )
     }

@@ -2,9 +2,12 @@
 //!
 //! Order of locks: account, then organization, then token families.
 
+use std::collections::BTreeMap;
+
 use hellojohn_control::Slug;
 use hellojohn_domain::organization::{Organization, OrganizationId, OrganizationRef, OrganizationStatus};
 use hellojohn_domain::user::name_key;
+use serde_json::{Value, json};
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as};
@@ -17,6 +20,16 @@ use crate::unit_of_work::UnitOfWork;
 /// The organizations of the unit of work's tenant, and their members.
 #[derive(Debug)]
 pub struct OrganizationRows<'a>(pub(crate) &'a mut UnitOfWork);
+
+/// A search for organizations. They must meet all of its parts.
+#[derive(Debug)]
+pub struct OrganizationQuery {
+    /// A part of the slug or the name.
+    pub text: String,
+    pub slug: Option<Slug>,
+    /// Custom values by name. Numbers and booleans are compared as texts.
+    pub custom: BTreeMap<String, String>,
+}
 
 /// The columns of `organizations o`.
 macro_rules! organization_columns {
@@ -63,8 +76,12 @@ const FIND_BY_ID: &str = select!("o.id = $2");
 const FIND_BY_SLUG: &str = select!("o.slug = $2");
 const LOCK_BY_ID: &str = select!("o.id = $2 FOR NO KEY UPDATE");
 const LOCK_BY_SLUG: &str = select!("o.slug = $2 FOR NO KEY UPDATE");
+// `$6` finds the first custom value in the index. `$7` and `$8` compare all of them.
 const PAGE: &str = select!(
-    "o.slug > $2 AND (strpos(o.slug, $3) > 0 OR strpos(o.name_key, $3) > 0) ORDER BY o.slug LIMIT $4"
+    "o.slug > $2 AND (strpos(o.slug, $3) > 0 OR strpos(o.name_key, $3) > 0) AND ($5::text IS NULL OR o.slug = $5) \
+     AND ($6::jsonb[] IS NULL OR (o.custom @> ANY($6) AND NOT EXISTS (\
+     SELECT FROM unnest($7::text[], $8::text[]) wanted(name, value) \
+     WHERE o.custom ->> wanted.name IS DISTINCT FROM wanted.value))) ORDER BY o.slug LIMIT $4"
 );
 
 const INSERT: &str = "INSERT INTO organizations (tenant, id, name, name_key, is_active, require, custom, updated_at, \
@@ -72,6 +89,12 @@ const INSERT: &str = "INSERT INTO organizations (tenant, id, name, name_key, is_
 const UPDATE: &str = "UPDATE organizations SET name = $3, name_key = $4, is_active = $5, require = $6, custom = $7, \
     updated_at = $8 WHERE tenant = $1 AND id = $2";
 const DELETE: &str = "DELETE FROM organizations WHERE tenant = $1 AND id = $2";
+
+/// The ways in which `custom` can hold a value that a query gives as a text.
+fn stored_forms(name: &str, text: &str) -> Vec<Json<Value>> {
+    let typed = text.parse::<Value>().ok().filter(|value| value.is_number() || value.is_boolean());
+    typed.into_iter().chain([Value::from(text)]).map(|value| Json(json!({ name: value }))).collect()
+}
 
 impl OrganizationRows<'_> {
     /// The organization with this id or slug.
@@ -107,19 +130,24 @@ impl OrganizationRows<'_> {
         Ok(found.map(|row| row.0))
     }
 
-    /// The next organizations by slug, of those whose slug or name contains `text`.
+    /// The next organizations by slug, of those that match the search.
     pub async fn page(
         &mut self,
-        text: &str,
+        search: &OrganizationQuery,
         after: Option<&Slug>,
         limit: usize,
     ) -> Result<Vec<Organization>, StoreError> {
         let (after, limit) = (after.map_or("", Slug::as_str), i64::try_from(limit).unwrap_or(i64::MAX));
+        let OrganizationQuery { text, slug, custom } = search;
+        let forms = custom.first_key_value().map(|(name, value)| stored_forms(name, value));
+        let (names, values): (Vec<&str>, Vec<&str>) =
+            custom.iter().map(|(name, value)| (name.as_str(), value.as_str())).unzip();
+        // It is planned each time, so that PostgreSQL drops the conditions without a value.
         let rows: Vec<OfDomain<Organization>> = statement!(
             self.0,
             "organizations.page",
-            query_as(PAGE),
-            [after, name_key(text), limit],
+            query_as(PAGE).persistent(false),
+            [after, name_key(text), limit, slug.as_ref().map(Slug::as_str), forms, names, values],
             fetch_all
         )?;
         Ok(rows.into_iter().map(|row| row.0).collect())

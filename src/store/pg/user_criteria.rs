@@ -7,6 +7,7 @@ use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SourceKind, Tenant};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::held_roles::roles_that_give;
+use hellojohn_domain::organization::OrganizationId;
 use hellojohn_domain::role::Role;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::QueryAs;
@@ -33,6 +34,8 @@ pub enum UserCriterion {
     Role(Role),
     /// The same, and the role is a group.
     Group(Role),
+    /// It is a member of the organization.
+    Organization(OrganizationId),
     /// It is linked to no source.
     Local,
     /// It is linked to the source with this name.
@@ -52,6 +55,8 @@ pub enum UserCriterion {
 // `?` stands for the criterion's parameter, `@` for the time, and `~` for the end of a subquery.
 const HOLDS: &str =
     "EXISTS (SELECT 1 FROM live_roles(@) r WHERE r.tenant = $1 AND r.user_id = u.id AND r.role = ANY(?)~)";
+const OF_ORGANIZATION: &str = "EXISTS (SELECT 1 FROM organization_members m \
+    WHERE m.tenant = $1 AND m.organization_id = ? AND m.user_id = u.id~)";
 const LOCAL: &str = "u.directory IS NULL \
     AND NOT EXISTS (SELECT 1 FROM identities i WHERE i.tenant = $1 AND i.user_id = u.id~) \
     AND NOT EXISTS (SELECT 1 FROM scim_users s WHERE s.tenant = $1 AND s.user_id = u.id~)";
@@ -93,6 +98,7 @@ impl UserCriterion {
             Self::Username(_) => "u.username COLLATE \"C\" = ?",
             Self::Custom { .. } => "u.custom ->> (?)[1] = (?)[2]",
             Self::Role(_) | Self::Group(_) => HOLDS,
+            Self::Organization(_) => OF_ORGANIZATION,
             Self::Local => LOCAL,
             Self::Source(SourceKind::Provider, _) => OF_PROVIDER,
             Self::Source(SourceKind::Directory, _) => "u.directory = ?",
@@ -171,6 +177,7 @@ impl<'a> SearchFilters<'a> {
             UserCriterion::Role(name) | UserCriterion::Group(name) => {
                 query.bind(roles_that_give(tenant, name.as_str()))
             }
+            UserCriterion::Organization(id) => query.bind(id.0),
             UserCriterion::Source(kind, name) => query.bind(tenant.source_id(*kind, name)),
             UserCriterion::LastLoginBefore(time) | UserCriterion::LastLoginAfter(time) => {
                 query.bind(to_db(*time))

@@ -29,6 +29,7 @@ const HOLDERS: &str = "SELECT user_id FROM unnest($2::text[]) wanted, LATERAL (S
 const LINKED: &str = "(SELECT user_id FROM identities WHERE tenant = $1 AND provider BETWEEN $2[1] AND $2[1] ORDER BY provider LIMIT $3) \
     UNION ALL (SELECT id FROM users WHERE tenant = $1 AND directory BETWEEN $2[2] AND $2[2] ORDER BY directory LIMIT $3) \
     UNION ALL (SELECT user_id FROM scim_users WHERE tenant = $1 AND source BETWEEN $2[3] AND $2[3] ORDER BY source LIMIT $3) LIMIT $3";
+const MEMBERS: &str = "SELECT user_id FROM organization_members WHERE tenant = $1 AND organization_id = $2[1]::uuid ORDER BY user_id LIMIT $3";
 const WITH_FACTOR: &str = concat!(all_factors!("user_id", "WHERE tenant = $1"), " LIMIT $3");
 const WITH_LINK: &str = "SELECT user_id FROM mail_tokens WHERE tenant = $1 AND purpose = 'reset' LIMIT $3";
 
@@ -54,6 +55,7 @@ impl UserSearch<'_> {
                 UserCriterion::Source(_, name) | UserCriterion::AnySource(name) => {
                     (LINKED, SourceKind::ALL.map(|kind| tenant.source_id(kind, name)).into())
                 }
+                UserCriterion::Organization(id) => (MEMBERS, vec![id.0.to_string()]),
                 UserCriterion::Mfa(true) => (WITH_FACTOR, Vec::new()),
                 UserCriterion::Invited(true) => (WITH_LINK, Vec::new()),
                 _ => continue,

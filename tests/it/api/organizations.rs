@@ -52,6 +52,86 @@ async fn world_with_organizations() -> World {
 }
 
 #[tokio::test]
+async fn filters_select_organizations_members_and_users() {
+    let world = world_with_organizations().await;
+    let root = world.root();
+    let mut ids = Vec::new();
+    for name in ["ann", "bob", "cy"] {
+        ids.push(world.make_user(&format!("{name}@example.com"), true).await);
+    }
+    let globex = json!({"name": "Globex", "custom": {"billing": "c1", "seats": 5, "trial": true}});
+    let globex = text_of(&world.at_organizations("POST", "", globex).await.json(), "id");
+    let hooli = json!({"name": "Hooli", "custom": {"billing": "c12", "seats": "5"}});
+    world.succeed_at_organizations("POST", "", hooli).await;
+    for (slug, user, role) in [("globex", 0, "owner"), ("hooli", 0, "owner"), ("hooli", 1, "billing")] {
+        let member = format!("/{slug}/members/{}", ids[user]);
+        world.succeed_at_organizations("PUT", &member, json!({"roles": [role]})).await;
+    }
+    let get = async |list: &str| world.get(&format!("/v1/admin/{list}&tenant_id=acme"), &root).await;
+    // The slugs, or the local parts of the email addresses.
+    let find = async |list: &str| {
+        let response = get(list).await;
+        assert_eq!(response.status, 200, "{list}: {}", response.text());
+        let page = response.json();
+        let items = page["items"].as_array().unwrap().iter();
+        let mut names: Vec<&str> =
+            items.filter_map(|item| item["slug"].as_str().or(item["email"].as_str())).collect();
+        names.sort_unstable();
+        names.join(" ").replace("@example.com", "")
+    };
+    let by_id = format!("users?organization={globex}");
+    for (list, names) in [
+        (by_id.as_str(), "ann"),
+        ("users?organization=hooli", "ann bob"),
+        ("users?organization=hooli&quick=true&sort=created_asc", "ann bob"),
+        ("users?organization=globex&q=bob", ""),
+        ("users/export?email=BOB@example.com", "bob"),
+        ("users/export?organization=hooli", "ann bob"),
+        ("users/export?organization=globex&email=bob@example.com", ""),
+        ("organizations?slug=hooli", "hooli"),
+        ("organizations?slug=hool", ""),
+        ("organizations?custom.billing=c1", "globex"),
+        ("organizations?custom.seats=5", "globex hooli"),
+        ("organizations?custom.trial=true", "globex"),
+        ("organizations?custom.billing=c12&custom.trial=true", ""),
+        ("organizations?custom.seats=5&q=hoo", "hooli"),
+        ("organizations/hooli/members?email=Bob@example.com", "bob"),
+        ("organizations/hooli/members?email=cy@example.com", ""),
+        ("organizations/hooli/members?role=billing", "bob"),
+        ("organizations/hooli/members?role=owner&q=bob", ""),
+    ] {
+        assert_eq!(Box::pin(find(list)).await, names, "{list}");
+    }
+    for (list, code) in [
+        ("users?organization=", "invalid_parameter"),
+        ("users?organization=initech", "organization_not_found"),
+        ("users/export?email=", "invalid_parameter"),
+        ("organizations?slug=", "invalid_parameter"),
+        ("organizations?custom.billing=", "invalid_parameter"),
+        ("organizations/hooli/members?email=", "invalid_parameter"),
+        ("organizations/hooli/members?role=", "invalid_parameter"),
+    ] {
+        assert_eq!(get(list).await.refusal().1, code, "{list}");
+    }
+
+    let ((url, _), directory) = (serve(world.router.clone(), &[]).await, std::env::temp_dir());
+    for (line, shown, hidden) in [
+        ("organizations list --slug hooli", "hooli", "globex"),
+        ("organizations list --custom billing=c1", "globex", "hooli"),
+        ("organizations members hooli --role billing", "bob@", "ann@"),
+        ("organizations members hooli --email ann@example.com", "ann@", "bob@"),
+        ("users export --email cy@example.com", "cy@", "ann@"),
+        ("users export --organization globex", "ann@", "bob@"),
+    ] {
+        let run = ran(&url, &directory, &format!("hellojohn {line} --tenant acme"), Some(&root)).await;
+        assert!(run.out.contains(shown) && !run.out.contains(hidden), "{line}: {} {}", run.out, run.err);
+    }
+    world.set(json!({"organizations": {"roles": {"billing": null}}})).await;
+    assert_eq!(Box::pin(find("organizations/hooli/members?role=billing")).await, "");
+    world.end().await;
+}
+
+#[tokio::test]
 async fn organizations_are_created_found_and_changed() {
     let world = world_with_organizations().await;
     let refused = world.try_set(json!({"organizations": {"defaultRole": "owner"}})).await;

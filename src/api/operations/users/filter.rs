@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use hellojohn_domain::email::Email;
+use hellojohn_domain::organization::OrganizationRef;
 use hellojohn_domain::user::UserStatus;
 use schemars::{JsonSchema, json_schema};
 use serde::{Deserialize, Serialize};
@@ -44,6 +45,9 @@ pub struct UserFilter {
     /// Members of this group, also through a group that includes it.
     #[schemars(length(max = 64), extend("example" = "engineering"))]
     pub group: Option<String>,
+    /// Members of the organization with this slug or id.
+    #[schemars(with = "Option<String>", extend("example" = "globex"))]
+    pub organization: Option<OrganizationRef>,
     /// Users who are linked to `ldap:NAME`, `scim:NAME` or `provider:NAME`. `NAME` alone means all three. `local` finds
     /// users without a link.
     #[schemars(pattern("^(((ldap|scim|provider):)?[a-z0-9-]+)?$"), extend("example" = "local"))]

@@ -41,7 +41,7 @@ operations! {
         query: UserFilter,
         response: UserSearchPage,
         statuses: [200: body("A page of accounts.")],
-        codes: [TenantNotFound, TenantDbMissing, TenantDbError],
+        codes: [TenantNotFound, OrganizationsOff, OrganizationNotFound, TenantDbMissing, TenantDbError],
     }
 
     /// Create an account

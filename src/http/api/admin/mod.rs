@@ -15,6 +15,7 @@ mod databases;
 mod events;
 mod explain;
 mod files;
+mod filters;
 pub(crate) mod groups;
 mod import_line;
 mod import_users;

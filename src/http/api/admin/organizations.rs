@@ -1,20 +1,24 @@
 //! Organizations and their members. User plane: every node answers.
 
 use axum::Json;
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use axum::http::StatusCode;
 use hellojohn_api::operations::organizations::{
     CreateOrganization, DeleteOrganization, EditOrganization, GetOrganization, ListOrganizationMembers,
     ListOrganizations, ListUserOrganizations, NewOrganization, OrganizationBody, OrganizationMemberBody,
-    OrganizationMemberChange, OrganizationPatch, OrganizationSearch, PutOrganizationMember,
-    RemoveOrganizationMember, UserOrganization,
+    OrganizationMemberChange, OrganizationMemberSearch, OrganizationPatch, OrganizationSearch,
+    PutOrganizationMember, RemoveOrganizationMember, UserOrganization,
 };
 use hellojohn_control::Slug;
 use hellojohn_domain::organization::OrganizationRef;
+use hellojohn_domain::pasted;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
+use hellojohn_store::pg::organization_members::OrganizationMemberQuery;
+use hellojohn_store::pg::organizations::OrganizationQuery;
 
+use super::filters::{check_exact_filter, parse_email_filter, read_custom_filters};
 use crate::server::extract::{Extracted, JsonBody, Page, PageOf, Query, QueryTenant, Segment};
 use crate::server::state::AppState;
 use crate::{ApiResult, Surface};
@@ -37,11 +41,22 @@ async fn list(
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Query(search): Query<OrganizationSearch>,
+    RawQuery(raw_query): RawQuery,
     page: Page,
 ) -> ApiResult<Json<PageOf<OrganizationBody>>> {
     let after = page.after(Slug::parse)?;
+    let search = OrganizationQuery {
+        text: search_text(search.q.as_deref()),
+        slug: search.slug,
+        custom: read_custom_filters(raw_query.as_deref().unwrap_or_default())?,
+    };
     let found = users.list_organizations(&by, &tenant, &search, after.as_ref(), page.limit + 1).await?;
     Ok(Json(page.answer(found, |item| item.slug.as_str())))
+}
+
+/// PostgreSQL refuses a text with NUL.
+fn search_text(q: Option<&str>) -> String {
+    pasted::trim(q.unwrap_or_default()).replace('\0', " ")
 }
 
 async fn create(
@@ -87,10 +102,16 @@ async fn members(
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(named): Segment<OrganizationRef>,
-    Query(search): Query<OrganizationSearch>,
+    Query(search): Query<OrganizationMemberSearch>,
     page: Page,
 ) -> ApiResult<Json<PageOf<OrganizationMemberBody>>> {
     let after = page.after(str::parse)?;
+    check_exact_filter("role", search.role.as_deref())?;
+    let search = OrganizationMemberQuery {
+        text: search_text(search.q.as_deref()),
+        email: parse_email_filter(search.email)?,
+        role: search.role.map(|role| pasted::trim(&role).to_ascii_lowercase()),
+    };
     let found = users.list_organization_members(&by, &tenant, &named, &search, after, page.limit + 1).await?;
     Ok(Json(page.answer(found, |item| item.user_id.as_str())))
 }

@@ -2,19 +2,25 @@
 
 use axum::Json;
 use axum::extract::State;
-use hellojohn_api::operations::import::ExportedUser;
+use hellojohn_api::operations::import::{ExportedUser, UserExportFilter};
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
+use hellojohn_store::pg::user_criteria::UserCriterion;
 
 use crate::ApiResult;
-use crate::server::extract::{Extracted, Page, PageOf, QueryTenant};
+use crate::api::admin::filters::{find_organization_filter, parse_email_filter};
+use crate::server::extract::{Extracted, Page, PageOf, Query, QueryTenant};
 
 pub(super) async fn export(
     State(users): State<UserService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
+    Query(filter): Query<UserExportFilter>,
     page: Page,
 ) -> ApiResult<Json<PageOf<ExportedUser>>> {
-    let users = users.export_users(&by, &tenant, page.after(str::parse)?, page.limit + 1).await?;
+    let after = page.after(str::parse)?;
+    let mut criteria = Vec::from_iter(parse_email_filter(filter.email)?.map(UserCriterion::Email));
+    criteria.extend(find_organization_filter(&users, &by, &tenant, filter.organization.as_ref()).await?);
+    let users = Box::pin(users.export_users(&by, &tenant, &criteria, after, page.limit + 1)).await?;
     Ok(Json(page.answer(users, |user: &ExportedUser| &user.id)))
 }

@@ -1,8 +1,5 @@
 //! GET /v1/admin/users: search, page by page.
 
-use std::collections::BTreeMap;
-use std::fmt::Display;
-
 use axum::Json;
 use axum::extract::{RawQuery, State};
 use hellojohn_api::operations::users::{UserFilter, UserSearchPage};
@@ -10,21 +7,22 @@ use hellojohn_control::Timestamp;
 use hellojohn_control::documents::SourceKind;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::role::Role;
+use hellojohn_service::Error;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
-use hellojohn_service::{Code, Error};
 use hellojohn_store::pg::user_criteria::UserCriterion;
 use hellojohn_store::pg::user_search::UserQuery;
 use hellojohn_store::pg::user_sorting::UserOrder;
 
 use super::user_body;
 use crate::ApiResult;
+use crate::api::admin::filters::{
+    bad, check_exact_filter, find_organization_filter, parse_email_filter, parse_filter, read_custom_filters,
+};
 use crate::server::extract::{Extracted, Page, PageOf, Query, QueryTenant};
 
 /// Longest text to search for, in bytes: as long as an address.
 const MAX_TEXT: usize = 254;
-/// Each one adds a condition to the statement.
-const MAX_CUSTOM_FILTERS: usize = 16;
 
 pub(super) async fn list(
     State(service): State<UserService>,
@@ -38,7 +36,9 @@ pub(super) async fn list(
     let has_summaries = parse_filter("summary", filter.summary.clone(), str::parse::<bool>)?.unwrap_or(false);
     let has_total = parse_filter("total", filter.total.clone(), str::parse::<bool>)?.unwrap_or(false);
     let custom = read_custom_filters(raw_query.as_deref().unwrap_or_default())?;
-    let query = query(UserFilter { custom, ..filter })?;
+    let organization = filter.organization.clone();
+    let mut query = query(UserFilter { custom, ..filter })?;
+    query.criteria.extend(find_organization_filter(&service, &by, &tenant, organization.as_ref()).await?);
     let users = Box::pin(service.search_users(&by, &tenant, &query, after.as_ref(), page.limit + 1)).await?;
     let found: Vec<_> = users.found.into_iter().map(|found| (found.place.to_string(), found.user)).collect();
     let PageOf { items, next_cursor } = page.answer_until(found, |(place, _)| place, users.stopped_at);
@@ -64,10 +64,9 @@ fn query(filter: UserFilter) -> Result<UserQuery, Error> {
     }
     let status = filter.status.as_deref().filter(|status| !status.is_empty()).map(str::parse).transpose();
     let status = status.map_err(|error| bad(format!("{error}")))?;
-    check_exact_filter("email", filter.email.as_deref())?;
     check_exact_filter("username", filter.username.as_deref())?;
     let criteria = [
-        parse_filter("email", filter.email, Email::parse)?.map(UserCriterion::Email),
+        parse_email_filter(filter.email)?.map(UserCriterion::Email),
         parse_filter("domain", filter.domain, parse_domain)?,
         filter.username.map(|name| UserCriterion::Username(name.to_ascii_lowercase())),
         parse_filter("role", filter.role, Role::parse)?.map(UserCriterion::Role),
@@ -85,45 +84,6 @@ fn query(filter: UserFilter) -> Result<UserQuery, Error> {
     let criteria = criteria.into_iter().flatten().chain(custom).collect();
     let order = parse_filter("sort", filter.sort, str::parse::<UserOrder>)?;
     Ok(UserQuery { text: filter.q, status, is_quick, criteria, order })
-}
-
-fn read_custom_filters(query: &str) -> Result<BTreeMap<String, String>, Error> {
-    let mut filters = BTreeMap::new();
-    for (parameter, value) in url::form_urlencoded::parse(query.as_bytes()) {
-        let Some(name) = parameter.strip_prefix("custom.") else { continue };
-        check_exact_filter("the NAME of custom.NAME", Some(name))?;
-        check_exact_filter(&parameter, Some(&*value))?;
-        if filters.insert(name.to_owned(), value.into_owned()).is_some() {
-            return Err(bad(format!("{parameter} is repeated")));
-        }
-        if filters.len() > MAX_CUSTOM_FILTERS {
-            return Err(bad(format!("a search can have at most {MAX_CUSTOM_FILTERS} custom filters")));
-        }
-    }
-    Ok(filters)
-}
-
-/// A script whose variable is unset must not get all users. PostgreSQL refuses NUL in a text.
-fn check_exact_filter(name: &str, value: Option<&str>) -> Result<(), Error> {
-    match value {
-        Some("") => Err(bad(format!("{name} must not be empty"))),
-        Some(text) if text.contains('\0') => Err(bad(format!("{name} must not contain a NUL character"))),
-        _ => Ok(()),
-    }
-}
-
-fn bad(detail: String) -> Error {
-    Error::bad_input(Code::InvalidParameter, detail)
-}
-
-/// An empty value counts as absent, because a form sends all of its fields.
-fn parse_filter<T, E: Display>(
-    name: &str,
-    value: Option<String>,
-    parse: impl Fn(&str) -> Result<T, E>,
-) -> Result<Option<T>, Error> {
-    let parsed = value.filter(|value| !value.is_empty()).map(|value| parse(&value)).transpose();
-    parsed.map_err(|why| bad(format!("{name}: {why}")))
 }
 
 /// Folds the domain as that of an address is folded.
