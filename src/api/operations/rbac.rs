@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use hellojohn_control::{ClientId, Timestamp};
+use hellojohn_domain::organization::OrganizationRef;
 use hellojohn_domain::role::{Permission, Role};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -198,6 +199,9 @@ pub struct ClaimsPreviewQuery {
     /// The requested scopes, separated by spaces. Default: those of a request without `scope`.
     #[schemars(extend("example" = "openid"))]
     pub scope: Option<String>,
+    /// The slug or id of the organization that the application requests. Default: the first one that the user can log in to.
+    #[schemars(with = "Option<String>", extend("example" = "globex"))]
+    pub organization: Option<OrganizationRef>,
 }
 
 /// Each part is `null` if the application does not receive it.

@@ -1,6 +1,8 @@
 //! The tab of an application that shows what it would receive about a chosen user.
 
 use hellojohn_api::operations::rbac::{ClaimsPreview, ClaimsPreviewQuery, PreviewUserClaims};
+use hellojohn_control::documents::ClientOrganizations;
+use hellojohn_domain::organization::OrganizationRef;
 use hellojohn_domain::user::UserId;
 use hellojohn_service::explain::DecodedJwt;
 use hellojohn_service::{Code, Error};
@@ -15,7 +17,13 @@ use super::visit::Visit;
 pub(super) async fn show(visit: Visit) -> Shown {
     let open = OpenApplication::read(&visit).await?;
     let (user, language) = (visit.value("user").trim(), visit.requester.language);
-    let mut values = json!({"user": user, "scope": visit.value("scope"), "preview": null});
+    let mut values = json!({
+        "user": user,
+        "scope": visit.value("scope"),
+        "organization": visit.value("organization"),
+        "has_organizations": open.client.organizations != ClientOrganizations::Off,
+        "preview": null,
+    });
     if user.is_empty() {
         return open.show_tab(&visit, "preview", values, None);
     }
@@ -43,6 +51,12 @@ async fn read_preview(
         Some(id) => id,
         None => find_user(visit, user).await?.ok_or_else(|| Error::new(Code::UserNotFound))?.id,
     };
-    let query = ClaimsPreviewQuery { client_id: open.client.client_id.clone(), scope: visit.given("scope") };
+    let organization = visit.given("organization").map(|named| OrganizationRef::parse(&named)).transpose();
+    let query = ClaimsPreviewQuery {
+        client_id: open.client.client_id.clone(),
+        scope: visit.given("scope"),
+        organization: organization
+            .map_err(|why| Error::invalid_field("organization", "invalid_value", why.to_string()))?,
+    };
     visit.read(PreviewUserClaims::call(&id).tenant(&visit.slug).query(&query)).await
 }

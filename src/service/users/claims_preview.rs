@@ -5,6 +5,7 @@ use hellojohn_control::documents::Client;
 use hellojohn_control::{ScopeName, Slug, TenantEntry, Timestamp};
 use hellojohn_domain::first_factor::{AMR_PASSKEY, FirstFactor};
 use hellojohn_domain::mfa::AMR_MFA;
+use hellojohn_domain::organization::OrganizationRef;
 use hellojohn_domain::refresh_token::{Authentication, FamilyGrant};
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
@@ -45,7 +46,8 @@ impl UserService {
             Err(error) => return Ok(refused_with(&error)),
         };
         let now = self.0.clock.now();
-        let (method, allowed) = match self.assume_login(&mut work, (entry, client), user, &scope, now).await?
+        let wanted = (scope.as_slice(), query.organization.as_ref());
+        let (method, allowed) = match self.assume_login(&mut work, (entry, client), user, wanted, now).await?
         {
             Ok(login) => login,
             Err(refusal) => return Ok(refused(refusal.audit_reason(), &refusal.explanation_at(client))),
@@ -95,15 +97,17 @@ impl UserService {
         work: &mut UnitOfWork,
         (entry, client): (&TenantEntry, &Client),
         user: &User,
-        scope: &[ScopeName],
+        (scope, organization): (&[ScopeName], Option<&OrganizationRef>),
         now: Timestamp,
     ) -> Result<std::result::Result<(FirstFactor, AllowedGrant), AccessRefusal>> {
         let verdicts = self.check_each_method(work, entry, client, user).await?;
         let refusal = refusal_of_all(&verdicts).unwrap_or(AccessRefusal::MethodClosed);
-        let methods = verdicts.into_iter().filter_map(|(method, verdict)| verdict.is_ok().then_some(method));
-        let Some(method) = methods.min_by_key(|method| !surely_has(user, method)) else {
+        let mut methods: Vec<FirstFactor> =
+            verdicts.into_iter().filter_map(|(method, verdict)| verdict.is_ok().then_some(method)).collect();
+        if methods.is_empty() {
             return Ok(Err(refusal));
-        };
+        }
+        methods.sort_by_key(|method| !surely_has(user, method));
         if client.saml.as_ref().is_some_and(|settings| is_unconfirmed(client, settings, user)) {
             return Ok(Err(AccessRefusal::EmailUnverified));
         }
@@ -114,21 +118,27 @@ impl UserService {
             client: Some(client),
             user,
             grant: Grant::of_predicted_login(Authentication { amr, auth_time: now }, end)
+                .asking_for(organization.cloned())
                 .granting(scope, &[])
                 .delegated(),
             ip: None,
         };
-        let mut verdict = self.0.access.check(FactSource::Work(&mut *work), request(method.amr(&[]))).await?;
-        if verdict == Err(AccessRefusal::PasskeyRequired) {
-            verdict = self
-                .0
-                .access
-                .check(FactSource::Work(work), request(method.amr(&[AMR_PASSKEY, AMR_MFA])))
-                .await?;
-        } else if verdict == Err(AccessRefusal::MfaRequired) {
-            verdict = self.0.access.check(FactSource::Work(work), request(method.amr(&[AMR_MFA]))).await?;
+        for method in methods {
+            let mut verdict =
+                self.0.access.check(FactSource::Work(&mut *work), request(method.amr(&[]))).await?;
+            if verdict == Err(AccessRefusal::PasskeyRequired) {
+                let amr = method.amr(&[AMR_PASSKEY, AMR_MFA]);
+                verdict = self.0.access.check(FactSource::Work(&mut *work), request(amr)).await?;
+            } else if verdict == Err(AccessRefusal::MfaRequired) {
+                let amr = method.amr(&[AMR_MFA]);
+                verdict = self.0.access.check(FactSource::Work(&mut *work), request(amr)).await?;
+            }
+            // The requested organization may take only its own provider.
+            if verdict != Err(AccessRefusal::OrganizationLoginOnly) {
+                return Ok(verdict.map(|access| (method, access.grant)));
+            }
         }
-        Ok(verdict.map(|access| (method, access.grant)))
+        Ok(Err(AccessRefusal::OrganizationLoginOnly))
     }
 }
 

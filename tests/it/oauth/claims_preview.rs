@@ -22,6 +22,27 @@ fn lasting(mut claims: Value) -> Value {
 }
 
 #[tokio::test]
+async fn the_preview_has_the_claims_of_the_requested_organization() {
+    let world = World::with_apps().await;
+    world.set(json!({"organizations": {}})).await;
+    world.put_client("acme", "app", json!({"organizations": "required"})).await;
+    let id = world.make_user("ann@example.com", true).await;
+    for name in ["globex", "hooli", "initech"] {
+        world.at_organizations("POST", "", json!({"name": name})).await;
+    }
+    for name in ["globex", "hooli"] {
+        world.at_organizations("PUT", &format!("/{name}/members/{id}"), json!({})).await;
+    }
+    for name in ["globex", "hooli"] {
+        let preview = world.preview(&id, &format!("client_id=app&organization={name}")).await;
+        assert_eq!(preview["access_token"]["org_name"], name, "{preview}");
+    }
+    let foreign = world.preview(&id, "client_id=app&organization=initech").await;
+    assert_eq!((&foreign["allowed"], &foreign["access_token"]), (&json!(false), &Value::Null));
+    world.end().await;
+}
+
+#[tokio::test]
 async fn the_preview_has_the_claims_of_a_real_login() {
     let world = World::with_apps().await;
     let claims = json!({"email": "email", "department": "custom.department", "level": "by_role:staff=Editor",

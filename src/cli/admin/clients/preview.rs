@@ -2,6 +2,7 @@
 
 use clap::Args;
 use hellojohn_api::operations::rbac::{ClaimsPreview, ClaimsPreviewQuery, PreviewUserClaims};
+use hellojohn_domain::organization::OrganizationRef;
 use serde_json::json;
 
 use super::ClientArgs;
@@ -20,6 +21,9 @@ pub struct PreviewClientArgs {
     /// Scope that the application requests; repeatable. Default: the client's scopes
     #[arg(long, value_name = "SCOPE")]
     scope: Vec<String>,
+    /// Slug or id of the organization that the application requests
+    #[arg(long, value_name = "ORGANIZATION", value_parser = OrganizationRef::parse)]
+    organization: Option<OrganizationRef>,
 }
 
 impl PreviewClientArgs {
@@ -28,7 +32,11 @@ impl PreviewClientArgs {
         let api = connection.authorised(context).await?;
         let id = self.user.find_id(&api, tenant).await?;
         let scope = (!self.scope.is_empty()).then(|| self.scope.join(" "));
-        let query = ClaimsPreviewQuery { client_id: client_id.clone(), scope };
+        let query = ClaimsPreviewQuery {
+            client_id: client_id.clone(),
+            scope,
+            organization: self.organization.clone(),
+        };
         let answer = api.send(PreviewUserClaims::call(&id).tenant(tenant).query(&query)).await?;
         let preview = answer.body()?;
         context.terminal.show(&answer.json, || describe(&preview))?;
