@@ -1,6 +1,6 @@
 //! The declaration of an operation.
 
-use crate::parameter::Parameter;
+use crate::parameter::{LIMIT, Parameter};
 use crate::request::{BodyKind, BodySpec};
 use crate::response::ResponseSpec;
 use crate::schema::SchemaFn;
@@ -45,6 +45,12 @@ impl OperationSpec {
     /// Whether only the leader can do it.
     pub fn is_gated(&self) -> bool {
         self.plane == Plane::Control && self.verb.mutates()
+    }
+
+    /// Whether it lists items for an administrator or a user. One released list has another kind of name.
+    pub fn is_list(&self) -> bool {
+        let is_named_so = self.name.starts_with("List") || self.name == "GetSourceActivity";
+        (is_named_so || self.takes(&LIMIT)) && !matches!(self.guard, Auth::Public(_))
     }
 
     pub fn takes(&self, parameter: &Parameter) -> bool {

@@ -1,6 +1,8 @@
 //! Generates requests from the OpenAPI document and sends them to the real routes: what it allows is accepted, and what it
 //! excludes is refused by name.
 
+use std::collections::BTreeSet;
+
 use axum::http::Request;
 use serde_json::{Value, json};
 
@@ -331,5 +333,59 @@ async fn parameters_outside_their_bounds_are_refused() {
     }
     assert!(faults.is_empty(), "{} of {sent}\n{}", faults.len(), faults.join("\n"));
     assert!(sent > 80, "only {sent} requests");
+    client.world.end().await;
+}
+
+/// The parameters of lists that a list without them may ignore.
+const NO_FILTERS: [&str; 11] = [
+    "tenant_id",
+    "limit",
+    "cursor",
+    "after",
+    "wait",
+    "consistency",
+    "sort",
+    "total",
+    "summary",
+    "quick",
+    "count_up_to",
+];
+
+/// Judged by the response, so that a new list counts whatever its name is.
+fn returns_items(operation: &Operation<'_>) -> bool {
+    let schema = operation.fields.pointer("/responses/200/content/application~1json/schema");
+    operation.method == "get"
+        && !operation.is_public()
+        && schema.is_some_and(|schema| DESCRIBED.resolved(schema)["properties"]["items"].is_object())
+}
+
+fn filters_of(list: &Operation<'_>) -> BTreeSet<String> {
+    let in_query = DESCRIBED.parameters(list).into_iter().filter(|parameter| parameter["in"] == "query");
+    let names = in_query.map(|parameter| text_of(parameter, "name"));
+    names.filter(|name| !NO_FILTERS.contains(&name.as_str())).collect()
+}
+
+/// A list that ignored a filter would return all items with 200.
+#[tokio::test]
+async fn every_list_has_or_refuses_the_filters_of_all_lists() {
+    let client = GeneratedClient::new().await;
+    client.prepare().await;
+    let lists: Vec<_> = served().filter(returns_items).collect();
+    let filters: BTreeSet<String> = lists.iter().flat_map(filters_of).collect();
+    assert!(lists.len() > 25 && filters.contains("organization"), "{} lists with {filters:?}", lists.len());
+    let mut faults = Vec::new();
+    for list in &lists {
+        let token = client.token(list).await.unwrap();
+        let target = RequestParameters::from(Members::Required).target(list);
+        for filter in filters.difference(&filters_of(list)) {
+            let response = client.world.get(&format!("{target}&{filter}=x"), &token).await;
+            if response.refusal_or_none().1 != "invalid_parameter"
+                || !response.text().contains(filter.as_str())
+            {
+                faults.push(format!("{list} with {filter}: {}", response.text()));
+            }
+        }
+    }
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
     client.world.end().await;
 }

@@ -1,47 +1,85 @@
-//! Refuses a misspelt filter of an administrator's list. Ignoring it would list everything, and a script would act on the wrong item.
+//! Refuses a filter that a list does not have: that of another list, or a misspelt one. Ignoring it would list everything,
+//! and a script would act on the wrong item.
 //!
-//! A parameter that resembles no filter stays ignored, because programs add their own, for example against caches.
+//! Any other parameter stays ignored, because programs add their own, for example against caches.
 
-use std::sync::{Arc, OnceLock};
+use std::collections::BTreeSet;
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use axum::extract::{Request, State};
 use hellojohn_api::json::is_spelling_of;
 use hellojohn_api::parameter::LIMIT;
-use hellojohn_api::{OperationSpec, openapi};
+use hellojohn_api::{OperationSpec, openapi, operations};
 use hellojohn_domain::suggest::nearest;
 use hellojohn_service::{Code, Error};
 
 use super::BoxedHandler;
 use crate::ApiResult;
 
-pub(super) fn refuse_misspelt_filters<S: Clone + Send + Sync + 'static>(
+/// The parameters of lists that page, order or describe the items. Programs add `tenant_id` to every request.
+const NO_FILTERS: [&str; 11] = [
+    "tenant_id",
+    "limit",
+    "cursor",
+    "after",
+    "wait",
+    "consistency",
+    "sort",
+    "total",
+    "summary",
+    "quick",
+    "count_up_to",
+];
+
+/// The filters of all lists.
+static FILTERS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+    let names = operations::all().filter(|operation| operation.is_list()).flat_map(openapi::query_names);
+    names.filter(|name| !NO_FILTERS.contains(&name.as_str())).collect()
+});
+
+pub(super) fn refuse_unknown_filters<S: Clone + Send + Sync + 'static>(
     operation: &'static OperationSpec,
     handler: BoxedHandler<S>,
 ) -> BoxedHandler<S> {
-    if !operation.guard.administers() || !operation.takes(&LIMIT) {
+    if !operation.is_list() {
         return handler;
     }
     let known = Arc::new(OnceLock::new());
     BoxedHandler::new(move |State(state): State<S>, request: Request| async move {
         check(
             request.uri().query().unwrap_or_default(),
+            operation,
             known.get_or_init(|| openapi::query_names(operation)),
         )?;
         ApiResult::Ok(handler.answer(request, state).await)
     })
 }
 
-fn check(query: &str, known: &[String]) -> Result<(), Error> {
+/// `known` has the query parameters of the list.
+fn check(query: &str, list: &OperationSpec, known: &[String]) -> Result<(), Error> {
+    let finds_misspellings = list.guard.administers() && list.takes(&LIMIT);
     for (name, _) in url::form_urlencoded::parse(query.as_bytes()) {
         if known.iter().any(|filter| is_filter(&name, filter)) {
             continue;
         }
-        if let Some(meant) = suggest_filter(&name, known) {
-            let detail = format!("this list has no filter `{name}`; did you mean `{meant}`?");
-            return Err(Error::bad_input(Code::InvalidParameter, detail));
-        }
+        let remedy = match suggest_filter(&name, known).filter(|_| finds_misspellings) {
+            Some(meant) => format!("did you mean `{meant}`?"),
+            None if FILTERS.iter().any(|filter| is_filter(&name, filter)) => name_own_filters(known),
+            None => continue,
+        };
+        let detail = format!("this list has no filter `{name}`; {remedy}");
+        return Err(Error::bad_input(Code::InvalidParameter, detail));
     }
     Ok(())
+}
+
+fn name_own_filters(known: &[String]) -> String {
+    let own: Vec<&str> = known.iter().map(String::as_str).filter(|name| !NO_FILTERS.contains(name)).collect();
+    if own.is_empty() {
+        "leave it out, and select the items yourself".to_owned()
+    } else {
+        format!("its filters are `{}`", own.join("`, `"))
+    }
 }
 
 /// A filter such as `custom.NAME` stands for all names with its prefix.
@@ -74,8 +112,9 @@ fn first_word(name: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_api::Operation as _;
+    use hellojohn_api::operations::organizations::ListOrganizationMembers;
     use hellojohn_api::operations::users::SearchUsers;
-    use hellojohn_api::{Operation as _, operations};
 
     use super::*;
 
@@ -101,23 +140,32 @@ mod tests {
             ("custm.team", "custom.NAME"),
         ] {
             assert_eq!(suggest_filter(name, &known), Some(meant), "{name}");
-            let error = check(&format!("limit=1&{name}=x"), &known).unwrap_err();
+            let error = check(&format!("limit=1&{name}=x"), SearchUsers::SPEC, &known).unwrap_err();
             assert_eq!(error.code(), Code::InvalidParameter);
+        }
+    }
+
+    #[test]
+    fn the_filter_of_another_list_is_refused_with_those_of_this_one() {
+        let list = ListOrganizationMembers::SPEC;
+        for name in ["status", "clientId", "custom.team"] {
+            let error = check(&format!("{name}=x"), list, &openapi::query_names(list)).unwrap_err();
+            let expected = format!("this list has no filter `{name}`; its filters are `");
+            assert!(error.public_text().starts_with(&expected), "{}", error.public_text());
         }
     }
 
     #[test]
     fn filters_pass_in_both_spellings() {
         let query = "tenantId=a&lastLoginAfter=x&last_login_before=x&custom.team=x&custom.name=x";
-        check(query, &openapi::query_names(SearchUsers::SPEC)).unwrap();
+        check(query, SearchUsers::SPEC, &openapi::query_names(SearchUsers::SPEC)).unwrap();
     }
 
     #[test]
     fn every_list_ignores_parameters_that_resemble_no_filter() {
-        let query =
-            "_=123&t=1&ts=1&top=1&=1&é=1&customer_id=1&tenant_id=a&tenantId=a&clientId=a&leader_redirect=1";
-        for list in operations::all().filter(|operation| operation.takes(&LIMIT)) {
-            check(query, &openapi::query_names(list)).expect(list.path);
+        let query = "_=123&t=1&ts=1&top=1&=1&é=1&customer_id=1&tenant_id=a&tenantId=a&leader_redirect=1";
+        for list in operations::all().filter(|operation| operation.is_list()) {
+            check(query, list, &openapi::query_names(list)).expect(list.path);
         }
     }
 }

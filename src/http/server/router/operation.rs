@@ -13,7 +13,7 @@ use hellojohn_service::oauth::Params;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use super::list_filters::refuse_misspelt_filters;
+use super::list_filters::refuse_unknown_filters;
 use super::{BoxedHandler, Surface};
 use crate::RouteSpec;
 use crate::server::extract::{Extracted, JsonBody, OptionalJsonBody};
@@ -34,7 +34,7 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
         if !operation.gives.is_empty() {
             spec.credentials.gives = operation.gives;
         }
-        self.routes.push((spec, refuse_misspelt_filters(operation, handler)));
+        self.routes.push((spec, refuse_unknown_filters(operation, handler)));
         self
     }
 }
