@@ -64,6 +64,7 @@ pub mod terms;
 pub mod typed_code;
 pub mod user;
 pub mod user_export;
+pub mod user_origin;
 pub mod username;
 pub mod webhook;
 pub mod webhook_headers;

@@ -6,11 +6,13 @@ use crate::email::Email;
 use crate::organization::OrganizationRef;
 use crate::role::{Permission, Role};
 use crate::user::{UserId, UserStatus};
+use crate::user_origin::UserOrigin;
 
 named_schema!(UserId, "Id", {"type": "string", "format": "uuid", "example": "6f1c2a54-0000-4000-8000-000000000001"});
 named_schema!(UserStatus, "UserStatus", {
     "type": "string", "enum": [UserStatus::Active, UserStatus::Disabled, UserStatus::Locked],
 });
+named_schema!(UserOrigin, "UserOrigin", {"type": "string", "enum": [UserOrigin::Tenant, UserOrigin::Organization, UserOrigin::Unknown]});
 named_schema!(Email, "Email", {
     "type": "string",
     "description": "Email addresses are case-insensitive.",

@@ -11,6 +11,7 @@ use unicode_normalization::UnicodeNormalization as _;
 use uuid::Uuid;
 
 use super::email::Email;
+use super::user_origin::UserOrigin;
 use super::username::{MAX_PREFERRED_USERNAME, PREFERRED_USERNAME};
 
 /// Identifier of an account; the `sub` of its tokens.
@@ -142,6 +143,8 @@ pub struct User {
     pub failed_logins: u32,
     /// End of the lockout after too many failed logins.
     pub locked_until: Option<Timestamp>,
+    /// Who created it.
+    pub origin: UserOrigin,
     /// When it was registered.
     pub created_at: Timestamp,
     /// When a field other than the login counters last changed.
@@ -173,6 +176,7 @@ impl User {
             sys_admin: false,
             failed_logins: 0,
             locked_until: None,
+            origin: UserOrigin::Unknown,
             created_at: now,
             updated_at: now,
             last_login_at: None,

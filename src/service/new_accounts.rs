@@ -6,6 +6,7 @@ use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::rng::{self, Rng};
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::user_origin::UserOrigin;
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::pg::import::{ImportDigest, ImportedAccount};
 use hellojohn_store::{StoreError, UnitOfWork};
@@ -28,16 +29,28 @@ pub(crate) enum AccountOrigin {
     Provider,
     Directory(AddressSource),
     Scim(AddressSource),
+    OrganizationProvider,
+    OrganizationDirectory,
+    OrganizationScim,
+    /// Also one that an administrator has sent.
+    OrganizationInvitation,
 }
 
 impl AccountOrigin {
     /// Whether the request goes on when the email address is taken. A login then looks for the account again.
     fn tolerates_taken_email(self) -> bool {
         match self {
-            Self::EnumerationSafeRegistration | Self::Provider | Self::Directory(_) => true,
-            Self::Administrator | Self::AdministratorWithUsername | Self::Registration | Self::Scim(_) => {
-                false
-            }
+            Self::EnumerationSafeRegistration
+            | Self::Provider
+            | Self::Directory(_)
+            | Self::OrganizationProvider
+            | Self::OrganizationDirectory => true,
+            Self::Administrator
+            | Self::AdministratorWithUsername
+            | Self::Registration
+            | Self::Scim(_)
+            | Self::OrganizationScim
+            | Self::OrganizationInvitation => false,
         }
     }
 
@@ -46,15 +59,36 @@ impl AccountOrigin {
         match self {
             Self::Administrator => Some(AddressSource::Tenant),
             Self::Directory(source) | Self::Scim(source) => Some(source),
+            // A customer must not take the plain names.
+            Self::OrganizationDirectory | Self::OrganizationScim => Some(AddressSource::Anybody),
             Self::AdministratorWithUsername
             | Self::Registration
             | Self::EnumerationSafeRegistration
-            | Self::Provider => None,
+            | Self::Provider
+            | Self::OrganizationProvider
+            | Self::OrganizationInvitation => None,
+        }
+    }
+
+    /// What the account keeps of it.
+    fn recorded(self) -> UserOrigin {
+        match self {
+            Self::OrganizationProvider
+            | Self::OrganizationDirectory
+            | Self::OrganizationScim
+            | Self::OrganizationInvitation => UserOrigin::Organization,
+            Self::Administrator
+            | Self::AdministratorWithUsername
+            | Self::Registration
+            | Self::EnumerationSafeRegistration
+            | Self::Provider
+            | Self::Directory(_)
+            | Self::Scim(_) => UserOrigin::Tenant,
         }
     }
 }
 
-/// Stores the account with its default groups and its username. False if the email address is taken and the origin
+/// Stores the account with its origin, its default groups and its username. False if the email address is taken and the origin
 /// tolerates that.
 ///
 /// # Errors
@@ -66,6 +100,7 @@ pub(crate) async fn create_account(
     default_groups: &[&str],
     user: &mut User,
 ) -> Result<bool, StoreError> {
+    user.origin = origin.recorded();
     let is_new = if origin.tolerates_taken_email() {
         work.users().insert_unless_taken(user).await?
     } else {

@@ -7,6 +7,7 @@ use hellojohn_domain::email::Email;
 use hellojohn_domain::organization::OrganizationRef;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{UserId, UserStatus};
+use hellojohn_domain::user_origin::UserOrigin;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -105,6 +106,8 @@ pub struct ImportedUserSchema {
     pub must_confirm_email: bool,
     /// `true`: a stranger may have registered this email address. A password reset removes the TOTP secret.
     pub self_registered: bool,
+    /// Who created the account. Default: `unknown`.
+    pub account_origin: UserOrigin,
     /// 10 to 64 bytes in Base32, for SHA-1, 6 digits and 30 seconds. Needs `sys:admin`.
     pub totp_secret: String,
     /// Links to identity providers and to a directory. Needs `sys:admin`.
@@ -201,6 +204,10 @@ pub struct ExportedUser {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub must_change_password: bool,
     pub self_registered: bool,
+    /// Only if it is `organization`.
+    // Version 0.3 can import the other lines.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account_origin: Option<UserOrigin>,
     pub username: String,
     pub given_name: Option<String>,
     pub family_name: Option<String>,

@@ -8,6 +8,7 @@ mod history;
 mod import;
 mod invite;
 mod mails;
+mod origin;
 mod progress;
 mod receipt;
 mod recovery_link;
@@ -26,6 +27,7 @@ use history::ShowUserHistory;
 pub use import::Import;
 use invite::InviteUserArgs;
 use mails::ShowMails;
+use origin::UserOriginArgs;
 use receipt::ShowReceipt;
 use recovery_link::RecoveryLinkArgs;
 use reset_mfa::ResetMfa;
@@ -44,6 +46,7 @@ pub enum UsersCommand {
     Access(CheckUserAccess),
     Roles(UserRolesArgs),
     Expire(ExpireUserArgs),
+    Origin(UserOriginArgs),
     Applications(AllowedApplicationsArgs),
     /// List the sessions of a user, or end one
     #[command(after_long_help = "Examples:
@@ -76,6 +79,7 @@ impl UsersCommand {
                 UsersCommand::Access(access) => access.run(context).await,
                 UsersCommand::Roles(roles) => roles.run(context).await,
                 UsersCommand::Expire(expire) => expire.run(context).await,
+                UsersCommand::Origin(origin) => origin.run(context).await,
                 UsersCommand::Applications(list) => list.run(context).await.map(|()| ExitKind::Ok),
                 UsersCommand::Sessions(args) => args.run_sessions(context).await,
                 UsersCommand::Passkeys(args) => args.run_passkeys(context).await,

@@ -9,6 +9,7 @@ use hellojohn_api::operations::organizations::{
     NewOrganization, OrganizationMemberChange, OrganizationMemberSearch, OrganizationPatch,
     OrganizationSearch, PutOrganizationMember, RemoveOrganizationMember,
 };
+use hellojohn_api::operations::users::{SearchUsers, UserFilter};
 use hellojohn_api::page::MAX_LIMIT;
 use hellojohn_control::documents::Patch;
 use hellojohn_domain::user::UserId;
@@ -46,7 +47,17 @@ pub(super) async fn list(visit: Visit) -> Shown {
     let search = OrganizationSearch { q: visit.given("q"), ..OrganizationSearch::default() };
     let page = visit.read(call.query(&search)).await?;
     let total = list_total(&visit, &page, None);
-    visit.show("organizations", json!({"page": page, "total": total, "q": visit.value("q")}))
+    let has_unknown = Box::pin(has_members_of_unknown_origin(&visit)).await?;
+    visit.show(
+        "organizations",
+        json!({"page": page, "total": total, "q": visit.value("q"), "has_unknown_origins": has_unknown}),
+    )
+}
+
+async fn has_members_of_unknown_origin(visit: &Visit) -> Result<bool, ApiProblem> {
+    let (origin, quick) = (Some("unknown_member".to_owned()), Some(true.to_string()));
+    let filter = UserFilter { origin, quick, ..UserFilter::default() };
+    Ok(!visit.read(SearchUsers::call().tenant(&visit.slug).query(&filter)).await?.items.is_empty())
 }
 
 /// Returns the page of the new organization.

@@ -23,6 +23,7 @@ use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::documents::{FieldPath, Patch, Tenant};
 use hellojohn_control::field;
 use hellojohn_domain::organization::OrganizationStatus;
+use hellojohn_domain::user_origin::UserOrigin;
 use hellojohn_service::control_plane::tenant_presets::secure_tenant;
 use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use serde_json::{Value, json};
@@ -90,7 +91,7 @@ const fn destructive(
     ConsoleStep { name, subject, call, then, is_destructive: true }
 }
 
-static STEPS: [ConsoleStep; 38] = [
+static STEPS: [ConsoleStep; 40] = [
     harmless("unlock", |at| UnlockUser::call(at.of).tenant(at.slug).untyped),
     harmless("enable", |at| EnableUser::call(at.of).tenant(at.slug).untyped),
     harmless("invite", |at| InviteUser::call(at.of).tenant(at.slug).untyped),
@@ -115,6 +116,8 @@ static STEPS: [ConsoleStep; 38] = [
     destructive("remove_link", User, USER_SECURITY, |at| {
         RemoveUserLink::call(at.of, at.link).tenant(at.slug).untyped
     }),
+    destructive("origin_tenant", User, USER_PAGE, |at| set_origin(at, UserOrigin::Tenant)),
+    destructive("origin_organization", User, USER_PAGE, |at| set_origin(at, UserOrigin::Organization)),
     destructive("disable", User, RECEIPT, |at| DisableUser::call(at.of).tenant(at.slug).untyped),
     destructive("delete_person", User, "/tenants/{slug}/people", |at| {
         DeleteUser::call(at.of).tenant(at.slug).untyped
@@ -177,6 +180,11 @@ static STEPS: [ConsoleStep; 38] = [
 
 fn demand_password(at: &StepTarget<'_>, is_demanded: bool) -> UntypedCall {
     let patch = UserPatch { must_change_password: Patch::Set(is_demanded), ..UserPatch::default() };
+    EditUser::call(at.of).tenant(at.slug).body(&patch).untyped
+}
+
+fn set_origin(at: &StepTarget<'_>, origin: UserOrigin) -> UntypedCall {
+    let patch = UserPatch { origin: Patch::Set(origin), ..UserPatch::default() };
     EditUser::call(at.of).tenant(at.slug).body(&patch).untyped
 }
 

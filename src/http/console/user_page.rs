@@ -67,6 +67,7 @@ struct UserView<'a> {
     /// The role and the expiries of a refused form.
     typed: BTreeMap<&'static str, &'a str>,
     organizations: Vec<UserOrganization>,
+    has_organizations: bool,
     consents: Vec<ConsentBody>,
     events: EventList,
     /// The application that the visitor has asked about, the answer, and the groups that it allows.
@@ -257,6 +258,7 @@ async fn read_page<'a>(
             .map(|name| (name, if visit.is_post() { visit.value(name) } else { "" }))
             .into(),
         organizations,
+        has_organizations: entry.tenant.settings.organizations.is_some(),
         consents: consents.items,
         events,
         check,

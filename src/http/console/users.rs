@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use hellojohn_api::PageOf;
 use hellojohn_api::operations::groups::GroupMemberChange;
 use hellojohn_api::operations::users::{
-    DisableUser, EnableUser, GetUser, SearchUsers, UserBody, UserFilter, UserSearchPage, UserSummary,
+    DisableUser, EditUser, EnableUser, GetUser, SearchUsers, UserBody, UserFilter, UserPatch, UserSearchPage,
+    UserSummary,
 };
-use hellojohn_control::documents::{SourceKind, source_name};
+use hellojohn_control::documents::{Patch, SourceKind, source_name};
 use hellojohn_domain::user::{UserId, UserStatus};
+use hellojohn_domain::user_origin::UserOrigin;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -21,8 +23,8 @@ use super::offered_names::OfferedNames;
 use super::visit::{Visit, VisitParts, go_to, with_query};
 
 /// The parameters of the search, which the form names as the API does.
-pub(super) const FILTERS: [&str; 8] =
-    ["q", "status", "role", "source", "mfa", "last_login_after", "last_login_before", "sort"];
+pub(super) const FILTERS: [&str; 9] =
+    ["q", "status", "role", "source", "origin", "mfa", "last_login_after", "last_login_before", "sort"];
 
 /// A user, with what the templates derive from the account.
 #[derive(Serialize)]
@@ -72,6 +74,7 @@ struct UserTableView<'a> {
     search: &'a str,
     total: Option<u64>,
     sources: BTreeSet<String>,
+    has_organizations: bool,
     known: OfferedNames,
     add_to: &'a str,
     selected: Vec<&'a str>,
@@ -108,6 +111,7 @@ pub(super) async fn list(visit: Visit) -> Shown {
         search: search.trim_start_matches('?'),
         total: found.total,
         sources: sources.map(|id| source_name(&id).to_owned()).collect(),
+        has_organizations: entry.tenant.settings.organizations.is_some(),
         known: OfferedNames::of(&visit, &entry),
         add_to: visit.value("add_to"),
         selected: visit.values("user").collect(),
@@ -137,7 +141,8 @@ async fn find_users(visit: &Visit, q: &mut String) -> Result<UserSearchPage, Api
 
 /// The form has days where the API takes times, offers "invited" as a status, and has one field for text and domain.
 fn filter_of(visit: &Visit, text: &str) -> UserFilter {
-    let [_, mut status, role, source, mfa, after, before, sort] = FILTERS.map(|name| visit.given(name));
+    let [_, mut status, role, source, origin, mfa, after, before, sort] =
+        FILTERS.map(|name| visit.given(name));
     let mut q = Some(text.to_owned()).filter(|text| !text.is_empty());
     let start_of = |day: String| day + "T00:00:00Z";
     UserFilter {
@@ -147,6 +152,7 @@ fn filter_of(visit: &Visit, text: &str) -> UserFilter {
         status,
         role,
         source,
+        origin,
         mfa,
         last_login_after: after.map(start_of),
         last_login_before: before.map(start_of),
@@ -188,6 +194,11 @@ async fn act_on_selected(visit: &Visit) -> Shown {
             }
             go_to(&back(&format!("users_{step}")))
         }
+        step @ ("origin_tenant" | "origin_organization") => {
+            let origin = if step == "origin_tenant" { UserOrigin::Tenant } else { UserOrigin::Organization };
+            Box::pin(set_origins(visit, &ids, origin)).await?;
+            go_to(&back("users_origin"))
+        }
         _ => {
             let group = visit.value("add_to");
             change_members(visit, group, &GroupMemberChange { add: ids, ..GroupMemberChange::default() })
@@ -197,7 +208,16 @@ async fn act_on_selected(visit: &Visit) -> Shown {
     }
 }
 
-/// Whether the form locks users out, or asks for links that open their accounts.
+async fn set_origins(visit: &Visit, ids: &[UserId], origin: UserOrigin) -> Result<(), ApiProblem> {
+    let patch = UserPatch { origin: Patch::Set(origin), ..UserPatch::default() };
+    for id in ids {
+        visit.send(EditUser::call(id).tenant(&visit.slug).body(&patch)).await?;
+    }
+    Ok(())
+}
+
+/// Whether the form locks users out, changes their origin, or asks for links that open their accounts.
 pub(super) fn changes_access(visit: &VisitParts, body: &Value) -> bool {
-    visit.value("do") == "disable" || shows_links(visit, body)
+    matches!(visit.value("do"), "disable" | "origin_tenant" | "origin_organization")
+        || shows_links(visit, body)
 }

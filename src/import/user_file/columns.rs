@@ -14,7 +14,7 @@ use super::cells::{Cells, is_blank, simplified};
 use super::{closed, keycloak};
 
 /// Our members, each with the names that it has elsewhere: in lower case, letters and digits only, the best first.
-const MEMBERS: [(&str, &[&str]); 21] = [
+const MEMBERS: [(&str, &[&str]); 22] = [
     ("email", &["email", "useremail", "emailaddress", "primaryemail", "mail"]),
     ("id", &["sub", "id", "localid", "userid"]),
     ("username", &["preferredusername", "username", "userlogin", "cognitousername", "samaccountname"]),
@@ -26,6 +26,7 @@ const MEMBERS: [(&str, &[&str]); 21] = [
     ("must_confirm_email", &["mustconfirmemail"]),
     ("must_change_password", &["mustchangepassword"]),
     ("self_registered", &["selfregistered"]),
+    ("account_origin", &["accountorigin"]),
     ("totp_secret", &["totpsecret", "otpsecret"]),
     ("email_verified", &["emailverified", "emailconfirmed"]),
     (

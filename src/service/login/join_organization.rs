@@ -87,7 +87,7 @@ impl LoginService {
         let groups = groups_of_invited(tenant, &invitation).ok_or(Code::RegistrationClosed)?;
         let mut user =
             User { email_verified: true, ..User::new(UserId(rng::uuid(rng)), invitation.email, None, now) };
-        create_account(&mut work, rng, AccountOrigin::Registration, &groups, &mut user).await?;
+        create_account(&mut work, rng, AccountOrigin::OrganizationInvitation, &groups, &mut user).await?;
         let methods =
             Box::pin(self.invitation_methods(&mut work, &presented.entry, None, &user, true)).await?;
         if methods.is_empty() || is_created_elsewhere(tenant, &user.email) {

@@ -112,6 +112,11 @@ impl UserService {
             check_does_not_outlast(&mut work, event.by, &user).await?;
             work.users().set_expiry(id, user.expires_at).await?;
         }
+        user.origin = locked.origin;
+        patch.origin.apply_or_default(&mut user.origin);
+        if user.origin != locked.origin {
+            work.users().set_origin(id, user.origin).await?;
+        }
         // Two users who have shared a name since version 0.1 can still be edited.
         if user.preferred_username() != present.preferred_username() {
             reserve_preferred_username(&mut work, &user).await?;

@@ -4,6 +4,7 @@ use hellojohn_api::operations::import::ExportedUser;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
 use hellojohn_domain::user::UserId;
+use hellojohn_domain::user_origin::UserOrigin;
 use hellojohn_domain::username::UsernameStem;
 use hellojohn_store::pg::bulk_export::UserWithRoles;
 use hellojohn_store::pg::user_criteria::UserCriterion;
@@ -70,6 +71,7 @@ fn export_user(
         must_confirm_email: user.is_registration_unconfirmed(),
         must_change_password: user.must_change_password,
         self_registered,
+        account_origin: (user.origin == UserOrigin::Organization).then_some(user.origin),
         // Without one, an import would give the plain name to a stranger who has only registered.
         username: user.username.unwrap_or_else(|| UsernameStem::of(&user.email).with_id(user.id)),
         given_name: user.given_name,

@@ -246,6 +246,7 @@ impl UserService {
             custom: line.custom,
             status: line.status,
             expires_at: line.access.expires_at,
+            origin: line.access.origin,
             created_at: line.created_at.unwrap_or(now),
             ..User::new(id, email, hash, now)
         };

@@ -12,6 +12,7 @@ use hellojohn_domain::mfa::FactorId;
 use hellojohn_domain::rng;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
+use hellojohn_domain::user_origin::UserOrigin;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::import::ImportDigest;
 use serde_json::json;
@@ -42,6 +43,7 @@ pub struct ImportedAccess {
     pub must_change_password: bool,
     /// Whether a stranger may have made the account, so that the import is no evidence of its owner.
     pub self_registered: bool,
+    pub origin: UserOrigin,
     /// In Base32.
     pub totp_secret: Option<SecretString>,
     pub links: BTreeSet<ImportedLink>,
@@ -65,6 +67,7 @@ impl ImportedAccess {
             links,
             roles_expire_at,
             expires_at,
+            origin,
         } = self;
         let secret = totp_secret.as_ref().map(SecretString::expose);
         let all = json!([
@@ -80,6 +83,7 @@ impl ImportedAccess {
         let all = if links.is_empty() { all } else { json!([all, links]) };
         let all = if *must_change_password { json!([all, "must_change_password"]) } else { all };
         let all = if self.has_expiry() { json!([all, expires_at, roles_expire_at]) } else { all };
+        let all = if *origin == UserOrigin::Unknown { all } else { json!([all, origin]) };
         Sha256::digest(all.to_string()).into()
     }
 

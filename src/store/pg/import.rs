@@ -51,16 +51,16 @@ pub struct ExistingAccount {
 // account whose id or address exists already, even from this statement, is skipped.
 const INSERT: &str = "INSERT INTO users (tenant, id, email, email_key, password_hash, given_name, family_name, \
     picture, locale, custom, status, email_verified, created_at, updated_at, import_digest, given_key, family_key, \
-    username, must_confirm_email, must_change_password, valid_until) \
+    username, must_confirm_email, must_change_password, valid_until, account_origin) \
     SELECT $1, id, email, email_key, password_hash, given_name, family_name, picture, locale, custom, status, \
     email_verified, created_at, $14, import_digest, given_key, family_key, username, must_confirm_email, \
-    must_change_password, valid_until \
+    must_change_password, valid_until, account_origin \
     FROM unnest($2::uuid[], $3::text[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[], $9::text[], \
     $10::jsonb[], $11::text[], $12::boolean[], $13::timestamptz[], $15::bytea[], $16::text[], $17::text[], \
-    $18::text[], $19::boolean[], $20::boolean[], $21::timestamptz[]) \
+    $18::text[], $19::boolean[], $20::boolean[], $21::timestamptz[], $22::text[]) \
     WITH ORDINALITY AS arrival (id, email, email_key, password_hash, given_name, family_name, picture, locale, \
     custom, status, email_verified, created_at, import_digest, given_key, family_key, username, must_confirm_email, \
-    must_change_password, valid_until, line) \
+    must_change_password, valid_until, account_origin, line) \
     ORDER BY email_key COLLATE \"C\", line ON CONFLICT DO NOTHING RETURNING id, import_digest";
 
 const FIND: &str = "SELECT id, email_key, import_digest FROM users \
@@ -119,7 +119,8 @@ impl Imports<'_> {
             .bind(options(|user| user.username.as_deref()))
             .bind(users().map(|user| user.must_confirm_email).collect::<Vec<_>>())
             .bind(users().map(|user| user.must_change_password).collect::<Vec<_>>())
-            .bind(users().map(|user| user.expires_at.map(to_db)).collect::<Vec<_>>());
+            .bind(users().map(|user| user.expires_at.map(to_db)).collect::<Vec<_>>())
+            .bind(texts(|user| user.origin.as_str()));
         let added: Vec<(Uuid, Vec<u8>)> = call.run(query.fetch_all(connection)).await?;
         let key = |(id, digest): (Uuid, Vec<u8>)| Ok((UserId(id), parsed(NAME, digest)?));
         added.into_iter().map(key).collect()

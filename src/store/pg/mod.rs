@@ -95,6 +95,7 @@ pub mod user_admin;
 pub mod user_cohorts;
 pub mod user_criteria;
 pub mod user_export;
+mod user_origins;
 mod user_reach;
 pub mod user_search;
 pub mod user_sorting;

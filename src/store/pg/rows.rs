@@ -146,6 +146,7 @@ impl DomainRow for User {
             email_verified: row.try_get("email_verified")?,
             must_confirm_email: row.try_get("must_confirm_email")?,
             must_change_password: row.try_get("must_change_password")?,
+            origin: parsed(row, "account_origin")?,
             sys_admin: row.try_get("sys_admin")?,
             failed_logins: unsigned(row, "failed_logins")?,
             locked_until: optional_moment(row, "locked_until")?,

@@ -9,6 +9,7 @@ use hellojohn_domain::email::Email;
 use hellojohn_domain::held_roles::roles_that_give;
 use hellojohn_domain::organization::OrganizationId;
 use hellojohn_domain::role::Role;
+use hellojohn_domain::user_origin::UserOrigin;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::QueryAs;
 use sqlx::{AssertSqlSafe, FromRow, Postgres};
@@ -46,6 +47,9 @@ pub enum UserCriterion {
     Invited(bool),
     /// Whether it has TOTP, a passkey or a phone number.
     Mfa(bool),
+    Origin(UserOrigin),
+    /// It is a member of an organization, which may have created it.
+    MemberOfUnknownOrigin,
     /// Includes accounts that never logged in.
     LastLoginBefore(Timestamp),
     /// Includes the time itself.
@@ -67,6 +71,8 @@ const OF_SCIM: &str =
 const OF_ANY_SOURCE: &str = "(u.directory = (?)[2] \
     OR EXISTS (SELECT 1 FROM identities i WHERE i.tenant = $1 AND i.user_id = u.id AND i.provider = (?)[1]~) \
     OR EXISTS (SELECT 1 FROM scim_users s WHERE s.tenant = $1 AND s.user_id = u.id AND s.source = (?)[3]~))";
+const MEMBER_OF_UNKNOWN_ORIGIN: &str = "u.account_origin = 'unknown' \
+    AND EXISTS (SELECT 1 FROM organization_members m WHERE m.tenant = $1 AND m.user_id = u.id~)";
 macro_rules! is_invited {
     () => {
         "(u.password_hash IS NULL AND u.last_login_at IS NULL \
@@ -108,6 +114,8 @@ impl UserCriterion {
             Self::Invited(false) => concat!("NOT ", is_invited!()),
             Self::Mfa(true) => has_factor!(),
             Self::Mfa(false) => concat!("NOT ", has_factor!()),
+            Self::Origin(_) => "u.account_origin = ?",
+            Self::MemberOfUnknownOrigin => MEMBER_OF_UNKNOWN_ORIGIN,
             Self::LastLoginBefore(_) => "(u.last_login_at IS NULL OR u.last_login_at < ?)",
             Self::LastLoginAfter(_) => "u.last_login_at >= ?",
         }
@@ -185,7 +193,11 @@ impl<'a> SearchFilters<'a> {
             UserCriterion::AnySource(name) => {
                 query.bind(Vec::from(SourceKind::ALL.map(|kind| tenant.source_id(kind, name))))
             }
-            UserCriterion::Local | UserCriterion::Mfa(_) | UserCriterion::Invited(_) => query,
+            UserCriterion::Origin(origin) => query.bind(origin.as_str()),
+            UserCriterion::Local
+            | UserCriterion::Mfa(_)
+            | UserCriterion::Invited(_)
+            | UserCriterion::MemberOfUnknownOrigin => query,
         });
         if let SearchReach::Among(ids) = reach { query.bind(ids) } else { query }
     }

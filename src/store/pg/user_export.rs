@@ -27,7 +27,7 @@ const TABLES: &[(&str, &str, &str)] = &[
         "id, email, username, email_verified, given_name, family_name, picture, locale, custom, status, \
          sys_admin, directory, login_name, failed_logins, locked_until, owner_is_known, admin_block, \
          admin_block_at, created_at, updated_at, last_login_at, password_reset_at, device_notice_at, \
-         must_change_password, valid_until",
+         must_change_password, valid_until, account_origin",
         "id = $2",
     ),
     ("user_roles", "granted_at, role, expires_at", OF_USER),

@@ -32,6 +32,7 @@ const LINKED: &str = "(SELECT user_id FROM identities WHERE tenant = $1 AND prov
 const MEMBERS: &str = "SELECT user_id FROM organization_members WHERE tenant = $1 AND organization_id = $2[1]::uuid ORDER BY user_id LIMIT $3";
 const WITH_FACTOR: &str = concat!(all_factors!("user_id", "WHERE tenant = $1"), " LIMIT $3");
 const WITH_LINK: &str = "SELECT user_id FROM mail_tokens WHERE tenant = $1 AND purpose = 'reset' LIMIT $3";
+const ALL_MEMBERS: &str = "SELECT user_id FROM organization_members WHERE tenant = $1 LIMIT $3";
 
 impl UserSearch<'_> {
     pub(super) async fn find_reach(
@@ -58,6 +59,7 @@ impl UserSearch<'_> {
                 UserCriterion::Organization(id) => (MEMBERS, vec![id.0.to_string()]),
                 UserCriterion::Mfa(true) => (WITH_FACTOR, Vec::new()),
                 UserCriterion::Invited(true) => (WITH_LINK, Vec::new()),
+                UserCriterion::MemberOfUnknownOrigin => (ALL_MEMBERS, Vec::new()),
                 _ => continue,
             };
             let most = i64::from(QUICK_ROWS);

@@ -35,7 +35,7 @@ macro_rules! user_columns {
     () => {
         "id, email, username, password_hash, given_name, family_name, picture, locale, custom, status, email_verified, sys_admin, \
          failed_logins, locked_until, created_at, updated_at, last_login_at, directory, login_name, must_confirm_email, \
-         must_change_password, valid_until"
+         must_change_password, valid_until, account_origin"
     };
 }
 pub(super) use user_columns;
@@ -79,9 +79,10 @@ macro_rules! insert {
         concat!(
             "INSERT INTO users (tenant, id, email, email_key, password_hash, given_name, family_name, picture, ",
             "locale, custom, status, email_verified, failed_logins, locked_until, created_at, updated_at, ",
-            "last_login_at, sys_admin, given_key, family_key, must_confirm_email, must_change_password) ",
+            "last_login_at, sys_admin, given_key, family_key, must_confirm_email, must_change_password, ",
+            "account_origin) ",
 "VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, ",
-            "$12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22)",
+            "$12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22, $23)",
             $conflict
         )
     };
@@ -239,7 +240,8 @@ impl Users<'_> {
             .bind(user.given_name.as_deref().map(name_key))
             .bind(user.family_name.as_deref().map(name_key))
             .bind(user.must_confirm_email)
-            .bind(user.must_change_password);
+            .bind(user.must_change_password)
+            .bind(user.origin.as_str());
         Ok(call.run(query.execute(connection)).await?.rows_affected() == 1)
     }
 

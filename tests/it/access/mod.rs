@@ -26,6 +26,7 @@ pub(crate) mod matrix;
 mod membership_requests;
 mod mfa_setup;
 pub(crate) mod model;
+mod organization_accounts;
 mod organization_logins;
 mod organization_owners;
 mod password_api;

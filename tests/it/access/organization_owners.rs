@@ -92,6 +92,8 @@ async fn an_invitation_works_once_for_the_holder_of_its_email_address() {
     guest.submit(&welcome, &[("token", &token), ("new_password", "quartz lantern meadow")]).await;
     assert!(guest.is_logged_in("acme").await);
     assert_eq!(roles_in_globex(world, NEW).await, json!(["billing"]));
+    let marked = world.get("/v1/admin/users?tenant_id=acme&origin=organization", &world.root()).await.json();
+    assert_eq!((&marked["items"][0]["email"], &marked["items"][1]), (&json!(NEW), &Value::Null));
     assert_eq!(world.count("SELECT count(*) FROM organization_invitations").await, 0);
     drop((guest, ada));
     mailing.end().await;

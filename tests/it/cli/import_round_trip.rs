@@ -77,11 +77,13 @@ pub(crate) async fn move_users(count: usize) {
     let change = json!({"add": ["sys:tenant-admin"], "remove": ["all"]});
     assert_eq!(old.world.change_role(&old.admin, &ann.tokens.claims().sub, change).await.status, 200);
 
+    old.world.sql("UPDATE users SET account_origin = 'organization' WHERE email = 'u0@example.com'").await;
     old.users(directory, "export DIR/first.jsonl --with-secrets").await;
     let file = directory.join("first.jsonl");
     assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     let first = std::fs::read_to_string(file).unwrap();
     assert_eq!(first.lines().count(), count + 2);
+    assert_eq!(first.matches(r#""account_origin":"organization""#).count(), 1);
     assert_eq!(first.matches(r#""groups":["all","team"#).count(), count);
     assert_eq!(first.matches(r#""roles":["editor"]"#).count(), count);
     old.world.end().await;

@@ -71,3 +71,26 @@ async fn an_invitation_to_an_organization_is_listed_and_withdrawn_in_the_console
     assert_eq!(world.count("SELECT count(*) FROM organization_invitations").await, 0);
     world.end().await;
 }
+
+#[tokio::test]
+async fn members_of_unknown_origin_are_reviewed_in_the_console() {
+    const REVIEW: &str = "/tenants/acme/people?origin=unknown_member";
+    let world = World::with_console().await;
+    world.add_globex_for_sources().await;
+    let hank = world.make_user("hank@globex.example", true).await;
+    world.give_membership("globex", &hank, "member").await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    assert!(!root.visit(LIST).await.text().contains("unknown_member"));
+    world.sql("UPDATE users SET account_origin = DEFAULT").await;
+    root.visit(LIST).await.says(200, "people?origin=unknown_member");
+
+    let form = root.visit(REVIEW).await;
+    form.says(200, "hank@globex.example");
+    let marked = root.send_to(REVIEW, &form, &[("do", "origin_organization"), ("user", hank.as_str())]).await;
+    marked.says(200, "The origin of the selected accounts is saved");
+    assert!(!marked.text().contains("hank@globex.example"));
+    root.visit(&format!("/tenants/acme/people/{hank}")).await.says(200, "<dd>An organization");
+    let corrected = root.fill_in(&format!("/tenants/acme/do/origin_tenant?of={hank}"), &[]).await;
+    corrected.says(200, "<dd>This tenant");
+    world.end().await;
+}

@@ -6,6 +6,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{UserId, UserStatus};
+use hellojohn_domain::user_origin::UserOrigin;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Map, Value};
@@ -42,6 +43,9 @@ pub struct UserBody {
     /// Whether the next login with the password must replace it.
     #[serde(default)]
     pub must_change_password: bool,
+    /// `organization` if an organization's provider, directory, SCIM source or invitation created the account.
+    #[serde(default)]
+    pub origin: UserOrigin,
     /// Whether the account has the rights of an administrator. Read-only.
     pub sys_admin: bool,
     /// Number of failed logins in a row.
@@ -197,6 +201,10 @@ pub struct UserPatch {
     #[serde(skip_serializing_if = "Patch::is_keep")]
     #[schemars(with = "Option<String>", extend("format" = "date-time", "example" = "2030-01-31T17:00:00Z"))]
     pub expires_at: Patch<Timestamp>,
+    /// Corrects who created the account. A client with `exclude_organization_accounts` refuses `organization`.
+    #[serde(skip_serializing_if = "Patch::is_keep")]
+    #[schemars(with = "Option<UserOrigin>")]
+    pub origin: Patch<UserOrigin>,
 }
 
 fn expose_patch<S: Serializer>(secret: &Patch<SecretString>, serializer: S) -> Result<S::Ok, S::Error> {

@@ -55,6 +55,12 @@ pub struct UserFilter {
     /// With `true`, users who have TOTP, a passkey or a phone number. With `false`, all others.
     #[schemars(with = "bool", extend("example" = false))]
     pub mfa: Option<String>,
+    /// Users with this origin. `unknown_member` finds the members of organizations whose origin is `unknown`.
+    #[schemars(
+        with = "String",
+        extend("enum" = ["tenant", "organization", "unknown", "unknown_member"], "example" = "tenant")
+    )]
+    pub origin: Option<String>,
     /// Users whose last login was before this time (RFC 3339), or who never logged in.
     #[schemars(extend("format" = "date-time", "example" = "2027-02-01T00:00:00Z"))]
     pub last_login_before: Option<String>,

@@ -63,6 +63,13 @@ pub(super) fn read(line: Value) -> SubmittedLine {
             must_confirm_email: members.flag("must_confirm_email", "mustConfirmEmail"),
             must_change_password: members.flag("must_change_password", "mustChangePassword"),
             self_registered: members.flag("self_registered", "selfRegistered"),
+            origin: members
+                .take(
+                    ("account_origin", "accountOrigin"),
+                    |origin| origin.as_str()?.parse().ok(),
+                    ("invalid", "must be tenant, organization or unknown"),
+                )
+                .unwrap_or_default(),
             totp_secret: members.text("totp_secret", "totpSecret").map(SecretString::from),
             links: members
                 .take(

@@ -143,7 +143,12 @@ impl LoginService {
             } else {
                 AddressSource::Anybody
             };
-            let (origin, groups) = (AccountOrigin::Directory(source), entry.tenant.default_groups());
+            let origin = if access.settings.organization.is_some() {
+                AccountOrigin::OrganizationDirectory
+            } else {
+                AccountOrigin::Directory(source)
+            };
+            let groups = entry.tenant.default_groups();
             let is_new = create_account(work, self.0.rng.as_ref(), origin, &groups, &mut user).await?;
             return Ok(is_new.then_some((user, Some(AccountAction::Register))));
         };

@@ -328,7 +328,9 @@ impl LoginService {
         let must_confirm_email = !arrival.entry.tenant.settings.registration_domains.is_empty();
         let mut user = User { email_verified, must_confirm_email, ..User::new(id, email, None, now) };
         describe(&mut user, arrival.identity);
-        let (origin, groups) = (AccountOrigin::Provider, arrival.entry.tenant.default_groups());
+        let origin =
+            arrival.bound_source().map_or(AccountOrigin::Provider, |_| AccountOrigin::OrganizationProvider);
+        let groups = arrival.entry.tenant.default_groups();
         if !create_account(&mut work, self.0.rng.as_ref(), origin, &groups, &mut user).await? {
             return Ok(None);
         }

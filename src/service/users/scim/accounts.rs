@@ -250,7 +250,9 @@ impl UserService {
         // A source for some domains is one company among several, and must not take the plain names.
         let source =
             if caller.settings.domains.is_empty() { AddressSource::Tenant } else { AddressSource::Anybody };
-        let (origin, groups) = (AccountOrigin::Scim(source), caller.entry.tenant.default_groups());
+        let origin =
+            caller.bound_source().map_or(AccountOrigin::Scim(source), |_| AccountOrigin::OrganizationScim);
+        let groups = caller.entry.tenant.default_groups();
         create_account(work, self.0.rng.as_ref(), origin, &groups, &mut user).await?;
         Ok((user, false))
     }

@@ -15,6 +15,7 @@ use crate::oauth::{ASK, encoded, with};
 use crate::world::{World, slug, text_of};
 
 const TENANT_ROLES: &str = "SELECT count(*) FROM user_roles";
+const OF_ORGANIZATION: &str = "SELECT count(*) FROM users WHERE account_origin = 'organization'";
 const DISABLED: &str = "SELECT count(*) FROM users WHERE status = 'disabled'";
 /// As after the restore of an older database.
 const LOSE_ORGANIZATION: &str = "DELETE FROM organizations";
@@ -263,6 +264,23 @@ async fn the_domain_of_an_organization_gives_no_plain_username() {
     assert_eq!(world.redeem(&ann.code_for("openid").await.unwrap(), &[]).await.status, 200);
     let suffixed = "SELECT count(*) FROM users WHERE email_verified AND username LIKE 'ann_%'";
     assert_eq!(world.count(suffixed).await, 1);
+    assert_eq!(world.count(OF_ORGANIZATION).await, 1);
     drop(ann);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_scim_source_of_an_organization_marks_its_accounts_and_takes_no_plain_username() {
+    let world = World::new().await;
+    let (globex, source) = (world.add_globex_for_sources().await, Source::new(&world, "acme", "hr").await);
+    let account = async |name: &str| {
+        let id = source.create("Users", json!({"userName": name})).await;
+        world.get(&format!("/v1/admin/users/{id}?tenant_id=acme"), &world.root()).await.json()["user"].clone()
+    };
+    let bob = account("bob").await;
+    assert_eq!((&bob["origin"], &bob["username"]), (&json!("tenant"), &json!("bob")));
+    source.set(json!({"organization": globex})).await;
+    let ann = account("ann").await;
+    assert!(ann["origin"] == "organization" && text_of(&ann, "username").starts_with("ann-"), "{ann}");
     world.end().await;
 }

@@ -19,6 +19,7 @@ async fn the_directory_of_an_organization_gives_roles_there_only() {
     TokenPair::of(&log_in("ada@corp.example").await);
     assert_eq!(world.stored_member_roles().await, ["billing member"]);
     assert_eq!(world.count("SELECT count(*) FROM user_roles").await, 0);
+    assert_eq!(world.count("SELECT count(*) FROM users WHERE account_origin = 'organization'").await, 1);
 
     let watch = async |change: &str| {
         ldap.change(change);

@@ -72,6 +72,7 @@ fn query(filter: UserFilter) -> Result<UserQuery, Error> {
         parse_filter("role", filter.role, Role::parse)?.map(UserCriterion::Role),
         parse_filter("group", filter.group, Role::parse)?.map(UserCriterion::Group),
         parse_filter("source", filter.source, parse_source)?,
+        parse_filter("origin", filter.origin, parse_origin)?,
         parse_filter("mfa", filter.mfa, str::parse::<bool>)?.map(UserCriterion::Mfa),
         parse_filter("invited", filter.invited, str::parse::<bool>)?.map(UserCriterion::Invited),
         parse_filter("last_login_before", filter.last_login_before, str::parse::<Timestamp>)?
@@ -91,6 +92,15 @@ fn parse_domain(text: &str) -> Result<UserCriterion, &'static str> {
     let email = Email::parse(&format!("x@{}", text.trim().trim_start_matches('@')))
         .map_err(|_| "must be a domain, such as example.com")?;
     Ok(UserCriterion::Domain(email.key().trim_start_matches("x@").to_owned()))
+}
+
+fn parse_origin(text: &str) -> Result<UserCriterion, &'static str> {
+    if text == "unknown_member" {
+        return Ok(UserCriterion::MemberOfUnknownOrigin);
+    }
+    text.parse()
+        .map(UserCriterion::Origin)
+        .map_err(|_| "must be tenant, organization, unknown or unknown_member")
 }
 
 fn parse_source(text: &str) -> Result<UserCriterion, &'static str> {

@@ -78,6 +78,7 @@ fn user_body(user: User) -> UserBody {
         expires_at: user.expires_at,
         has_password: user.password_hash.is_some(),
         must_change_password: user.must_change_password,
+        origin: user.origin,
         sys_admin: user.sys_admin,
         failed_logins: user.failed_logins,
         locked_until: user.locked_until,
