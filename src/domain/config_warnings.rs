@@ -23,6 +23,10 @@ pub enum ConfigWarning<'a> {
     NoProvider { value: &'a str },
     /// Anybody can register and then use the client.
     OpenToStrangers,
+    /// The client has no organizations, and lets in the accounts that they create.
+    OpenToOrganizations,
+    /// The client is for organizations, and refuses the accounts that they create.
+    ClosedToOrganizations,
     /// Anybody can register and so join this default group.
     OpenGroup { value: &'a str },
     /// Users can change this attribute, and it fills a claim or a SAML attribute of the client.
@@ -45,6 +49,13 @@ impl fmt::Display for ConfigWarning<'_> {
             Self::MistypedAttribute { value, meant } => write!(f, "the source 'custom.{value}' names no declared or mapped attribute; did you mean 'custom.{meant}'?"),
             Self::UnlistedScopes { value } => write!(f, "this service gets scopes of its APIs that it does not list: {value}; add those that it needs to its scopes, and set only_listed_scopes"),
             Self::PastedKeys { value } => write!(f, "the pasted keys of the issuer '{value}' stop working when it changes its key; its URL publishes keys, so set jwks to null unless other clusters share that URL"),
+            Self::OpenToOrganizations => f.write_str(
+                "accounts that organizations create can use this application; if it is internal, set exclude_organization_accounts",
+            ),
+            Self::ClosedToOrganizations => f.write_str(
+                "this application uses organizations, but refuses the accounts that they create; \
+                 if it is for customers, set exclude_organization_accounts to false",
+            ),
             Self::OpenToStrangers => f.write_str(
                 "anybody can register and then use this application; allow only groups that new users do not join, \
                  or set the tenant's selfRegistration or registrationDomains",
@@ -74,6 +85,7 @@ pub fn find_warnings<'a>(
     let unknown = texts(&client["providers"]).filter(|name| !is_login_method(settings, name));
     warnings.extend(unknown.map(|value| ConfigWarning::NoProvider { value }));
     warnings.extend(is_open_to_strangers(settings, client).then_some(ConfigWarning::OpenToStrangers));
+    warnings.extend(check_organization_accounts(settings, client));
     let sent = sent_attributes(client, scopes);
     warnings.extend(find_mistyped(settings, &sent));
     let writable = sent.into_iter().filter(|name| settings["attributes"][*name]["user"] == "write");
@@ -160,12 +172,30 @@ fn is_login_method(settings: &Value, name: &str) -> bool {
 }
 
 fn is_open_to_strangers(settings: &Value, client: &Value) -> bool {
+    !limits_registration(settings) && allows_new_users(settings, client)
+}
+
+fn check_organization_accounts<'a>(settings: &Value, client: &Value) -> Option<ConfigWarning<'a>> {
+    if !settings["organizations"].is_object() {
+        return None;
+    }
+    let is_internal = client["organizations"].as_str().is_none_or(|mode| mode == "off");
+    if client["exclude_organization_accounts"] == true {
+        return (!is_internal).then_some(ConfigWarning::ClosedToOrganizations);
+    }
+    // While anybody can register, the warning of strangers says more.
+    (is_internal && limits_registration(settings) && allows_new_users(settings, client))
+        .then_some(ConfigWarning::OpenToOrganizations)
+}
+
+/// Whether an account with only the default groups can use the client.
+fn allows_new_users(settings: &Value, client: &Value) -> bool {
     let grants = || texts(&client["grant_types"]);
     let is_service = grants().next().is_some()
         && grants().all(|grant| matches!(grant, "client_credentials" | "token_exchange"))
         && client["saml"].is_null()
         && client["exceptions"]["password_grant"] != true;
-    if is_service || limits_registration(settings) || client["enabled"] == false {
+    if is_service || client["enabled"] == false {
         return false;
     }
     let roles = roles_of_new_users(&settings["groups"]);
@@ -215,6 +245,29 @@ mod tests {
             (&groups, json!({"access": {"allow": ["ops", "viewer"]}}), true),
         ] {
             assert_eq!(is_open_to_strangers(settings, &client), is_open, "{settings} {client}");
+        }
+    }
+
+    #[test]
+    fn an_internal_application_that_lets_in_accounts_of_organizations_is_named() {
+        use ConfigWarning::{ClosedToOrganizations, OpenToOrganizations};
+        let on =
+            json!({"selfRegistration": false, "organizations": {}, "groups": {"all": {"default": true}}});
+        for (settings, client, expected) in [
+            (&on, json!({"organizations": "off"}), Some(OpenToOrganizations)),
+            (&on, json!({"access": {"allow": ["all"]}}), Some(OpenToOrganizations)),
+            (&on, json!({"access": {"allow": ["ops"]}}), None),
+            (&on, json!({"grant_types": ["client_credentials"]}), None),
+            (&on, json!({"organizations": "required"}), None),
+            (&on, json!({"exclude_organization_accounts": true}), None),
+            (
+                &on,
+                json!({"exclude_organization_accounts": true, "organizations": "optional"}),
+                Some(ClosedToOrganizations),
+            ),
+            (&json!({"selfRegistration": false}), json!({}), None),
+        ] {
+            assert_eq!(check_organization_accounts(settings, &client), expected, "{settings} {client}");
         }
     }
 

@@ -109,7 +109,8 @@ impl UserStores {
     pub(super) async fn record_refusal<E: AuditEvent>(&self, event: &E, why: &'static str, error: &Error) {
         let event = event.with_outcome(AuditOutcome::Refused(why));
         let after_login =
-            [AccessRefusal::NotAllowed, AccessRefusal::ApiNotAllowed].map(AccessRefusal::audit_reason);
+            [AccessRefusal::OrganizationAccount, AccessRefusal::NotAllowed, AccessRefusal::ApiNotAllowed]
+                .map(AccessRefusal::audit_reason);
         match error.code() {
             // This user has logged in.
             Code::AccessDenied if after_login.contains(&why) => {
@@ -127,8 +128,12 @@ impl UserStores {
     }
 
     /// Records that a client does not allow the user of a browser session. No transaction may be open.
-    pub(super) async fn refuse_at_client<E: AuditEvent>(&self, event: &E, client: &Client) -> Error {
-        let refusal = AccessRefusal::NotAllowed;
+    pub(super) async fn refuse_at_client<E: AuditEvent>(
+        &self,
+        event: &E,
+        client: &Client,
+        refusal: AccessRefusal,
+    ) -> Error {
         let error = Error::from(refusal).context(refusal.explanation_at(client));
         self.record_refusal(event, refusal.audit_reason(), &error).await;
         error

@@ -42,6 +42,8 @@ pub const OWNERS_FORMAT: u16 = 8;
 
 /// The first format in which a client can be confined to the scopes that it lists.
 pub const LISTED_SCOPES_FORMAT: u16 = 8;
+/// The first format in which a client refuses the accounts that organizations created, and a source records its setup link.
+pub const ORIGINS_FORMAT: u16 = 8;
 
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which
 /// its nodes could go back.

@@ -66,6 +66,8 @@ struct ApplicationSummary<'a> {
     enabled: bool,
     /// `None` if all users may use it.
     allowed: Option<&'a [String]>,
+    /// Whether it refuses the accounts that organizations created.
+    excludes: bool,
     administers: bool,
     has_secret: bool,
     has_exceptions: bool,
@@ -89,6 +91,7 @@ impl<'a> ApplicationSummary<'a> {
             mark: recognise(client).map(|(known, _)| (known.category, known.icon)),
             enabled: client.enabled,
             allowed: client.access.as_ref().map(|access| access.allow.as_slice()),
+            excludes: client.exclude_organization_accounts,
             administers: administers(client),
             has_secret: !client.secrets.is_empty() && client.workload.is_none(),
             has_exceptions: has_exceptions(client),
@@ -156,7 +159,8 @@ pub(super) async fn list(visit: Visit) -> Shown {
         let is_open = warnings.contains(&ConfigWarning::OpenToStrangers);
         let gets_more =
             warnings.iter().any(|warning| matches!(warning, ConfigWarning::UnlistedScopes { .. }));
-        rows.push((ApplicationSummary::of(&visit, client), is_open, gets_more));
+        let is_open_to_organizations = warnings.contains(&ConfigWarning::OpenToOrganizations);
+        rows.push((ApplicationSummary::of(&visit, client), is_open, is_open_to_organizations, gets_more));
     }
     let any_exceptions = entry.clients.values().any(|client| has_exceptions(client));
     let total = list_total(&visit, &page, Some(entry.clients.len()));

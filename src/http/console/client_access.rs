@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use hellojohn_api::operations::clients::PutClient;
 use hellojohn_control::documents::{Client, ClientAccess, TenantSettings};
 use hellojohn_control::field;
+use hellojohn_control::format::ORIGINS_FORMAT;
 use hellojohn_service::{Error, WriteCondition};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -23,6 +24,8 @@ pub(super) struct AccessChoice<'a> {
     who: &'a str,
     allow: BTreeSet<&'a str>,
     contact: Option<&'a str>,
+    /// Whether the accounts that organizations created are refused. `None` if the form does not ask.
+    excludes: Option<bool>,
     receives: &'a str,
     visible: BTreeSet<&'a str>,
 }
@@ -30,6 +33,8 @@ pub(super) struct AccessChoice<'a> {
 impl<'a> AccessChoice<'a> {
     pub(super) fn typed(visit: &'a Visit) -> Self {
         Self {
+            // A box without a tick is not sent, so a hidden field says that the form has it.
+            excludes: visit.given("asks_exclusion").map(|_| !visit.value("excludes").is_empty()),
             who: visit.value("who"),
             allow: visit.role_names("chosen"),
             contact: Some(visit.value("contact")).filter(|contact| !contact.is_empty()),
@@ -38,15 +43,21 @@ impl<'a> AccessChoice<'a> {
         }
     }
 
-    /// For a new application. Where strangers can register, the administrator must choose.
+    /// For a new application. Where strangers can register, the administrator must choose. It has no organizations yet, so
+    /// it counts as internal.
     pub(super) fn proposed(visit: &'a Visit, settings: &TenantSettings) -> Self {
         let is_closed = matches!(WhoRegisters::of(settings), WhoRegisters::Nobody);
         let who = if is_closed && !visit.is_post() { "everybody" } else { visit.value("who") };
-        Self { who, ..Self::typed(visit) }
+        let typed = Self::typed(visit);
+        let excludes =
+            if visit.is_post() { typed.excludes } else { asks_exclusion(visit, settings).then_some(true) };
+        Self { who, excludes, ..typed }
     }
 
-    fn stored(Client { access, visible_groups, .. }: &'a Client) -> Self {
+    fn stored(visit: &Visit, open: &'a OpenApplication) -> Self {
+        let Client { access, visible_groups, exclude_organization_accounts: excludes, .. } = &*open.client;
         Self {
+            excludes: (*excludes || asks_exclusion(visit, &open.entry.tenant.settings)).then_some(*excludes),
             who: if access.is_none() { "everybody" } else { "only" },
             allow: access.iter().flat_map(|access| &access.allow).map(String::as_str).collect(),
             contact: access.as_ref().and_then(|access| access.contact.as_deref()),
@@ -55,8 +66,17 @@ impl<'a> AccessChoice<'a> {
         }
     }
 
+    /// Writes who may use the application into a client's patch.
+    pub(super) fn add_to(&self, patch: &mut Value, stored: Option<&ClientAccess>) -> Result<(), Error> {
+        field!(Client.access).set(patch, self.to_patch(stored)?);
+        if let Some(excludes) = self.excludes {
+            field!(Client.exclude_organization_accounts).set(patch, json!(excludes));
+        }
+        Ok(())
+    }
+
     /// The field `access` of a patch. Only the explicit choice opens an application to everybody.
-    pub(super) fn to_patch(&self, stored: Option<&ClientAccess>) -> Result<Value, Error> {
+    fn to_patch(&self, stored: Option<&ClientAccess>) -> Result<Value, Error> {
         let is_stored = |name: &&str| stored.is_some_and(|stored| stored.allow.iter().any(|own| own == name));
         // A visitor who adds a group expects a restriction.
         if self.who == "only" || !self.allow.iter().all(is_stored) {
@@ -75,6 +95,10 @@ impl<'a> AccessChoice<'a> {
     }
 }
 
+fn asks_exclusion(visit: &Visit, settings: &TenantSettings) -> bool {
+    settings.organizations.is_some() && visit.app().control_plane.plane().view().format() >= ORIGINS_FORMAT
+}
+
 pub(super) async fn edit(visit: Visit) -> Shown {
     let mut problem = None;
     if visit.is_post() {
@@ -84,14 +108,16 @@ pub(super) async fn edit(visit: Visit) -> Shown {
         }
     }
     let (open, known) = (OpenApplication::read(&visit).await?, visit.suggestions().await?);
-    let rule = if visit.is_post() { AccessChoice::typed(&visit) } else { AccessChoice::stored(&open.client) };
+    let rule =
+        if visit.is_post() { AccessChoice::typed(&visit) } else { AccessChoice::stored(&visit, &open) };
     let values = json!({"form": {"revision": open.client.revision}, "known": known, "rule": rule});
     open.show_tab(&visit, "access", values, problem.as_ref())
 }
 
 async fn save(visit: &Visit) -> Result<(), ApiProblem> {
     let (open, choice) = (OpenApplication::read(visit).await?, AccessChoice::typed(visit));
-    let mut patch = field!(Client.access).patch(choice.to_patch(open.client.access.as_ref())?);
+    let mut patch = json!({});
+    choice.add_to(&mut patch, open.client.access.as_ref())?;
     match choice.receives {
         "all" => field!(Client.visible_groups).set(&mut patch, Value::Null),
         "only" => field!(Client.visible_groups).set(&mut patch, json!(choice.visible)),

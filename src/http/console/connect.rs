@@ -144,7 +144,7 @@ fn asks_for_access(visit: &Visit) -> bool {
 /// Adds who may use the application, and with which providers.
 fn add_access(visit: &Visit, client: &mut Value) -> Result<(), Error> {
     if asks_for_access(visit) {
-        field!(Client.access).set(client, AccessChoice::typed(visit).to_patch(None)?);
+        AccessChoice::typed(visit).add_to(client, None)?;
     }
     field!(Client.providers)
         .set(client, std::iter::once(PASSWORD).chain(posted_values(visit, "offer")).collect());
@@ -259,6 +259,7 @@ async fn make_client(
         "instructions": SetupInstructions::for_oidc(known, &answer, &values),
         "warnings": find_warnings(&tenant, Some((&answer, entry.scopes.scopes.as_slice()))),
         "allowed": field!(Client.access.allow).of(&client),
+        "excludes": field!(Client.exclude_organization_accounts).of(&client),
         "client": made,
     }))
 }

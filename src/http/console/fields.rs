@@ -26,6 +26,7 @@ pub(super) const ELSEWHERE: &[&str] = &[
     "settings.provisioning",
     "settings.texts",
     "access",
+    "exclude_organization_accounts",
     "visible_groups",
 ];
 

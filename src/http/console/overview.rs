@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use hellojohn_api::operations::clients::ShownClient;
 use hellojohn_api::operations::help_desk::GetMailFailures;
 use hellojohn_api::operations::stats::GetStats;
 use hellojohn_api::operations::tenants::ShownTenant;
@@ -13,7 +14,7 @@ use hellojohn_domain::role::Role;
 use hellojohn_domain::stats::{ClientStats, ReasonStats, TenantStats, days_until, start_of_day};
 use hellojohn_service::AdminTask;
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Shown;
 use super::api::{ApiProblem, segment};
@@ -94,7 +95,10 @@ pub(super) async fn show(visit: Visit) -> Shown {
         applications: application_bars(&entry, &stats.clients),
         reasons: reason_bars(&stats.reasons),
         steps,
-        concerns: mail_concerns(&failures).chain(find_concerns(&visit, &entry, now)).collect(),
+        concerns: mail_concerns(&failures)
+            .chain(find_concerns(&visit, &entry, now))
+            .chain(find_open_applications(&entry, &shown))
+            .collect(),
         warnings: find_warnings(&shown, None),
     };
     visit.show("overview", page)
@@ -122,6 +126,23 @@ fn mail_concerns(failures: &MailFailures) -> impl Iterator<Item = TenantConcern>
     counts.into_iter().filter(|(_, count)| *count > 0).map(|(kind, count)| TenantConcern {
         kind,
         page: MAIL_TAB.to_owned(),
+        subject: count.to_string(),
+        at: None,
+    })
+}
+
+/// The internal applications that let in the accounts of organizations. `tenant` is as the API shows it.
+fn find_open_applications(entry: &TenantEntry, tenant: &Value) -> Option<TenantConcern> {
+    let clients = entry.clients.values().filter(|_| entry.tenant.settings.organizations.is_some());
+    let open = clients.filter(|client| {
+        let shown = json!(ShownClient::from(*client));
+        let warnings = find_warnings(tenant, Some((&shown, entry.scopes.scopes.as_slice())));
+        warnings.contains(&ConfigWarning::OpenToOrganizations)
+    });
+    let count = open.count();
+    (count > 0).then(|| TenantConcern {
+        kind: "organization_accounts",
+        page: "/applications".to_owned(),
         subject: count.to_string(),
         at: None,
     })

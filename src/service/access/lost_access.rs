@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use super::check_allowed;
 
-/// For users who have lost a role in `work`. Its commit calls this.
+/// For users who have lost a role in `work`, or got another origin. Its commit calls this.
 pub(crate) async fn end_lost_access(
     work: &mut UnitOfWork,
     entry: &TenantEntry,
@@ -19,7 +19,7 @@ pub(crate) async fn end_lost_access(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let clients: Vec<_> =
-        entry.clients.values().filter(|client| client.access.is_some()).map(|client| client.id).collect();
+        entry.clients.values().filter(|client| client.limits_users()).map(|client| client.id).collect();
     if !clients.is_empty() {
         let families = work.live_logins().families_of(users, &clients).await?;
         let lost = without_access(work, entry, &families).await?;
@@ -35,7 +35,7 @@ pub(crate) async fn without_access(
     families: &[SessionOrigin],
 ) -> Result<Vec<Uuid>, StoreError> {
     let restricted_client = |family: &SessionOrigin| {
-        entry.clients.get(family.client_id.as_deref()?).filter(|client| client.access.is_some())
+        entry.clients.get(family.client_id.as_deref()?).filter(|client| client.limits_users())
     };
     let users: Vec<_> = families
         .iter()
@@ -46,11 +46,12 @@ pub(crate) async fn without_access(
         return Ok(Vec::new());
     }
     let accounts = work.live_logins().accounts(&users).await?;
-    let roles: HashMap<_, _> =
-        accounts.into_iter().map(|account| (account.user.id.0, account.roles)).collect();
+    let accounts: HashMap<_, _> = accounts.into_iter().map(|account| (account.user.id.0, account)).collect();
     let is_refused = |family: &&SessionOrigin| {
-        let both = restricted_client(family).zip(roles.get(&family.user_id));
-        both.is_some_and(|(client, roles)| check_allowed(&entry.tenant, client, roles, &family.amr).is_err())
+        let both = restricted_client(family).zip(accounts.get(&family.user_id));
+        both.is_some_and(|(client, account)| {
+            check_allowed(&entry.tenant, client, &account.user, &account.roles, &family.amr).is_err()
+        })
     };
     Ok(families.iter().filter(is_refused).map(|family| family.id).collect())
 }

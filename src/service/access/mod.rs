@@ -16,6 +16,7 @@ mod login_methods;
 mod login_rules;
 mod lost_access;
 mod organizations;
+mod origin;
 mod password_api;
 mod point;
 mod prediction;
@@ -176,13 +177,13 @@ impl AccessPolicy {
         // Nobody logs in at an actor or a default audience, so their own `providers` do not count.
         let is_closed_to_provider = |other: &Client| matches!(&first, FirstFactor::Provider(name) if !self.social.has(entry, Some(other), name));
         if let Some(client) = client.filter(|_| point.uses_client()) {
-            check_allowed(&entry.tenant, client, &facts.roles, request.grant.amr())?;
+            check_allowed(&entry.tenant, client, user, &facts.roles, request.grant.amr())?;
             request.grant = request.grant.left_to(entry, client)?;
             for actor in request.actors() {
                 if is_closed_to_provider(actor) {
                     return Err(AccessRefusal::MethodClosed);
                 }
-                check_allowed(&entry.tenant, actor, &facts.roles, request.grant.amr())?;
+                check_allowed(&entry.tenant, actor, user, &facts.roles, request.grant.amr())?;
             }
             check_apis(&request, &facts.roles)?;
         }
@@ -224,7 +225,7 @@ impl AccessPolicy {
         let allows = |audience: &DefaultAudience<'_>| match audience {
             DefaultAudience::Client(other) => {
                 !is_closed_to_provider(other)
-                    && check_allowed(tenant, other, &facts.roles, amr).is_ok()
+                    && check_allowed(tenant, other, user, &facts.roles, amr).is_ok()
                     && (user.email_verified || !other.require_verified_email)
                     && (counts_as_mfa(tenant, amr) || !other.two_factor_roles.iter().any(holds))
                     && login_rules::is_met(other.require.as_ref(), &request, holds, now)
@@ -323,13 +324,15 @@ fn roles_that_lack_mfa<'a>(request: &'a AccessRequest<'_>) -> impl Iterator<Item
     of_tenant.chain(of_client).filter(move |_| lacks_mfa(request))
 }
 
-/// The part of the decision that a client's `access` makes.
+/// The part of the decision that a client's `access` and `exclude_organization_accounts` make.
 fn check_allowed(
     tenant: &Tenant,
     client: &Client,
+    user: &User,
     roles: &HeldRoles,
     amr: &[String],
 ) -> std::result::Result<(), AccessRefusal> {
+    origin::check_origin(client, user)?;
     if client.access.is_none() || client_allows(client, &roles.of_session(tenant, amr)) {
         Ok(())
     } else {

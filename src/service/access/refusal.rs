@@ -25,6 +25,8 @@ pub enum AccessRefusal {
     SsoOnly,
     /// The user registered under `registrationDomains`, and has not confirmed the email address.
     RegistrationUnconfirmed,
+    /// An organization created the account, and the client has `exclude_organization_accounts`.
+    OrganizationAccount,
     /// The user has no group or role that the client's `access` allows.
     NotAllowed,
     /// The client may request no resource of the token any more.
@@ -52,7 +54,7 @@ pub enum AccessRefusal {
 }
 
 impl AccessRefusal {
-    pub const ALL: [Self; 21] = [
+    pub const ALL: [Self; 22] = [
         Self::Expired,
         Self::TenantSuspended,
         Self::ClientDisabled,
@@ -62,6 +64,7 @@ impl AccessRefusal {
         Self::DirectoryOnly,
         Self::SsoOnly,
         Self::RegistrationUnconfirmed,
+        Self::OrganizationAccount,
         Self::NotAllowed,
         Self::AudienceRemoved,
         Self::ApiNotAllowed,
@@ -88,6 +91,7 @@ impl AccessRefusal {
             Self::DirectoryOnly => "not_by_its_directory",
             Self::SsoOnly => "not_by_its_provider",
             Self::Expired => "session_over",
+            Self::OrganizationAccount => "organization_account",
             Self::NotAllowed => "not_allowed",
             Self::AudienceRemoved => "resources_removed",
             Self::ApiNotAllowed => "api_not_allowed",
@@ -111,6 +115,9 @@ impl AccessRefusal {
             Self::UserDisabled | Self::UserLocked => "the account is not active",
             Self::DirectoryOnly => "the user logs in at their directory only",
             Self::SsoOnly => "the user logs in at their identity provider only",
+            Self::OrganizationAccount => {
+                "an organization created this account, and the application excludes such accounts"
+            }
             Self::NotAllowed => "the user has no group or role that the application allows",
             Self::ApiNotAllowed => {
                 "the API does not allow this user or application: ask an administrator for access"
@@ -172,6 +179,7 @@ impl AccessRefusal {
             Self::UserDisabled => Code::AccountDisabled,
             Self::UserLocked => Code::AccountLocked,
             Self::Expired
+            | Self::OrganizationAccount
             | Self::NotAllowed
             | Self::AudienceRemoved
             | Self::ApiNotAllowed
@@ -193,6 +201,7 @@ impl From<AccessRefusal> for Error {
         match refusal {
             AccessRefusal::DirectoryOnly
             | AccessRefusal::SsoOnly
+            | AccessRefusal::OrganizationAccount
             | AccessRefusal::NotAllowed
             | AccessRefusal::ApiNotAllowed
             | AccessRefusal::NotMember

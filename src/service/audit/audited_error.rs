@@ -44,6 +44,7 @@ impl From<AccessRefusal> for AuditedError {
         match refusal {
             AccessRefusal::DirectoryOnly
             | AccessRefusal::SsoOnly
+            | AccessRefusal::OrganizationAccount
             | AccessRefusal::NotAllowed
             | AccessRefusal::LoginTooOld
             | AccessRefusal::PasskeyRequired

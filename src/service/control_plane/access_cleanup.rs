@@ -11,7 +11,7 @@ use crate::Result;
 use crate::database_visits::run_on_each;
 use crate::user_store::UserStores;
 
-/// The revision of a tenant, and those of its clients with `access`.
+/// The revision of a tenant, and those of its clients that limit their users.
 type AccessRevisions = (u64, Vec<(Uuid, u64)>);
 
 /// What this node has finished. A new leader goes through each tenant once more.
@@ -26,7 +26,7 @@ impl CleanedTenants {
 
 /// `None` if all clients of the tenant are open.
 fn access_revisions(entry: &TenantEntry) -> Option<AccessRevisions> {
-    let restricted = entry.clients.values().filter(|client| client.access.is_some());
+    let restricted = entry.clients.values().filter(|client| client.limits_users());
     let clients: Vec<_> = restricted.map(|client| (client.id, client.revision)).collect();
     (!clients.is_empty()).then_some((entry.tenant.revision, clients))
 }

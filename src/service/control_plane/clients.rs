@@ -238,7 +238,10 @@ impl ControlPlaneService {
         let Some((before, old)) = view.tenant(slug).zip(view.client(slug, client_id)) else {
             return Ok(false);
         };
-        let keeps_access = patch.enabled.is_keep() && patch.providers.is_keep() && patch.access.is_keep();
+        let keeps_access = patch.enabled.is_keep()
+            && patch.providers.is_keep()
+            && patch.access.is_keep()
+            && patch.exclude_organization_accounts.is_keep();
         if keeps_access && !passes_tokens_on(old) && !old.allows_password_grant() || self.was_done(context) {
             return Ok(false);
         }
@@ -254,8 +257,10 @@ impl ControlPlaneService {
             Box::pin(revoke_client_tokens(stores, tenant, old.id, RevokedSessions::OfPasswordGrant, now))
                 .await?;
         }
-        let (changes_access, mut after) =
-            (new.providers != old.providers || new.access != old.access, TenantEntry::clone(before));
+        let changes_access = new.providers != old.providers
+            || new.access != old.access
+            || new.exclude_organization_accounts != old.exclude_organization_accounts;
+        let mut after = TenantEntry::clone(before);
         after.clients.insert(client_id.clone(), Arc::new(new));
         self.prepare_opening(stores, [before, &after], Some(client_id)).await?;
         Ok(changes_access)

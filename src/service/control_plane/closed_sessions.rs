@@ -36,6 +36,9 @@ pub(super) fn touches_login_methods(input: &TenantInput) -> bool {
 }
 
 fn allows_more(old: &Client, new: &Client) -> bool {
+    if old.exclude_organization_accounts && !new.exclude_organization_accounts {
+        return true;
+    }
     let Some(old) = &old.access else { return false };
     new.access.as_ref().is_none_or(|new| new.allow.iter().any(|name| !old.allow.contains(name)))
 }

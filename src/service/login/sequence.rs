@@ -111,6 +111,7 @@ impl LoginService {
             Err(AccessRefusal::MfaRequired
                 | AccessRefusal::PasskeyRequired
                 | AccessRefusal::OutsideNetworks
+                | AccessRefusal::OrganizationAccount
                 | AccessRefusal::NotAllowed
                 | AccessRefusal::NotMember
                 | AccessRefusal::OrganizationNotChosen
@@ -177,7 +178,8 @@ impl LoginService {
             Ok(_) | Err(AccessRefusal::OrganizationNotChosen) => None,
             Err(refusal) if refusal.needs_factor() => Some(refusal),
             Err(
-                refusal @ (AccessRefusal::NotAllowed
+                refusal @ (AccessRefusal::OrganizationAccount
+                | AccessRefusal::NotAllowed
                 | AccessRefusal::ApiNotAllowed
                 | AccessRefusal::NotMember),
             ) => {

@@ -437,14 +437,19 @@ impl OAuthService {
         // A login that lacks MFA was not compared with the request's `acr`, and the user may have lost the role since.
         if let Some(refusal) = verdict.err().or(login.lacks_mfa.then_some(AccessRefusal::MfaRequired)) {
             work.rollback();
-            if !matches!(refusal, AccessRefusal::NotAllowed | AccessRefusal::OrganizationNotChosen) {
+            if !matches!(
+                refusal,
+                AccessRefusal::OrganizationAccount
+                    | AccessRefusal::NotAllowed
+                    | AccessRefusal::OrganizationNotChosen
+            ) {
                 self.0.stores.record_access_refusal(&event, refusal).await;
             }
             match refusal {
                 AccessRefusal::RegistrationUnconfirmed | AccessRefusal::EmailUnverified
                     if !request.prompt.none => {}
-                AccessRefusal::NotAllowed => {
-                    let error = self.0.stores.refuse_at_client(&event, client).await;
+                AccessRefusal::OrganizationAccount | AccessRefusal::NotAllowed => {
+                    let error = self.0.stores.refuse_at_client(&event, client, refusal).await;
                     if request.prompt.none {
                         return Err(error);
                     }

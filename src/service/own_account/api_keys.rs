@@ -52,7 +52,9 @@ impl OwnAccountService {
     /// # Errors
     /// `reauthentication_required`, `invalid_token`, `storage_unavailable`.
     pub async fn list_api_key_offers(&self, principal: &Principal) -> Result<Vec<ApiKeyOffer>> {
-        use AccessRefusal::{ApiNotAllowed, ClientDisabled, MethodClosed, NotAllowed, NotMember};
+        use AccessRefusal::{
+            ApiNotAllowed, ClientDisabled, MethodClosed, NotAllowed, NotMember, OrganizationAccount,
+        };
         let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_fresh(principal).await?;
         let login = self.0.factors.session_authentication(&mut work, &token_user, self.0.clock.now()).await?;
         let (facts, mut offers) = (AccountFacts::read(&mut work, &entry.tenant, user.id).await?, Vec::new());
@@ -68,7 +70,12 @@ impl OwnAccountService {
                 let verdict = self.0.access.check(FactSource::Known(&facts), request).await?;
                 if matches!(
                     verdict,
-                    Err(ClientDisabled | MethodClosed | NotAllowed | ApiNotAllowed | NotMember)
+                    Err(ClientDisabled
+                        | MethodClosed
+                        | OrganizationAccount
+                        | NotAllowed
+                        | ApiNotAllowed
+                        | NotMember)
                 ) {
                     continue;
                 }

@@ -270,9 +270,9 @@ impl SamlService<'_> {
             request.grant.asking_for(choice.and_then(|choice| chosen_organization(choice, user.id)));
         let facts = AccountFacts::read_for(&mut work, &request).await?;
         let allowed = match self.parts.access.check(FactSource::Known(&facts), request.clone()).await? {
-            Err(AccessRefusal::NotAllowed) => {
+            Err(refusal @ (AccessRefusal::OrganizationAccount | AccessRefusal::NotAllowed)) => {
                 work.rollback();
-                return Err(self.parts.stores.refuse_at_client(&event, client).await);
+                return Err(self.parts.stores.refuse_at_client(&event, client, refusal).await);
             }
             Err(refusal @ AccessRefusal::NotMember) => {
                 work.rollback();

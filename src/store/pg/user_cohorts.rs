@@ -55,7 +55,7 @@ pub struct CohortSplit {
 const PAGE: &str = concat!(
     "WITH page AS (SELECT id, \
         ROW(status, directory, email_verified, must_confirm_email, sys_admin, password_hash IS NULL, \
-            COALESCE(valid_until <= $6, false), \
+            COALESCE(valid_until <= $6, false), account_origin = 'organization', \
             array_position($4::text[], split_part(email_key, '@', 2)), array_position($5::uuid[], id))::text AS fact \
         FROM users WHERE tenant = $1 AND id > $2 ORDER BY id LIMIT $3), \
     others AS (SELECT tenant, user_id, ROW('role', role)::text AS fact FROM live_roles($6) \

@@ -98,7 +98,10 @@ fn is_open(method: &FirstFactor, point: AccessPoint, reason: Reason) -> bool {
         | AccessRefusal::UserLocked
         | AccessRefusal::DirectoryOnly => false,
         AccessRefusal::ClientDisabled => matches!(point, AccountPages | Console),
-        AccessRefusal::NotAllowed | AccessRefusal::NotMember | AccessRefusal::OrganizationLoginOnly => {
+        AccessRefusal::OrganizationAccount
+        | AccessRefusal::NotAllowed
+        | AccessRefusal::NotMember
+        | AccessRefusal::OrganizationLoginOnly => {
             matches!(point, BrowserLogin | AccountPages | Console)
         }
         AccessRefusal::OrganizationNotChosen => !matches!(point, TokenLogin | Authorize | Saml),
@@ -460,6 +463,16 @@ impl Matrix {
                 for client in CLIENTS {
                     world.put_client("acme", client, json!({"enabled": !holds})).await;
                 }
+            }
+            AccessRefusal::OrganizationAccount => {
+                for client in CLIENTS {
+                    world.put_client("acme", client, json!({"exclude_organization_accounts": holds})).await;
+                }
+                sql(
+                    "UPDATE users SET account_origin = 'organization'",
+                    "UPDATE users SET account_origin = 'tenant'",
+                )
+                .await;
             }
             AccessRefusal::NotAllowed => {
                 let join = "INSERT INTO user_roles SELECT tenant, id, 'member', now() FROM users ON CONFLICT DO NOTHING";

@@ -35,6 +35,7 @@ fn members(describe: fn(SchemaSide, &mut Schemas) -> MemberSchemas) -> Vec<(Stri
             ".settings.texts",
             ".access.allow",
             ".access.contact",
+            ".exclude_organization_accounts",
             ".visible_groups",
         ]
         .iter()

@@ -94,3 +94,33 @@ async fn members_of_unknown_origin_are_reviewed_in_the_console() {
     corrected.says(200, "<dd>This tenant");
     world.end().await;
 }
+
+#[tokio::test]
+async fn the_console_keeps_accounts_of_organizations_out_of_internal_applications() {
+    const CONNECT: &str = "/tenants/acme/connect/gitea";
+    const ACCESS: &str = "/tenants/acme/applications/web/access";
+    const WARNING: &str = "Accounts that organizations create can use this application";
+    let world = World::with_console().await;
+    world.set(json!({"selfRegistration": false})).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let is_excluding = async |client: &str| {
+        let stored = world.get(&format!("/v1/admin/tenants/acme/clients/{client}"), &world.root()).await;
+        stored.json()["exclude_organization_accounts"] == true
+    };
+    assert!(!root.visit(CONNECT).await.text().contains("asks_exclusion"));
+
+    world.add_globex_for_sources().await;
+    root.visit(CONNECT).await.says(200, r#"aria-describedby="excludes-hint" checked"#);
+    let fields =
+        [("client_id", "git"), ("url", "https://git.example"), ("who", "everybody"), ("excludes", "1")];
+    root.fill_in(CONNECT, &fields).await.says(200, "Everybody with an account, except");
+    assert!(is_excluding("git").await);
+
+    root.visit("/tenants/acme/overview").await.says(200, "Applications that let them in");
+    root.visit("/tenants/acme/applications").await.says(200, "Also organizations");
+    root.visit(ACCESS).await.says(200, WARNING);
+    let saved = root.fill_in(ACCESS, &[("who", "everybody"), ("excludes", "1")]).await;
+    assert!(is_excluding("web").await && !saved.text().contains(WARNING));
+    root.fill_in(ACCESS, &[("who", "everybody"), ("excludes", "")]).await.says(200, WARNING);
+    world.end().await;
+}

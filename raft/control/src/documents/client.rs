@@ -19,6 +19,7 @@ use super::{
 };
 use crate::format::{
     ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT, LISTED_SCOPES_FORMAT, OIDC_FORMAT,
+    ORIGINS_FORMAT,
 };
 use crate::validate::{DocumentError, DocumentErrors, is_on_loopback_origin};
 use crate::{ClientId, ScopeName, Timestamp, limits, redirect_uri_matches};
@@ -287,6 +288,9 @@ document! {
             RecentLogin refresh_cookie / "refreshCookie": bool = false, since ACCESS_FORMAT;
             /// Who may use the client. Default: all users of the tenant.
             RecentLogin access: Option<ClientAccess> = None, since ACCESS_FORMAT;
+            /// Whether the client refuses the accounts that an organization created. Their groups make no difference.
+            /// Set this for internal applications. Default: false.
+            RecentLogin exclude_organization_accounts / "excludeOrganizationAccounts": bool = false, since ORIGINS_FORMAT;
             /// The only groups that the client receives in claims and SAML attributes. Default: all groups of the user.
             RecentLogin visible_groups / "visibleGroups": Option<Vec<String>> [TextRule::Short("engineering")] = None, since ACCESS_FORMAT;
             /// Whether the application's own form may get tokens for a password at `/v1/auth`. Default: true.
@@ -344,6 +348,11 @@ fn default_auth_method(client_type: ClientType) -> AuthMethod {
 }
 
 impl Client {
+    /// Whether it refuses some users by their roles or by the origin of their account.
+    pub fn limits_users(&self) -> bool {
+        self.access.is_some() || self.exclude_organization_accounts
+    }
+
     /// A client with defaults only. The machine sets its revision.
     pub fn new(id: Uuid, client_id: ClientId, at: Timestamp) -> Self {
         let (version, revision) = (0, 0);

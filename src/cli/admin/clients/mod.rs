@@ -384,6 +384,13 @@ fn describe(answer: &ApiAnswer<ShownClient>) -> String {
         ("organizations", cell(field!(Client.organizations).of(body))),
         ("API key days", cell(field!(Client.api_key_max_days).of(body))),
         ("allows only", allowed),
+        (
+            "excludes",
+            cell(
+                &(field!(Client.exclude_organization_accounts).of(body).as_bool() == Some(true))
+                    .then_some("accounts that organizations created"),
+            ),
+        ),
         ("origins", cell(field!(Client.allowed_origins).of(body))),
         ("protects", cell(field!(Client.proxy.origins).of(body))),
     ];

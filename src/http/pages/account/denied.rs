@@ -65,7 +65,7 @@ async fn render(
     request.login_hint = None;
     // The user of a device also comes here if an API refuses them.
     let Some(client) = page.tenant.client().filter(|client| {
-        client.access.is_some()
+        client.limits_users()
             || client.organizations != ClientOrganizations::Off
             || client.grant_types.contains(&GrantType::DeviceCode)
     }) else {

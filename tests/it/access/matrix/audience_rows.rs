@@ -17,8 +17,9 @@ use crate::world::page_browser::PageBrowser;
 const REPORTS: &str = "reports";
 
 /// Each reason of an audience, and the audience that has it.
-const REASONS: [(AccessRefusal, &str); 7] = [
+const REASONS: [(AccessRefusal, &str); 8] = [
     (AccessRefusal::ClientDisabled, REPORTS),
+    (AccessRefusal::OrganizationAccount, REPORTS),
     (AccessRefusal::NotAllowed, REPORTS),
     (AccessRefusal::EmailUnverified, REPORTS),
     (AccessRefusal::OutsideNetworks, REPORTS),
@@ -99,6 +100,15 @@ impl Matrix {
     async fn set_at_audience(&self, method: &FirstFactor, refusal: AccessRefusal, holds: bool) {
         let (client, patch) = match refusal {
             AccessRefusal::ClientDisabled => (REPORTS, json!({"enabled": !holds})),
+            AccessRefusal::OrganizationAccount => {
+                let statement = if holds {
+                    "UPDATE users SET account_origin = 'organization'"
+                } else {
+                    "UPDATE users SET account_origin = 'tenant'"
+                };
+                self.mailing.world.sql(statement).await;
+                (REPORTS, json!({"exclude_organization_accounts": holds}))
+            }
             AccessRefusal::NotAllowed => (REPORTS, json!({"access": holds.then(|| json!({"allow": []}))})),
             AccessRefusal::OutsideNetworks => {
                 (REPORTS, json!({"require": holds.then(|| json!({"networks": ["192.0.2.0/24"]}))}))

@@ -5,6 +5,7 @@ use uuid::Uuid;
 
 use super::support::{ACME, TestMachine, WEB, client_id, finding, findings, put_client, secret, slug};
 use crate::documents::{AuthMethod, Client, ClientType, GrantType, NewClientSecret};
+use crate::format::ORIGINS_FORMAT;
 use crate::{Command, Outcome, Reject, Timestamp, limits};
 
 fn rotate(bench: &mut TestMachine, new: NewClientSecret, overlap_seconds: u32) -> Result<Outcome, Reject> {
@@ -37,6 +38,13 @@ fn a_new_client_is_public_with_code_and_refresh() {
     assert_eq!(client.token_endpoint_auth_method, AuthMethod::None);
     assert!(client.enabled && client.require_pkce && !client.require_consent);
     assert_eq!((client.version, client.revision), (1, 1));
+}
+
+#[test]
+fn excluding_the_accounts_of_organizations_waits_for_the_upgrade() {
+    let command = put_client(ACME, WEB, json!({"exclude_organization_accounts": true}), 1);
+    let refused = TestMachine::with_acme().run(command);
+    assert!(matches!(refused, Err(Reject::UpgradePending { needed: ORIGINS_FORMAT, .. })), "{refused:?}");
 }
 
 #[test]
