@@ -19,6 +19,7 @@ pub mod control_plane;
 pub mod correlation;
 mod database_visits;
 pub mod declared_attributes;
+mod default_groups;
 pub mod delivery;
 pub mod dpop;
 pub mod error;

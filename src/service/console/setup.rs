@@ -4,7 +4,7 @@
 //! directory and the SCIM source with the link's name, and bind them to the link's domains.
 
 use hellojohn_control::documents::{SecretField, SetupLink, SocialKind, TenantRole, TenantSettings};
-use hellojohn_control::format::ACCESS_FORMAT;
+use hellojohn_control::format::{ACCESS_FORMAT, ORIGINS_FORMAT};
 use hellojohn_control::{OrganizationId, Slug, Timestamp};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::organization::Organization;
@@ -111,6 +111,13 @@ impl SetupAccess {
         }
         if let Some(organization) = self.organization.as_ref().filter(|_| is_new) {
             members["organization"] = json!(organization);
+        }
+        // The mark outlasts the link, as the company's token and server do.
+        if self.organization.is_some()
+            && matches!(part, SetupPart::Directory | SetupPart::Scim)
+            && self.format >= ORIGINS_FORMAT
+        {
+            members["bySetupLink"] = json!(true);
         }
         if is_new {
             members["enabled"] = json!(part == SetupPart::Scim);

@@ -15,9 +15,9 @@ use hellojohn_store::pg::organization_invitations::OrganizationInvitation;
 use super::LoginService;
 use super::directory::is_of_directory;
 use super::mailed_token::MailedToken;
-use super::register::is_in_registration_domains;
 use crate::access::is_in_sso_only_domain;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
+use crate::default_groups::could_register;
 use crate::delivery::mail::Recipient;
 use crate::new_accounts::{AccountOrigin, create_account};
 use crate::organizations::{LastOwner, LockedOrganization, organization_settings};
@@ -153,9 +153,7 @@ impl LoginService {
 
 /// The groups of the account that the invitation creates. `None` if it creates none.
 fn groups_of_invited<'a>(tenant: &'a Tenant, invitation: &OrganizationInvitation) -> Option<Vec<&'a str>> {
-    let could_register =
-        tenant.settings.self_registration && is_in_registration_domains(tenant, &invitation.email);
-    if could_register || invitation.invited_by.is_none() {
+    if could_register(tenant, &invitation.email) || invitation.invited_by.is_none() {
         return Some(tenant.default_groups());
     }
     // An owner gives no right in the tenant. Where every user can become one, an owner opens no closed registration either.

@@ -1,10 +1,8 @@
 //! Register: a new account in a tenant.
 
-use hellojohn_control::documents::Tenant;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::email::Email;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::return_to::ReturnTo;
@@ -20,6 +18,7 @@ use crate::access::{check_password_api, is_in_sso_only_domain};
 use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::declared_attributes::check_registered_attributes;
+use crate::default_groups::is_in_registration_domains;
 use crate::delivery::mail::Recipient;
 use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login_target::{BrowserTarget, LoginTarget, RequestedTokens, TenantClient};
@@ -247,13 +246,6 @@ impl LoginService {
         }
         Ok(RegistrationOutcome::ToldByMail)
     }
-}
-
-/// Whether `registrationDomains` allows this email address. A subdomain is another domain.
-pub(super) fn is_in_registration_domains(tenant: &Tenant, email: &Email) -> bool {
-    let (domains, own) =
-        (&tenant.settings.registration_domains, email.key().rsplit('@').next().unwrap_or_default());
-    domains.is_empty() || domains.iter().any(|domain| domain.eq_ignore_ascii_case(own))
 }
 
 /// With a link, one click of the mailbox's owner would let in a stranger who chose the password.

@@ -6,7 +6,7 @@ use super::SecretField;
 use super::declare::object;
 use super::value::TextRule;
 use crate::Sealed;
-use crate::format::{ACCESS_FORMAT, CLAIMS_FORMAT};
+use crate::format::{ACCESS_FORMAT, CLAIMS_FORMAT, ORIGINS_FORMAT};
 
 object! {
     /// An LDAP directory or an Active Directory domain.
@@ -55,6 +55,9 @@ object! {
         /// The ID of the organization that the directory belongs to. Default: none.
         RecentLogin organization: Option<String>
             [TextRule::Short("org_0123456789abcdef0123456789abcdef")] = None, since CLAIMS_FORMAT;
+        /// Whether the directory was saved with an organization's setup link. Its new users then get the default groups
+        /// only if they could have registered. Default: false.
+        RecentLogin by_setup_link / "bySetupLink": bool = false, since ORIGINS_FORMAT;
     }
 }
 
@@ -87,6 +90,9 @@ object! {
         /// The ID of the organization that the source belongs to. Default: none.
         RecentLogin organization: Option<String>
             [TextRule::Short("org_0123456789abcdef0123456789abcdef")] = None, since CLAIMS_FORMAT;
+        /// Whether the source was saved with an organization's setup link. Its new users then get the default groups
+        /// only if they could have registered. Default: false.
+        RecentLogin by_setup_link / "bySetupLink": bool = false, since ORIGINS_FORMAT;
     }
 }
 

@@ -23,14 +23,16 @@ use crate::{Error, Result};
 
 /// The fields that stay when a file leaves them out. The leader has filled them in, except the database, without which
 /// the tenant would lose its users, and the organization of a source, without which it would serve the whole tenant.
-/// Without its retention, the tenant would lose audit rows.
-const STAYING: [&str; 11] = [
+/// Without its retention, the tenant would lose audit rows. Without `bySetupLink`, a customer would give the default groups.
+const STAYING: [&str; 13] = [
     "settings.audit",
     "settings.clientDefaults",
+    "settings.directories.*.bySetupLink",
     "settings.directories.*.checkAddress",
     "settings.directories.*.organization",
     "settings.passkeys.rpId",
     "settings.saml",
+    "settings.scimSources.*.bySetupLink",
     "settings.scimSources.*.organization",
     "settings.smtp.checkAddress",
     "settings.socialProviders.*.clientId",

@@ -17,6 +17,7 @@ use super::route::has_domain;
 use crate::account_linker::EmailClaim;
 use crate::accounts::EmailChanger;
 use crate::audit::AccountAction;
+use crate::default_groups::groups_from_source;
 use crate::login::{BUSY_RETRY, LoginService};
 use crate::login_target::LoginTarget;
 use crate::mapped_attributes::follow_attributes;
@@ -148,7 +149,7 @@ impl LoginService {
             } else {
                 AccountOrigin::Directory(source)
             };
-            let groups = entry.tenant.default_groups();
+            let groups = groups_from_source(&entry.tenant, SourceKind::Directory, &access.name, &user.email);
             let is_new = create_account(work, self.0.rng.as_ref(), origin, &groups, &mut user).await?;
             return Ok(is_new.then_some((user, Some(AccountAction::Register))));
         };

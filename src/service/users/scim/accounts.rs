@@ -17,6 +17,7 @@ use super::{ScimCaller, ScimResource};
 use crate::account_linker::{EmailClaim, unlink_scim};
 use crate::accounts::EmailChanger;
 use crate::audit::{AdminAction, AuditChanges};
+use crate::default_groups::groups_from_source;
 use crate::mapped_attributes::follow_attributes;
 use crate::new_accounts::{AccountOrigin, create_account};
 use crate::usernames::AddressSource;
@@ -252,7 +253,7 @@ impl UserService {
             if caller.settings.domains.is_empty() { AddressSource::Tenant } else { AddressSource::Anybody };
         let origin =
             caller.bound_source().map_or(AccountOrigin::Scim(source), |_| AccountOrigin::OrganizationScim);
-        let groups = caller.entry.tenant.default_groups();
+        let groups = groups_from_source(&caller.entry.tenant, SourceKind::Scim, &caller.name, &user.email);
         create_account(work, self.0.rng.as_ref(), origin, &groups, &mut user).await?;
         Ok((user, false))
     }

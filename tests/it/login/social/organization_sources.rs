@@ -284,3 +284,32 @@ async fn the_scim_source_of_an_organization_marks_its_accounts_and_takes_no_plai
     assert!(ann["origin"] == "organization" && text_of(&ann, "username").starts_with("ann-"), "{ann}");
     world.end().await;
 }
+
+#[tokio::test]
+async fn the_scim_source_of_an_owner_gives_no_default_group_while_registration_is_closed() {
+    let world = World::new().await;
+    let (globex, source) = (world.add_globex_for_sources().await, Source::new(&world, "acme", "hr").await);
+    let own = json!({"organization": globex, "domains": ["example.com"]});
+    source.set(own.clone()).await;
+    world.set(json!({"selfRegistration": false, "groups": {"staff": {"default": true}}})).await;
+    let members_after = async |email: &str| {
+        source.create("Users", json!({"userName": email})).await;
+        world.count(TENANT_ROLES).await
+    };
+    assert_eq!(members_after("ann@example.com").await, 1, "an administrator has set it up");
+
+    let mut link = own;
+    link["token"] = json!(TOKEN);
+    world.set(json!({"setupLinks": {"hr": link}})).await;
+    assert_eq!(members_after("bob@example.com").await, 1, "an owner can take its token");
+
+    assert_eq!(send_setup_form(&world, "scim", "save", &[]).await.answer.status, 200);
+    world.set(json!({"setupLinks": {"hr": null}})).await;
+    // This puts back the token that `source` sends.
+    Source::new(&world, "acme", "hr").await;
+    assert_eq!(members_after("cy@example.com").await, 1, "the mark outlasts the link");
+
+    world.set(json!({"selfRegistration": true})).await;
+    assert_eq!(members_after("dan@example.com").await, 2, "he could have registered");
+    world.end().await;
+}

@@ -13,6 +13,8 @@ async fn the_directory_of_an_organization_gives_roles_there_only() {
     let (world, mut settings) = (&mailing.world, ldap.settings());
     settings["organization"] = json!(world.add_globex_for_sources().await);
     settings["groupRoles"] = json!({"outer": "billing"});
+    settings["bySetupLink"] = json!(true);
+    world.set(json!({"selfRegistration": false, "groups": {"staff": {"default": true}}})).await;
     world.set(json!({"directories": {"corp": settings}})).await;
     let log_in = async |name: &str| world.try_login("acme", name, DIRECTORY_PASSWORD).await;
     assert!(log_in("ada").await.status.is_client_error(), "a name needs its domain");
