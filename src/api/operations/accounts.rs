@@ -60,7 +60,7 @@ operations! {
     /// `recovery_code`. Without them the answer has an `mfa_token` for `POST /v1/mfa/totp/challenge`. The cookie
     /// `hj_device` of a trusted device replaces the second factor. Ten failed logins in a row lock an account for 15
     /// minutes (`AUTH_MAX_FAILED_LOGINS`, `AUTH_LOCK_DURATION`). The client needs `password_api`. One with the grant
-    /// `client_credentials` must send its secret by HTTP Basic.
+    /// `client_credentials` or `token_exchange` must send its secret by HTTP Basic.
     Login() = Post "/v1/auth/login" {
         tag: "accounts", plane: User,
         guard: Auth::public(

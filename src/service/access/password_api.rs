@@ -1,7 +1,8 @@
 //! Which clients get tokens for a password, and with which rights.
 
 use hellojohn_control::Timestamp;
-use hellojohn_control::documents::{AuthMethod, Client, ClientType, GrantType};
+use hellojohn_control::documents::{AuthMethod, Client, ClientType};
+use hellojohn_domain::client_kind::is_grant_of_service;
 
 use super::Grant;
 use crate::oauth::client_authentication::has_secret;
@@ -27,7 +28,7 @@ pub(crate) fn check_password_api(
             .detail("the client takes no passwords here: use /oauth2/authorize, or set its password_api"));
     }
     // APIs trust the scopes of such a client, which a stranger would get by naming it (RFC 6749 §4.3.2).
-    if !client.grant_types.contains(&GrantType::ClientCredentials) {
+    if !client.grant_types.iter().any(|grant| is_grant_of_service(*grant)) {
         return Ok(());
     }
     check_secret(client, caller, now)
@@ -52,7 +53,7 @@ pub(crate) fn check_secret(client: &Client, caller: Option<&PresentedClient>, no
             Ok(())
         }
         _ => Err(Error::new(Code::InvalidClient)
-            .detail("with client_credentials or a resource, the client must send its secret by HTTP Basic")),
+            .detail("with client_credentials, token_exchange or a resource, the client must send its secret by HTTP Basic")),
     }
 }
 

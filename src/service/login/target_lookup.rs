@@ -1,7 +1,7 @@
 //! Finds the tenant and the client that a login names.
 
-use hellojohn_control::documents::GrantType;
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_domain::client_kind::is_service;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::return_to::ReturnTo;
 
@@ -36,7 +36,7 @@ impl LoginService {
         let view = self.0.plane.view();
         let entry = view.tenant(tenant).cloned().ok_or(Code::TenantNotFound)?;
         let client = entry.clients.get(client_id).cloned().ok_or(Code::ClientNotFound)?;
-        if client.grant_types == [GrantType::ClientCredentials] {
+        if is_service(&client) {
             let detail = "the client is for programs only: its grant_types have none for users";
             return Err(Error::new(Code::UnauthorizedClient).detail(detail));
         }

@@ -114,3 +114,20 @@ async fn a_token_gains_no_rights_when_its_client_stops_being_a_proxy() {
     assert_eq!(world.get("/v1/mfa", &elsewhere.access).await.status, 200);
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_client_that_exchanges_tokens_takes_no_password_without_its_secret() {
+    let world = World::with_apps().await;
+    world.make_user(ADA, true).await;
+    let (login, secret) = (login_at("server"), world.secret("acme", "server").await);
+    world.put_client("acme", "server", json!({"grant_types": ["token_exchange"]})).await;
+    assert_eq!(world.post("/v1/auth/login", &login).await.refusal().1, "unauthorized_client");
+
+    let for_users_too = json!({"grant_types": ["authorization_code", "refresh_token", "token_exchange"]});
+    world.put_client("acme", "server", for_users_too).await;
+    assert_eq!(world.post("/v1/auth/login", &login).await.refusal(), (401, "invalid_client".to_owned()));
+    let mut request = call("POST", "/v1/auth/login", None, &login.to_string());
+    request.headers_mut().insert("authorization", basic("server", &secret).parse().unwrap());
+    assert_eq!(world.send(request).await.status, 200);
+    world.end().await;
+}
