@@ -12,6 +12,7 @@ use hellojohn_domain::rng::{
 };
 use uuid::{Builder, Uuid, Version};
 
+use super::default_audiences::AllowingAudiences;
 use super::default_audiences::{self, DefaultAudience};
 use super::{AccessPoint, AccessRefusal, AllowedGrant, Grant, check_client, client_allows, login_rules_of};
 use crate::Result;
@@ -84,8 +85,9 @@ fn decide(
             is_admitted.then_some(grant).ok_or(AccessRefusal::OutsideNetworks)
         })
         .map(|grant| {
-            let audiences = default_audiences::find_allowing(entry, client, &grant, allows);
-            grant.allowed(audiences)
+            let audiences =
+                default_audiences::find_allowing(entry, client, &grant, |_, audience| allows(audience));
+            grant.allowed(AllowingAudiences { names: audiences, until: None })
         })
         .inspect_err(|refusal| refusal.log(point, &entry.tenant, Some(client), None, ip))
 }

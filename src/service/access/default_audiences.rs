@@ -1,11 +1,12 @@
-//! Which of a client's `default_audiences` a token names. Each of them applies its own rule.
+//! Which of a client's `default_audiences` a token names. Each must pass the same decision as the client.
 
-use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::{Client, TenantApi};
+use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_domain::consent::is_privileged_scope;
+use hellojohn_domain::expiry::earlier_expiry;
 
 use super::login_rules::names_roles;
-use super::{Grant, passes_tokens_on};
+use super::{AccessPolicy, AccessRequest, AccountFacts, Grant, passes_tokens_on};
 use crate::tokens::resources::find_allowed;
 
 /// What a name in `default_audiences` stands for.
@@ -13,6 +14,37 @@ pub(super) enum DefaultAudience<'a> {
     Client(&'a Client),
     /// A resource, with the APIs whose rules apply to it. One that the tenant has not declared has none.
     Resource(Vec<&'a TenantApi>),
+}
+
+/// The default audiences that a token names.
+#[derive(Debug, Default)]
+pub(super) struct AllowingAudiences {
+    pub(super) names: Vec<String>,
+    /// When the login becomes too old for one of them. The session goes on, and its later tokens lack that audience.
+    pub(super) until: Option<Timestamp>,
+}
+
+impl AccessPolicy {
+    /// Decides the request again for each default audience, after the client has allowed it.
+    pub(super) fn decide_default_audiences(
+        &self,
+        request: &AccessRequest<'_>,
+        client: &Client,
+        facts: &AccountFacts,
+        now: Timestamp,
+    ) -> AllowingAudiences {
+        let mut until = None;
+        let names = find_allowing(request.entry, client, &request.grant, |name, audience| {
+            let grant = request.grant.clone().tried_at(name, audience);
+            let Ok(allowed) = self.decide(AccessRequest { grant, ..*request }, facts, now) else {
+                return false;
+            };
+            let end = Some(allowed.grant.expires_at()).filter(|end| *end < request.grant.expires_at());
+            until = earlier_expiry(until, end);
+            true
+        });
+        AllowingAudiences { names, until }
+    }
 }
 
 /// The audiences that exist. The name of a deleted client stands for nothing, so a deletion opens nothing.
@@ -51,10 +83,11 @@ pub(super) fn find_allowing(
     entry: &TenantEntry,
     client: &Client,
     grant: &Grant,
-    allows: impl Fn(&DefaultAudience<'_>) -> bool,
+    mut allows: impl FnMut(&str, &DefaultAudience<'_>) -> bool,
 ) -> Vec<String> {
     if client.default_audiences.is_empty()
         || !grant.audience().is_empty()
+        || grant.tried_client().is_some()
         || !grant.is_delegated()
         || grant.scope().iter().any(|scope| is_privileged_scope(scope.as_str()))
         || client.admin_role.is_some() && grant.amr().is_empty()
@@ -62,6 +95,6 @@ pub(super) fn find_allowing(
     {
         return Vec::new();
     }
-    let allowing = find_all(entry, client).filter(|(_, audience)| allows(audience));
+    let allowing = find_all(entry, client).filter(|(name, audience)| allows(name, audience));
     allowing.map(|(name, _)| name.to_owned()).collect()
 }

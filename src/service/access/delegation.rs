@@ -23,9 +23,12 @@ pub(super) fn find_actor<'a>(entry: &'a TenantEntry, name: &str) -> Option<&'a C
 }
 
 impl AccessRequest<'_> {
-    /// The clients that act for the user. Their rules for users apply beside those of the session's client.
+    /// The clients that act for the user, or the default audience that is tried. Their rules for users apply beside those of
+    /// the session's client.
     pub(super) fn actors(&self) -> impl Iterator<Item = &Client> {
-        self.grant.actors().iter().filter_map(move |name| find_actor(self.entry, name))
+        let tried =
+            self.grant.tried_client().and_then(|name| self.entry.clients.get(name)).map(AsRef::as_ref);
+        self.grant.actors().iter().filter_map(move |name| find_actor(self.entry, name)).chain(tried)
     }
 }
 

@@ -25,7 +25,7 @@ impl AccessPolicy {
             let rights_end = self.find_expiry(&request, facts, now, keeps_rights);
             allowed.rights_expire_at = rights_end;
         }
-        allowed.grant.set_access_expiry(end);
+        allowed.grant.limit_access(end);
         Ok(allowed)
     }
 

@@ -10,6 +10,7 @@ use hellojohn_crypto::jwt::{API_KEY_CLAIM, AccessClaims};
 use hellojohn_domain::api_key::StoredApiKey;
 use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::consent::{OFFLINE_SCOPE, is_privileged_scope};
+use hellojohn_domain::expiry::earlier_expiry;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::organization::{OrganizationId, OrganizationRef};
 use hellojohn_domain::refresh_token::{Authentication, TokenFamily};
@@ -17,6 +18,7 @@ use hellojohn_store::pg::locked_code::SessionOfCode;
 use hellojohn_store::pg::token_status::SessionOfToken;
 
 use super::AccessRefusal;
+use super::default_audiences::{AllowingAudiences, DefaultAudience};
 use super::delegation::{allows_exchanged_scope, find_actor, find_target};
 use super::password_api::passes_tokens_on;
 use crate::Result;
@@ -32,7 +34,7 @@ pub(crate) struct Grant {
     audience: Vec<String>,
     /// The client's `default_audiences` that allow the holder. Only the decision sets them, and no session stores them.
     default_audiences: Vec<String>,
-    /// When the account or a role expires that the decision depends on. No session stores it, because it can be extended.
+    /// When the account, a role or a default audience expires that the decision depends on. No session stores it, because it can be extended.
     access_expires_at: Option<Timestamp>,
     /// Whether the holder is limited to the scope. Otherwise it has all rights of the user.
     is_delegated: bool,
@@ -42,6 +44,8 @@ pub(crate) struct Grant {
     is_predicted: bool,
     /// The clients that act for the user by token exchange, the latest first.
     actors: Vec<String>,
+    /// The client among the default audiences about which the decision is asked.
+    tried_client: Option<String>,
     /// The organization in which the holder acts. The decision checks the membership.
     organization: Option<OrganizationId>,
     /// The organization that a login or a switch asks for. The decision makes it the grant's.
@@ -85,6 +89,7 @@ impl Grant {
             ip: None,
             is_predicted: false,
             actors: Vec::new(),
+            tried_client: None,
             organization: None,
             wanted_organization: None,
             organization_claims: None,
@@ -125,6 +130,7 @@ impl Grant {
             organization_claims: None,
             is_predicted: false,
             actors: Vec::new(),
+            tried_client: None,
             is_api_key: false,
         }
     }
@@ -233,6 +239,18 @@ impl Grant {
         &self.actors
     }
 
+    pub(super) fn tried_client(&self) -> Option<&str> {
+        self.tried_client.as_deref()
+    }
+
+    /// The grant that this default audience would get.
+    pub(super) fn tried_at(self, name: &str, audience: &DefaultAudience<'_>) -> Self {
+        match audience {
+            DefaultAudience::Client(_) => Self { tried_client: Some(name.to_owned()), ..self },
+            DefaultAudience::Resource(_) => Self { audience: vec![name.to_owned()], ..self },
+        }
+    }
+
     pub(super) fn is_api_key(&self) -> bool {
         self.is_api_key
     }
@@ -303,8 +321,8 @@ impl Grant {
     }
 
     /// The end of the decision.
-    pub(super) fn allowed(self, default_audiences: Vec<String>) -> AllowedGrant {
-        AllowedGrant(Self { default_audiences, access_expires_at: None, ..self })
+    pub(super) fn allowed(self, AllowingAudiences { names, until }: AllowingAudiences) -> AllowedGrant {
+        AllowedGrant(Self { default_audiences: names, access_expires_at: until, ..self })
     }
 
     /// The part of the decision that needs no user: what the client may still have.
@@ -370,8 +388,8 @@ impl AllowedGrant {
         self.0.access_expires_at
     }
 
-    pub(super) fn set_access_expiry(&mut self, end: Option<Timestamp>) {
-        self.0.access_expires_at = end;
+    pub(super) fn limit_access(&mut self, end: Option<Timestamp>) {
+        self.0.access_expires_at = earlier_expiry(self.0.access_expires_at, end);
     }
 
     pub(crate) fn keep_scopes(&mut self, keeps: impl Fn(&ScopeName) -> bool) {

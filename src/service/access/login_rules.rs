@@ -71,16 +71,6 @@ pub(super) fn check(
     refusal.map_or(Ok(end), Err)
 }
 
-/// Whether the rule of a default audience lets a token name it.
-pub(super) fn is_met(
-    rule: Option<&LoginRequirement>,
-    request: &AccessRequest<'_>,
-    holds: impl Fn(&String) -> bool,
-    now: Timestamp,
-) -> bool {
-    rule.is_none_or(|rule| !rule.concerns(holds) || find_refusal(rule, request, now).is_none())
-}
-
 fn find_refusal(
     rule: &LoginRequirement,
     request: &AccessRequest<'_>,

@@ -39,7 +39,7 @@ use hellojohn_store::UnitOfWork;
 
 pub(crate) use self::assumed_login::login_methods_of;
 pub(crate) use self::cohorts::{UserCohort, end_of_full_page, read_all_cohorts};
-use self::default_audiences::DefaultAudience;
+use self::default_audiences::AllowingAudiences;
 pub(crate) use self::facts::{AccountFacts, FactSource, linked_providers, may_depend_on_roles};
 pub(crate) use self::grant::{AllowedGrant, Grant, GrantWidening};
 pub(crate) use self::login_age::longest_login_age;
@@ -189,7 +189,7 @@ impl AccessPolicy {
         }
         // An exchange starts a grant of the latest actor, and none of the session's client.
         let recipient = request.actors().next().or(client);
-        if point.starts_grant()
+        if (point.starts_grant() || request.grant.tried_client().is_some())
             && recipient.is_some_and(|client| client.require_verified_email)
             && !user.email_verified
         {
@@ -221,28 +221,11 @@ impl AccessPolicy {
         }
         let rights =
             if point.administers() { self.admin_rights(entry, facts, is_admin)? } else { AdminRights::None };
-        let (tenant, amr) = (&entry.tenant, request.grant.amr());
-        let allows = |audience: &DefaultAudience<'_>| match audience {
-            DefaultAudience::Client(other) => {
-                !is_closed_to_provider(other)
-                    && check_allowed(tenant, other, user, &facts.roles, amr).is_ok()
-                    && (user.email_verified || !other.require_verified_email)
-                    && (counts_as_mfa(tenant, amr) || !other.two_factor_roles.iter().any(holds))
-                    && login_rules::is_met(other.require.as_ref(), &request, holds, now)
-            }
-            DefaultAudience::Resource(apis) => apis.iter().all(|api| {
-                api_allows(api, &facts.roles.of_session(tenant, amr))
-                    && login_rules::is_met(api.require.as_ref(), &request, holds, now)
-            }),
-        };
-        let audiences = client
-            .filter(|_| point.uses_client())
-            .map(|client| default_audiences::find_allowing(entry, client, &request.grant, allows));
-        Ok(AllowedAccess {
-            grant: request.grant.allowed(audiences.unwrap_or_default()),
-            rights,
-            rights_expire_at: None,
-        })
+        let mut audiences = AllowingAudiences::default();
+        if let Some(client) = client.filter(|_| point.uses_client()) {
+            audiences = self.decide_default_audiences(&request, client, facts, now);
+        }
+        Ok(AllowedAccess { grant: request.grant.allowed(audiences), rights, rights_expire_at: None })
     }
 
     fn admin_rights(

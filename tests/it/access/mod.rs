@@ -8,6 +8,7 @@ mod apis;
 mod budgets;
 mod company;
 mod confirmed_elsewhere;
+mod default_audiences;
 mod demanded_password;
 mod email_changes;
 mod expiry;
