@@ -9,7 +9,7 @@ use hellojohn_domain::user::{User, UserId};
 use serde_json::json;
 use serde_json::{Map, Value};
 
-use super::expiry::check_does_not_outlast;
+use super::expiry::check_account_does_not_outlast;
 use super::{UserService, lock_user};
 use crate::account_fields::FieldErrors;
 use crate::account_linker::unlink_directory;
@@ -109,7 +109,7 @@ impl UserService {
         patch.expires_at.apply_option(&mut user.expires_at);
         if user.expires_at != locked.expires_at {
             self.check_expiry("expires_at", user.expires_at)?;
-            check_does_not_outlast(&mut work, event.by, &user).await?;
+            check_account_does_not_outlast(&mut work, event.by, &user, locked.expires_at).await?;
             work.users().set_expiry(id, user.expires_at).await?;
         }
         user.origin = locked.origin;

@@ -8,6 +8,7 @@ use std::time::Duration;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::CLAIMS_FORMAT;
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::held_roles::HeldRoles;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::{User, UserStatus};
 use hellojohn_store::{Database, UnitOfWork};
@@ -141,7 +142,7 @@ pub(super) async fn check_added_roles_expire(
 }
 
 /// An administrator whose rights expire could keep them through an account that administers for longer. Call it before a
-/// change of an account, and again after one that can prolong its rights.
+/// change of an account.
 ///
 /// # Errors
 /// `forbidden` if the account is still an administrator when the caller's rights expire.
@@ -153,10 +154,50 @@ pub(super) async fn check_does_not_outlast(
     let Some(end) = by.rights_expire_at.filter(|end| !user.is_expired_at(*end)) else { return Ok(()) };
     let roles = work.roles().held(user.id).await?.at(end);
     if user.sys_admin || roles.stored().any(Role::is_system) {
-        return Err(Error::new(Code::Forbidden).detail(format!(
-            "your rights expire at {end}, so you cannot make or change an administrator whose rights last longer; ask a \
-             permanent administrator"
-        )));
+        return Err(outlasts(end));
     }
     Ok(())
+}
+
+/// Follows a grant of roles. The account's expiry is no excuse, because a colleague may enable the account again.
+///
+/// # Errors
+/// `forbidden` if a `sys:` role outlasts the caller's rights, and did not `before`.
+pub(super) async fn check_roles_do_not_outlast(
+    work: &mut UnitOfWork,
+    by: &Administrator,
+    user: &User,
+    before: HeldRoles,
+) -> Result<()> {
+    let Some(end) = by.rights_expire_at else { return Ok(()) };
+    let (before, after) = (before.at(end), work.roles().held(user.id).await?.at(end));
+    let is_new = |role: &&Role| before.stored().all(|held| held != *role);
+    if after.stored().filter(is_new).any(Role::is_system) { Err(outlasts(end)) } else { Ok(()) }
+}
+
+/// Follows a new expiry of an account, which was `before`. The expiry of its role is no excuse, because a colleague may extend that.
+///
+/// # Errors
+/// `forbidden` if an administrator's account was extended beyond the caller's rights.
+pub(super) async fn check_account_does_not_outlast(
+    work: &mut UnitOfWork,
+    by: &Administrator,
+    user: &User,
+    before: Option<Timestamp>,
+) -> Result<()> {
+    let is_extended = before.is_some_and(|before| !user.is_expired_at(before));
+    let Some(end) = by.rights_expire_at.filter(|end| is_extended && !user.is_expired_at(*end)) else {
+        return Ok(());
+    };
+    if user.sys_admin || work.roles().held(user.id).await?.stored().any(Role::is_system) {
+        return Err(outlasts(end));
+    }
+    Ok(())
+}
+
+fn outlasts(end: Timestamp) -> Error {
+    Error::new(Code::Forbidden).detail(format!(
+        "your rights expire at {end}, so you cannot make or change an administrator whose rights last longer; ask a \
+         permanent administrator"
+    ))
 }

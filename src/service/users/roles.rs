@@ -12,7 +12,7 @@ use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 use serde_json::json;
 
-use super::expiry::{check_added_roles_expire, check_does_not_outlast};
+use super::expiry::{check_added_roles_expire, check_roles_do_not_outlast};
 use super::{UserService, find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::{Code, Error, FieldError, Result};
@@ -96,7 +96,7 @@ impl UserService {
         if by_email && !change.add.is_empty() {
             self.0.linker.check_owns_email(&mut work, &user, "add").await?;
         }
-        let now = self.0.clock.now();
+        let (now, before) = (self.0.clock.now(), work.roles().held(id).await?);
         let roles = work
             .roles()
             .change_user_until(id, &change.add, &change.remove, until, now)
@@ -105,7 +105,7 @@ impl UserService {
         if until.is_some() {
             check_added_roles_expire(&mut work, &entry.tenant, &user, &change.add).await?;
         }
-        check_does_not_outlast(&mut work, event.by, &user).await?;
+        check_roles_do_not_outlast(&mut work, event.by, &user, before).await?;
         let roles = without_deleted_groups(&entry, roles);
         let counts = |role: &Role| !entry.tenant.settings.groups.contains_key(role.as_str());
         // Sources can map more roles, and that must not keep an administrator from removing one.

@@ -8,7 +8,7 @@ use hellojohn_domain::user::{User, UserId, UserStatus};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::scim::ScimOwner;
 
-use super::expiry::check_does_not_outlast;
+use super::expiry::check_account_does_not_outlast;
 use super::{UserService, find_user, lock_user};
 use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
@@ -82,7 +82,7 @@ impl UserService {
         }
         work.users().note_admin_block(id, false, now).await?;
         let user = find_user(&mut work, id).await?;
-        check_does_not_outlast(&mut work, event.by, &user).await?;
+        check_account_does_not_outlast(&mut work, event.by, &user, before.expires_at).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(user)
     }

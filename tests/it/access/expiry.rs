@@ -210,3 +210,22 @@ async fn the_command_line_sets_and_shows_an_expiry() {
     }
     world.end().await;
 }
+
+#[tokio::test]
+async fn an_administrator_removes_neither_of_their_two_expiries() {
+    let world = World::with_apps().await;
+    let (ann, ada) = (world.make_user(ANN, true).await, world.make_user(ADA, true).await);
+    let (end, later) = (in_seconds(&world, 100), in_seconds(&world, 200));
+    world.change_role(&world.root(), &ann, json!({"add": [ADMIN], "until": end})).await;
+    for id in [&ann, &ada] {
+        assert_eq!(edit(&world, &world.root(), id, json!({"expires_at": later})).await.status, 200);
+    }
+    let (token, never) = (world.login("acme", ANN).await.access, json!({"expires_at": null}));
+    assert_eq!(edit(&world, &token, &ann, never.clone()).await.status, 403);
+    assert_eq!(edit(&world, &token, &ada, never).await.status, 200, "Ada is no administrator");
+
+    assert_eq!(edit(&world, &token, &ann, json!({"expires_at": end})).await.status, 200);
+    assert_eq!(world.change_role(&token, &ann, json!({"add": [ADMIN]})).await.status, 403);
+    assert_eq!(world.change_role(&token, &ann, json!({"add": ["editor"]})).await.status, 200);
+    world.end().await;
+}
