@@ -61,8 +61,8 @@ pub(crate) struct Grant {
 pub(crate) enum GrantWidening<'a> {
     /// A client's tokens outlive the session in which they were granted.
     ClientLifetime(&'a Client, Timestamp),
-    /// The user has typed the password again, perhaps with a second factor. That renews only a login by password.
-    PasswordShown(Authentication, Timestamp),
+    /// The user has typed the password again at this IP address, perhaps with a second factor. That renews only a login by password.
+    PasswordShown(Authentication, Timestamp, Option<IpAddr>),
     /// An API key outlives the recent login with which it was made.
     ApiKeyLifetime(Timestamp),
     /// The user has chosen "Stay logged in" for a new browser session.
@@ -288,10 +288,12 @@ impl Grant {
                     client.ends_with_session || client.is_agent() || names().any(is_privileged_scope);
                 (!is_bound || names().any(|name| name == OFFLINE_SCOPE), end)
             }
-            GrantWidening::PasswordShown(shown, end) => {
+            GrantWidening::PasswordShown(shown, end, ip) => {
                 let is_by_password = FirstFactor::from_amr(self.amr()) == Some(FirstFactor::Password);
-                let auth_time = if is_by_password { shown.auth_time } else { self.auth_time() };
-                self.authentication = Authentication { auth_time, ..shown };
+                // What renews the login's age is a login from the request's IP address.
+                let (auth_time, ip) =
+                    if is_by_password { (shown.auth_time, ip) } else { (self.auth_time(), self.ip) };
+                (self.authentication, self.ip) = (Authentication { auth_time, ..shown }, ip);
                 (is_by_password && !self.is_delegated, end)
             }
             GrantWidening::ApiKeyLifetime(end) => (self.is_delegated && self.audience.len() == 1, end),
@@ -476,7 +478,8 @@ mod tests {
         for (grant, times) in
             [(login("pwd"), (5, 99)), (login("pwd").delegated(), (5, 10)), (login("corp"), (1, 10))]
         {
-            let shown = GrantWidening::PasswordShown(proof(&grant.amr()[0], 5), Timestamp::from_secs(99));
+            let shown =
+                GrantWidening::PasswordShown(proof(&grant.amr()[0], 5), Timestamp::from_secs(99), None);
             let grant = grant.widened(shown);
             assert_eq!((grant.auth_time().secs(), grant.expires_at().secs()), times);
         }

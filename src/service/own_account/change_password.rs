@@ -10,7 +10,8 @@ use hellojohn_store::UnitOfWork;
 
 use super::OwnAccountService;
 use crate::access::{
-    AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening, check_password_api,
+    AccessPoint, AccessRequest, AccountFacts, AllowedGrant, FactSource, Grant, GrantWidening,
+    check_password_api,
 };
 use crate::accounts::PasswordUpdate;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedResult, Requester};
@@ -165,9 +166,18 @@ impl OwnAccountService {
         let is_closed = browser.is_none()
             && client.is_some_and(|client| check_password_api(client, None, self.0.clock.now()).is_err());
         let end = if is_closed { parent.expires_at() } else { self.0.sessions.end_of_new_session(goal) };
-        let grant = parent.widened(GrantWidening::PasswordShown(shown, end));
-        let request = AccessRequest { point, entry, client, user, grant, ip: client_ip::current() };
-        Ok((self.0.access.check(FactSource::Work(work), request).await??.grant, kind))
+        let (ip, former) =
+            (client_ip::current(), Authentication { auth_time: parent.auth_time(), ..shown.clone() });
+        let unrenewed = GrantWidening::PasswordShown(former, parent.expires_at(), parent.ip());
+        let grant = parent.clone().widened(GrantWidening::PasswordShown(shown, end, ip));
+        let request = AccessRequest { point, entry, client, user, grant, ip };
+        let facts = AccountFacts::read_for(work, &request).await?;
+        if let Ok(renewed) = self.0.access.check_without_log(request.clone(), &facts) {
+            return Ok((renewed.grant, kind));
+        }
+        // Where a login from here would be refused, the session keeps its age and its IP address.
+        let request = AccessRequest { grant: parent.widened(unrenewed), ..request };
+        Ok((self.0.access.check(FactSource::Known(&facts), request).await??.grant, kind))
     }
 
     /// Locks the account before its sessions, so that a login at the same time is either ended here or sees the new password.

@@ -16,7 +16,7 @@ use crate::login::{ANN, LOGIN};
 use crate::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, encoded, sent, value, with};
 use crate::world::mailing::Mailing;
 use crate::world::page_browser::PageBrowser;
-use crate::world::{TestAnswer, TokenPair, World, call, context, slug};
+use crate::world::{PASSWORD, TestAnswer, TokenPair, World, call, context, slug};
 
 const OFFICE: &str = "192.0.2.0/24";
 const WIKI: &str = "https://wiki.example";
@@ -230,5 +230,26 @@ async fn a_key_that_an_application_makes_has_the_network_of_its_user() {
     world.sql("UPDATE token_families SET ip = '192.0.2.7'").await;
     assert_eq!(world.ask("POST", "/v1/me/keys", &access, key).await.status, 201);
     drop(ada);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_change_of_the_password_renews_a_login_only_from_an_allowed_network() {
+    let world = World::with_apps().await;
+    world.make_user(ADA, true).await;
+    world.set(json!({"require": {"networks": [OFFICE], "maxAgeSeconds": 60}})).await;
+    let login = json!({"tenant_id": "acme", "client_id": "web", "email": ADA, "password": PASSWORD});
+    let login = call("POST", "/v1/auth/login", None, &login.to_string());
+    let first = TokenPair::of(&send_from_office(&world, login).await);
+    let change = |tokens: &TokenPair, current: &str, new: &str| {
+        world.clock.advance(Duration::from_secs(20));
+        let body = json!({"current_password": current, "new_password": new});
+        call("POST", "/v1/me/password", Some(&tokens.access), &body.to_string())
+    };
+    let outside = TokenPair::of(&world.send(change(&first, PASSWORD, "quartz lantern meadow")).await);
+    assert_eq!(outside.claims().exp, first.claims().exp);
+    let request = change(&outside, "quartz lantern meadow", "amber violin orchard");
+    let inside = TokenPair::of(&send_from_office(&world, request).await);
+    assert_eq!(inside.claims().exp, first.claims().exp + 40);
     world.end().await;
 }
