@@ -126,6 +126,8 @@ pub enum FamilyGrant {
     Login,
     /// An authorization code (RFC 6749 §4.1).
     AuthorizationCode,
+    /// The password grant (RFC 6749 §4.3). Such a family is limited like that of a code.
+    Password,
 }
 
 /// A text is not the name of a [`FamilyGrant`].
@@ -137,24 +139,30 @@ impl FamilyGrant {
     /// Whether the client of a session is limited to its scope. Version 0.1 with format 4 stored logins at a provider as
     /// [`Self::Login`], so `amr` is checked too.
     pub fn is_delegated(self, amr: &[String]) -> bool {
-        self == Self::AuthorizationCode
-            || !FirstFactor::from_amr(amr).is_some_and(|first| first.is_typed_password())
+        self != Self::Login || !FirstFactor::from_amr(amr).is_some_and(|first| first.is_typed_password())
     }
 
-    /// The name in the database.
+    /// The name in responses, and in the column `grant_type`. Version 0.3 knows only these two.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Login => "login",
-            Self::AuthorizationCode => "authorization_code",
+            Self::AuthorizationCode | Self::Password => "authorization_code",
         }
+    }
+
+    /// The name in the column `origin`, which is read in place of `grant_type` where it is set.
+    pub fn origin(self) -> Option<&'static str> {
+        (self == Self::Password).then_some("password")
     }
 }
 
 impl FromStr for FamilyGrant {
     type Err = InvalidFamilyGrant;
     fn from_str(text: &str) -> Result<Self, InvalidFamilyGrant> {
-        let all = [Self::Login, Self::AuthorizationCode];
-        all.into_iter().find(|grant| grant.as_str() == text).ok_or(InvalidFamilyGrant)
+        let all = [Self::Login, Self::AuthorizationCode, Self::Password];
+        all.into_iter()
+            .find(|grant| grant.origin().unwrap_or(grant.as_str()) == text)
+            .ok_or(InvalidFamilyGrant)
     }
 }
 

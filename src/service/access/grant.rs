@@ -13,7 +13,7 @@ use hellojohn_domain::consent::{OFFLINE_SCOPE, is_privileged_scope};
 use hellojohn_domain::expiry::earlier_expiry;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::organization::{OrganizationId, OrganizationRef};
-use hellojohn_domain::refresh_token::{Authentication, TokenFamily};
+use hellojohn_domain::refresh_token::{Authentication, FamilyGrant, TokenFamily};
 use hellojohn_store::pg::locked_code::SessionOfCode;
 use hellojohn_store::pg::token_status::SessionOfToken;
 
@@ -54,6 +54,8 @@ pub(crate) struct Grant {
     organization_claims: Option<Box<OrganizationClaims>>,
     /// A key works without its user, so the age of the login does not count.
     is_api_key: bool,
+    /// It lasts only as long as its client has that exception.
+    is_by_password_grant: bool,
 }
 
 /// The derivations that may exceed their parent. Each has its condition in [`Grant::widened`].
@@ -94,6 +96,7 @@ impl Grant {
             wanted_organization: None,
             organization_claims: None,
             is_api_key: false,
+            is_by_password_grant: false,
         }
     }
 
@@ -132,6 +135,7 @@ impl Grant {
             actors: Vec::new(),
             tried_client: None,
             is_api_key: false,
+            is_by_password_grant: family.grant == FamilyGrant::Password,
         }
     }
 
@@ -145,6 +149,8 @@ impl Grant {
     pub(crate) fn of_access_token(claims: &AccessClaims, session: Option<SessionOfToken>) -> Self {
         let is_delegated =
             session.as_ref().is_none_or(|session| session.grant.is_delegated(&session.authentication.amr));
+        let is_by_password_grant =
+            session.as_ref().is_some_and(|session| session.grant == FamilyGrant::Password);
         let ip = session.as_ref().and_then(|session| session.ip);
         let organization = session.as_ref().and_then(|session| organization_of_token(claims, session));
         let (authentication, expires_at) = match session {
@@ -164,6 +170,7 @@ impl Grant {
             ip,
             actors,
             organization,
+            is_by_password_grant,
             is_api_key: claims.rights.contains_key(API_KEY_CLAIM),
             ..Self::of_login(authentication, expires_at)
         }
@@ -249,6 +256,10 @@ impl Grant {
             DefaultAudience::Client(_) => Self { tried_client: Some(name.to_owned()), ..self },
             DefaultAudience::Resource(_) => Self { audience: vec![name.to_owned()], ..self },
         }
+    }
+
+    pub(super) fn is_by_password_grant(&self) -> bool {
+        self.is_by_password_grant
     }
 
     pub(super) fn is_api_key(&self) -> bool {

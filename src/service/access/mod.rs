@@ -165,6 +165,12 @@ impl AccessPolicy {
         {
             return Err(AccessRefusal::MethodClosed);
         }
+        // A login that runs while the exception is removed escapes the revocation.
+        if request.grant.is_by_password_grant()
+            && client.is_some_and(|client| !client.allows_password_grant())
+        {
+            return Err(AccessRefusal::MethodClosed);
+        }
         if request.grant.is_api_key() && client.is_none_or(|client| client.api_key_max_days.is_none()) {
             return Err(AccessRefusal::MethodClosed);
         }

@@ -359,8 +359,11 @@ fn check_client_authentication(
         Some(redemption) if redemption.client_uuid != client.id => Err("another_client"),
         Some(_) => Ok(()),
         None => match (family.grant, client.client_type) {
-            (FamilyGrant::AuthorizationCode, ClientType::Confidential) => Err("client_not_authenticated"),
-            (FamilyGrant::AuthorizationCode, ClientType::Public) | (FamilyGrant::Login, _) => Ok(()),
+            (FamilyGrant::AuthorizationCode | FamilyGrant::Password, ClientType::Confidential) => {
+                Err("client_not_authenticated")
+            }
+            (FamilyGrant::AuthorizationCode | FamilyGrant::Password, ClientType::Public)
+            | (FamilyGrant::Login, _) => Ok(()),
         },
     }
 }

@@ -163,12 +163,12 @@ impl Sessions {
         self.keep_consented_scopes(work, client, user, &mut grant).await?;
         let (amr, end) = (grant.amr().to_vec(), grant.expires_at());
         // A confidential client would have to authenticate for each refresh of the other kind.
-        let is_like_code = target.is_password_grant()
-            || grant.is_delegated()
-                && grant.audience().is_empty()
-                && (client.client_type == ClientType::Public || !is_by_typed_password(&grant));
+        let is_like_code = grant.is_delegated()
+            && grant.audience().is_empty()
+            && (client.client_type == ClientType::Public || !is_by_typed_password(&grant));
+        let kind = if is_like_code { FamilyGrant::AuthorizationCode } else { FamilyGrant::Login };
         let opening = NewTokenFamily {
-            kind: if is_like_code { FamilyGrant::AuthorizationCode } else { FamilyGrant::Login },
+            kind: if target.is_password_grant() { FamilyGrant::Password } else { kind },
             grant,
             user_agent: requester.user_agent.clone(),
             browser_session: None,

@@ -73,7 +73,7 @@ macro_rules! family_columns {
         "f.tenant AS f_tenant, f.id AS f_id, f.user_id AS f_user_id, f.client_uuid AS f_client_uuid, \
          f.client_id AS f_client_id, f.amr AS f_amr, f.auth_time AS f_auth_time, f.created_at AS f_created_at, \
          f.expires_at AS f_expires_at, f.revoked_at AS f_revoked_at, f.revoke_reason AS f_revoke_reason, \
-         f.grant_type AS f_grant_type, f.browser_session AS f_browser_session, f.resources AS f_resources, \
+         COALESCE(f.origin, f.grant_type) AS f_grant_type, f.browser_session AS f_browser_session, f.resources AS f_resources, \
          f.ip AS f_ip, f.organization AS f_organization, f.dpop_jkt AS f_dpop_jkt"
     };
 }
@@ -89,7 +89,7 @@ pub(super) use token_columns;
 
 const INSERT_FAMILY: &str = "INSERT INTO token_families (tenant, id, user_id, client_uuid, client_id, \
     amr, auth_time, created_at, expires_at, grant_type, browser_session, resources, hears_logout, user_agent, ip, \
-    organization, dpop_jkt) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17)";
+    organization, dpop_jkt, origin) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)";
 
 const INSERT_TOKEN: &str = "INSERT INTO refresh_tokens (tenant, id, family_id, token_hash, scope, created_at, expires_at) \
     VALUES ($1, $2, $3, $4, $5, $6, $7)";
@@ -234,6 +234,7 @@ impl RefreshTokens<'_> {
                 .bind(family.ip.map(|ip| ip.to_string()))
                 .bind(family.organization.map(|id| id.0))
                 .bind(&family.dpop_jkt)
+                .bind(family.grant.origin())
         })?;
         if let Some(token) = first {
             let scope: Vec<&str> = token.scope.iter().map(ScopeName::as_str).collect();

@@ -87,7 +87,8 @@ macro_rules! standings {
             JOIN LATERAL (SELECT ",
             user_columns!(),
             " FROM users WHERE tenant = q_tenant AND id BETWEEN q_user AND q_user ORDER BY id LIMIT 1) AS u ON true \
-            LEFT JOIN LATERAL (SELECT client_uuid, grant_type, amr, auth_time, expires_at, ip, organization FROM token_families \
+            LEFT JOIN LATERAL (SELECT client_uuid, COALESCE(origin, grant_type) AS grant_type, amr, auth_time, expires_at, ip, \
+                organization FROM token_families \
                 WHERE tenant = q_tenant AND id BETWEEN q_session AND q_session AND (user_id = q_user AND revoked_at IS NULL) IS TRUE \
                 ORDER BY id LIMIT 1) AS f ON true"
         )

@@ -54,7 +54,7 @@ const TABLES: &[(&str, &str, &str)] = &[
     ),
     (
         "token_families",
-        "created_at, id, client_id, grant_type, browser_session, resources, organization, amr, auth_time, expires_at, \
+        "created_at, id, client_id, grant_type, origin, browser_session, resources, organization, amr, auth_time, expires_at, \
          revoked_at, revoke_reason, ip, user_agent, api_key_name, api_key_scopes, api_key_used_at",
         OF_USER,
     ),

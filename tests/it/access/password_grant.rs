@@ -180,3 +180,24 @@ async fn a_change_of_a_client_logs_how_many_sessions_it_revokes() {
     }
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_session_that_escapes_the_end_of_the_password_grant_is_refused_at_its_next_use() {
+    let world = World::with_apps().await;
+    world.make_user(ADA, true).await;
+    world.put_client("acme", "app", json!({"exceptions": {"password_grant": true}})).await;
+    let log_in = async || TokenPair::of(&password_grant(&world, &[("client_id", "app")]).await);
+    let older = log_in().await;
+    // As version 0.3 stores it.
+    world.sql("UPDATE token_families SET origin = NULL").await;
+    let escaped = TokenPair::of(&world.refresh(&log_in().await.refresh).await);
+
+    world.put_client("acme", "app", json!({"exceptions": null})).await;
+    // As if both logins had committed after the revocation.
+    assert_eq!(world.sql("UPDATE token_families SET revoked_at = NULL, revoke_reason = NULL").await, 2);
+    assert!(!world.accepts(&escaped.access).await);
+    assert!(world.refresh(&escaped.refresh).await.status.is_client_error());
+    assert!(world.accepts(&older.access).await);
+    assert_eq!(world.refresh(&older.refresh).await.status, 200);
+    world.end().await;
+}
