@@ -25,7 +25,7 @@ use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
 use serde_json::{Map, Value};
 
-use super::principal::{ADMIN_SCOPE, Authorizer, Principal};
+use super::principal::{ADMIN_SCOPE, Authorizer, Principal, PrincipalGrant};
 use super::tokens::paseto::verifies_paseto;
 use super::tokens::{SYS_CLAIM, join_scopes, renew_organization_claims};
 use super::user_store::UserStores;
@@ -94,6 +94,7 @@ struct LiveToken {
     user: User,
     /// As in [`Principal`].
     delegated: bool,
+    grant: PrincipalGrant,
     rights: AdminRights,
     rights_expire_at: Option<Timestamp>,
 }
@@ -213,8 +214,13 @@ impl Authenticator {
             .map_err(refused)?;
         let delegated = grant.is_delegated();
         renew_organization_claims(&mut claims.rights, client, grant.organization_claims());
+        let own = if point == AccessPoint::AccountApi {
+            PrincipalGrant::new(Grant::clone(&grant))
+        } else {
+            PrincipalGrant::default()
+        };
         narrow_claims(claims, entry, holder, grant)?;
-        Ok(LiveToken { user, delegated, rights, rights_expire_at })
+        Ok(LiveToken { user, delegated, grant: own, rights, rights_expire_at })
     }
 
     /// The owner of a live access token.
@@ -230,12 +236,12 @@ impl Authenticator {
         if !(point == AccessPoint::Userinfo && client.is_some_and(|client| client.is_agent())) {
             check_is_for_us(&verified.claims)?;
         }
-        let LiveToken { user, delegated, .. } =
+        let LiveToken { user, delegated, grant, .. } =
             self.check_live(&mut verified, point, client_ip::current()).await?;
         check_possession(&self.stores, &verified.entry, &verified.claims, bearer).await?;
         let VerifiedToken { mut claims, entry, .. } = verified;
         let (rights, amr) = (mem::take(&mut claims.rights), mem::take(&mut claims.amr));
-        let principal = principal_of(claims, delegated);
+        let principal = Principal { grant, ..principal_of(claims, delegated) };
         Ok(TokenOwner { principal, rights, amr, entry, user })
     }
 
@@ -271,7 +277,7 @@ impl Authenticator {
         if verified.claims.sid.is_none() {
             return self.find_service_account(verified, bearer).await;
         }
-        let LiveToken { user, delegated, rights, rights_expire_at } =
+        let LiveToken { user, delegated, rights, rights_expire_at, .. } =
             self.check_live(&mut verified, AccessPoint::AdminApi, client_ip::current()).await?;
         check_possession(&self.stores, &verified.entry, &verified.claims, bearer).await?;
         if delegated && !verified.claims.scope.split(' ').any(|scope| scope == ADMIN_SCOPE) {
@@ -441,6 +447,7 @@ pub(super) fn principal_of(claims: AccessClaims, delegated: bool) -> Principal {
         delegated,
         rights: AdminRights::None,
         rights_expire_at: None,
+        grant: PrincipalGrant::default(),
     }
 }
 

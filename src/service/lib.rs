@@ -60,5 +60,5 @@ pub use admin_rights::AdminRights;
 pub use error::{Error, Payload, RateLimit, Result};
 pub use hellojohn_api::{AdminTask, Code, FieldError};
 pub use implied_tenant::implied_tenant;
-pub use principal::{Authorizer, LeaderGate, Principal};
+pub use principal::{Authorizer, LeaderGate, Principal, PrincipalGrant};
 pub use write_context::{IdempotencyKey, WriteCondition, WriteContext};

@@ -6,8 +6,9 @@ use std::future::ready;
 use futures::future::BoxFuture;
 use hellojohn_control::Timestamp;
 
-use super::AdminRights;
+use super::access::Grant;
 use super::error::Result;
+use super::{AdminRights, Code};
 
 /// The verified holder of an access token.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,6 +33,23 @@ pub struct Principal {
     pub rights: AdminRights,
     /// When one of those rights expires. Such an administrator cannot make rights that last longer.
     pub rights_expire_at: Option<Timestamp>,
+    pub grant: PrincipalGrant,
+}
+
+/// The grant with which a user acts on their own account. Other principals have none.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PrincipalGrant(Option<Box<Grant>>);
+
+impl PrincipalGrant {
+    pub(crate) fn new(grant: Grant) -> Self {
+        Self(Some(Box::new(grant)))
+    }
+
+    /// # Errors
+    /// `invalid_token` if there is none.
+    pub(crate) fn get(&self) -> Result<&Grant> {
+        self.0.as_deref().ok_or_else(|| Code::InvalidToken.into())
+    }
 }
 
 pub use hellojohn_domain::consent::{ACCOUNT_SCOPE, ADMIN_SCOPE};

@@ -265,6 +265,8 @@ const GUARDED_CALLS: &[(&[&str], &[&str])] = &[
         ],
         &["accounts/factors.rs"],
     ),
+    // Only a login creates a grant. Everything else derives one.
+    (&["Grant::of_login("], &["access/", "sessions/start.rs"]),
     // Each kind of factor has its part of `remove_second_factors`.
     (
         &[".totp().delete(", ".passkeys().delete(", ".phone_numbers().delete("],

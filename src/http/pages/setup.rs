@@ -74,9 +74,11 @@ async fn admit(
         parts.uri.query().unwrap_or_default().as_bytes()
     })
     .collect();
-    let access = match Box::pin(
-        state.console.open_setup_link(page.tenant.slug(), sent["token"].as_str().unwrap_or_default()),
-    )
+    let access = match Box::pin(state.console.open_setup_link(
+        page.tenant.slug(),
+        sent["token"].as_str().unwrap_or_default(),
+        &page.request.sessions(),
+    ))
     .await
     {
         Err(error) if error.code() == Code::InvalidMailToken => {

@@ -61,6 +61,7 @@ pub(crate) fn principal(subject: &str) -> Principal {
         delegated: false,
         rights: hellojohn_service::AdminRights::Installation,
         rights_expire_at: None,
+        grant: hellojohn_service::PrincipalGrant::default(),
     }
 }
 

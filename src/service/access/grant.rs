@@ -8,8 +8,9 @@ use hellojohn_control::documents::{Client, OrganizationField};
 use hellojohn_control::{ScopeName, TenantEntry, Timestamp};
 use hellojohn_crypto::jwt::{API_KEY_CLAIM, AccessClaims};
 use hellojohn_domain::api_key::StoredApiKey;
+use hellojohn_domain::authorization_code::AuthorizationCode;
 use hellojohn_domain::browser_session::BrowserSession;
-use hellojohn_domain::consent::{OFFLINE_SCOPE, is_privileged_scope};
+use hellojohn_domain::consent::{ACCOUNT_SCOPE, OFFLINE_SCOPE, is_privileged_scope};
 use hellojohn_domain::expiry::earlier_expiry;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::organization::{OrganizationId, OrganizationRef};
@@ -65,6 +66,8 @@ pub(crate) enum GrantWidening<'a> {
     ClientLifetime(&'a Client, Timestamp),
     /// The user has typed the password again at this IP address, perhaps with a second factor. That renews only a login by password.
     PasswordShown(Authentication, Timestamp, Option<IpAddr>),
+    /// The holder of an account's rights asks for an API key, which has its own scope, audience and organization.
+    ApiKeyRequest(Timestamp),
     /// An API key outlives the recent login with which it was made.
     ApiKeyLifetime(Timestamp),
     /// The user has chosen "Stay logged in" for a new browser session.
@@ -110,6 +113,14 @@ impl Grant {
             Authentication { amr: session.amr.clone(), auth_time: session.auth_time },
             session.expires_at,
         )
+    }
+
+    /// What the user has granted with this code, in the session of this grant.
+    pub(crate) fn into_code(self, code: &AuthorizationCode) -> Self {
+        self.used_at(code.ip)
+            .in_organization(code.organization)
+            .granting(&code.scope, &code.resources)
+            .delegated()
     }
 
     /// That of the browser session in which a code was issued.
@@ -218,9 +229,19 @@ impl Grant {
         self.organization
     }
 
-    /// For a stored credential, such as a code, with the organization that the decision gave it.
-    pub(crate) fn in_organization(self, organization: Option<OrganizationId>) -> Self {
+    fn in_organization(self, organization: Option<OrganizationId>) -> Self {
         Self { organization, ..self }
+    }
+
+    /// The organization that the holder cannot leave. Only the user and a first-party client may choose another.
+    pub(crate) fn confinement(&self, client: Option<&Client>) -> Option<OrganizationId> {
+        self.organization.filter(|_| self.is_delegated && client.is_none_or(|client| !client.first_party))
+    }
+
+    /// The grant with which the holder acts in one of the user's organizations. `None` if it is confined to another.
+    pub(crate) fn turned_to(self, client: Option<&Client>, organization: OrganizationId) -> Option<Self> {
+        let is_open = self.confinement(client).is_none_or(|own| own == organization);
+        is_open.then(|| self.in_organization(Some(organization)))
     }
 
     /// The user can ask for any organization, or leave the choice to the decision. A delegated grant keeps its own.
@@ -267,7 +288,7 @@ impl Grant {
     }
 
     /// The same grant, after the user was met at this IP address.
-    pub(crate) fn used_at(self, ip: Option<IpAddr>) -> Self {
+    pub(super) fn used_at(self, ip: Option<IpAddr>) -> Self {
         Self { ip, ..self }
     }
 
@@ -306,6 +327,12 @@ impl Grant {
                     if is_by_password { (shown.auth_time, ip) } else { (self.auth_time(), self.ip) };
                 (self.authentication, self.ip) = (Authentication { auth_time, ..shown }, ip);
                 (is_by_password && !self.is_delegated, end)
+            }
+            GrantWidening::ApiKeyRequest(end) => {
+                if self.is_delegated && self.scope.iter().all(|scope| scope.as_str() != ACCOUNT_SCOPE) {
+                    return self;
+                }
+                return Self::of_login(self.authentication, end).used_at(self.ip);
             }
             GrantWidening::ApiKeyLifetime(end) => (self.is_delegated && self.audience.len() == 1, end),
             GrantWidening::StayLoggedIn(end) => (!self.is_delegated && end > self.expires_at, end),

@@ -46,7 +46,7 @@ pub(crate) use self::login_age::longest_login_age;
 pub(crate) use self::login_methods::{has_sso_only_provider, is_in_sso_only_domain};
 pub(crate) use self::login_rules::login_rules_of;
 pub(crate) use self::lost_access::{end_lost_access, without_access};
-pub(crate) use self::organizations::{is_closed_to_an_organization, organization_choices};
+pub(crate) use self::organizations::{is_closed_to_an_organization, only_organization, organization_choices};
 use self::password_api::takes_password_for;
 pub(crate) use self::password_api::{check_password_api, check_secret, passes_tokens_on};
 pub use self::point::AccessPoint;

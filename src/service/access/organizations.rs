@@ -13,8 +13,8 @@ use hellojohn_store::UnitOfWork;
 use uuid::Uuid;
 
 use super::{AccessPolicy, AccessRefusal, AccessRequest, AccountFacts};
-use crate::Result;
 use crate::organizations::BoundSource;
+use crate::{Principal, Result};
 
 /// Most organizations that a user is offered. A request can name any other.
 const MAX_CHOICES: usize = 200;
@@ -24,6 +24,20 @@ fn organization_of_login(entry: &TenantEntry, first: &FirstFactor) -> Option<Org
     let source = BoundSource::of_login(&entry.tenant, first)?;
     // A source with a malformed id opens no organization.
     Some(source.organization_id().map_or(OrganizationId(Uuid::nil()), |(id, _)| id))
+}
+
+/// The one organization that the principal can open, if its login or its client confines it.
+///
+/// # Errors
+/// `invalid_token` if it is no user's.
+pub(crate) fn only_organization(
+    entry: &TenantEntry,
+    principal: &Principal,
+) -> Result<Option<OrganizationId>> {
+    let (grant, client) =
+        (principal.grant.get()?, principal.client_id.as_deref().and_then(|id| entry.clients.get(id)));
+    let of_login = FirstFactor::from_amr(grant.amr()).and_then(|first| organization_of_login(entry, &first));
+    Ok(of_login.or_else(|| grant.confinement(client.map(AsRef::as_ref))))
 }
 
 /// The organization's providers with `ssoOnly`. One that is still being set up demands nothing.

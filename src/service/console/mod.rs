@@ -257,6 +257,7 @@ impl ConsoleService {
             delegated: false,
             rights,
             rights_expire_at: None,
+            grant: crate::PrincipalGrant::default(),
         };
         let (principal, login) = match &holder {
             Holder::Person { tenant, session, .. } => {

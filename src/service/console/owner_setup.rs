@@ -1,18 +1,22 @@
 //! Opens the setup link of an organization for its owner.
 //!
 //! The link, with its domains, is an administrator's grant. The owner gets a token of their own, which is stored nowhere.
+//! It works only in the browser session that has asked for it, and only while that session may manage the organization.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_control::documents::{SetupLink, SourceKey, Tenant};
-use hellojohn_control::{OrganizationId, Slug, Timestamp};
+use hellojohn_control::{OrganizationId, Slug, TenantEntry, Timestamp};
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::user::UserId;
 use serde::{Deserialize, Serialize};
 
 use super::ConsoleService;
 use super::tickets::TicketPurpose;
-use crate::access::check_account;
+use crate::organizations::MemberLogin;
+use crate::sessions::BrowserUser;
 use crate::{Code, Error, Result};
 
 /// How long an owner's token works.
@@ -24,6 +28,7 @@ pub(super) struct OwnerSetup {
     tenant: Slug,
     organization: OrganizationId,
     pub(super) user: UserId,
+    session: FamilyId,
 }
 
 /// The link that the organization's owners may open, with its name. One without an expiry lasts until it is removed.
@@ -39,18 +44,19 @@ pub fn granted_setup_link(
 
 impl ConsoleService {
     /// The `token` with which an owner opens `/t/{slug}/setup` for an hour. The caller must have checked that the owner's
-    /// login is recent, and meets the organization's login rule.
+    /// login is recent.
     ///
     /// # Errors
     /// `forbidden` unless the user owns the active organization, and that has a setup link; `storage_unavailable`.
     pub async fn issue_owner_setup_token(
         &self,
-        tenant: &Tenant,
         organization: OrganizationId,
-        user: UserId,
+        login: &BrowserUser,
     ) -> Result<SecretString> {
-        let owner = OwnerSetup { tenant: tenant.slug.clone(), organization, user };
-        if self.link_of_owner(tenant, &owner).await?.is_none() {
+        let (tenant, user, session) = (login.session.tenant.clone(), login.user.id, login.session.id);
+        let entry = self.stores.view().tenant(&tenant).cloned().ok_or(Code::TenantNotFound)?;
+        let owner = OwnerSetup { tenant, organization, user, session };
+        if self.link_of_owner(&entry, &owner, Some(login)).await?.is_none() {
             let why =
                 "only an owner can do this, after an administrator has granted domains to the organization";
             return Err(Error::new(Code::Forbidden).detail(why));
@@ -64,17 +70,20 @@ impl ConsoleService {
         (self.stores.now() < ticket.until && ticket.content.tenant == *tenant).then_some(ticket.content)
     }
 
-    /// Asked at each request, so the token stops working with the user's ownership.
+    /// Asked at each request. `login` is that of the browser which presents the token.
     pub(super) async fn link_of_owner<'t>(
         &self,
-        tenant: &'t Tenant,
+        entry: &'t Arc<TenantEntry>,
         owner: &OwnerSetup,
+        login: Option<&BrowserUser>,
     ) -> Result<Option<(&'t String, &'t SetupLink)>> {
-        let (mut work, now) = (self.stores.read(tenant).await?, self.stores.now());
-        let membership = work.organizations().membership(&owner.organization.into(), owner.user).await?;
-        let is_owner = membership.is_some_and(|own| own.organization.is_active() && own.member.is_owner());
-        let is_active =
-            work.users().find_by_id(owner.user).await?.is_some_and(|user| check_account(&user, now).is_ok());
-        Ok(granted_setup_link(tenant, owner.organization, now).filter(|_| is_owner && is_active))
+        let Some(login) = login.filter(|login| login.session.id == owner.session) else { return Ok(None) };
+        let (login, mut work) =
+            (MemberLogin::of_browser(Arc::clone(entry), login), self.stores.read(&entry.tenant).await?);
+        match login.check_owner(&self.access, &mut work, &owner.organization.into()).await {
+            Ok(_) => Ok(granted_setup_link(&entry.tenant, owner.organization, self.stores.now())),
+            Err(error) if matches!(error.code(), Code::StorageUnavailable | Code::Internal) => Err(error),
+            Err(_) => Ok(None),
+        }
     }
 }

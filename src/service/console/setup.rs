@@ -6,6 +6,7 @@
 use hellojohn_control::documents::{SecretField, SetupLink, SocialKind, TenantRole, TenantSettings};
 use hellojohn_control::format::{ACCESS_FORMAT, ORIGINS_FORMAT};
 use hellojohn_control::{OrganizationId, Slug, Timestamp};
+use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::organization::Organization;
 use serde_json::{Value, json};
@@ -167,7 +168,12 @@ impl ConsoleService {
     /// # Errors
     /// `invalid_mail_token`, as for every link that does not work; `forbidden` if a part with its name reaches further than
     /// its domains; `tenant_suspended`; `storage_unavailable`.
-    pub async fn open_setup_link(&self, tenant: &Slug, token: &str) -> Result<SetupAccess> {
+    pub async fn open_setup_link(
+        &self,
+        tenant: &Slug,
+        token: &str,
+        sessions: &CookieTokens,
+    ) -> Result<SetupAccess> {
         let (entry, now) =
             (self.stores.view().tenant(tenant).cloned().ok_or(Code::InvalidMailToken)?, self.stores.now());
         let settings = &entry.tenant.settings;
@@ -185,7 +191,11 @@ impl ConsoleService {
         });
         let owner = self.open_owner_token(tenant, token);
         let found = match &owner {
-            Some(owner) => self.link_of_owner(&entry.tenant, owner).await?,
+            Some(owner) => {
+                let cookie = sessions.of(tenant).ok_or(Code::InvalidMailToken)?;
+                let login = Box::pin(self.login.sessions().browser_user(cookie)).await?;
+                Box::pin(self.link_of_owner(&entry, owner, login.as_ref())).await?
+            }
             None => found,
         };
         let (name, link) = found.ok_or(Code::InvalidMailToken)?;

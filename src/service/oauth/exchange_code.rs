@@ -210,12 +210,7 @@ impl OAuthService {
         now: Timestamp,
     ) -> AccessRequest<'a> {
         let end = now.plus(self.0.tokens.lifetimes().refresh_of(entry, client));
-        let grant = parent
-            .used_at(code.ip)
-            .in_organization(code.organization)
-            .granting(&code.scope, &code.resources)
-            .delegated()
-            .widened(GrantWidening::ClientLifetime(client, end));
+        let grant = parent.into_code(code).widened(GrantWidening::ClientLifetime(client, end));
         AccessRequest {
             point: AccessPoint::CodeExchange,
             entry,

@@ -1,11 +1,13 @@
 //! Organizations and their members. Administrators, owners and identity sources all change them through this module.
 
 mod locked;
+mod member_login;
 mod sources;
 
 use hellojohn_control::documents::{OrganizationSettings, Tenant};
 use hellojohn_domain::organization::OrganizationRef;
 pub use locked::{LastOwner, LockedOrganization};
+pub(crate) use member_login::MemberLogin;
 pub(crate) use sources::BoundSource;
 
 use crate::{Code, Error, Result};

@@ -9,12 +9,15 @@ use hellojohn_domain::api_key::{ApiKeyId, MAX_API_KEY_NAME, MAX_API_KEYS};
 use hellojohn_domain::mail::MailKind;
 use hellojohn_domain::organization::{OrganizationChoice, OrganizationRef};
 use hellojohn_domain::pasted;
-use hellojohn_domain::refresh_token::Authentication;
+use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::user::User;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
-use crate::access::{AccessPoint, AccessRequest, AccountFacts, FactSource, Grant, organization_choices};
+use crate::access::{
+    AccessPoint, AccessRefusal, AccessRequest, AccountFacts, FactSource, Grant, GrantWidening,
+    only_organization, organization_choices,
+};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::sessions::api_keys::{ListedApiKeys, read_api_keys};
 use crate::tokens::resources::{allows_scope_at_any, find_allowed};
@@ -44,7 +47,11 @@ impl OwnAccountService {
         let (token_user, mut work) = self.begin(principal).await?;
         let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
         let owner = (&*entry.tenant, token_user.user);
-        read_api_keys(&mut work, owner, ListedApiKeys::Live, self.0.clock.now()).await
+        let mut keys = read_api_keys(&mut work, owner, ListedApiKeys::Live, self.0.clock.now()).await?;
+        if let Some(only) = only_organization(&entry, principal)? {
+            keys.retain(|key| key.organization.as_ref().is_none_or(|organization| organization.id == only));
+        }
+        Ok(keys)
     }
 
     /// Leaves out the applications and APIs that are closed to the user.
@@ -55,8 +62,8 @@ impl OwnAccountService {
         use AccessRefusal::{
             ApiNotAllowed, ClientDisabled, MethodClosed, NotAllowed, NotMember, OrganizationAccount,
         };
-        let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_fresh(principal).await?;
-        let login = self.0.factors.session_authentication(&mut work, &token_user, self.0.clock.now()).await?;
+        let FreshAccount { mut work, entry, user, .. } = self.begin_fresh(principal).await?;
+        let login = principal.grant.get()?;
         let (facts, mut offers) = (AccountFacts::read(&mut work, &entry.tenant, user.id).await?, Vec::new());
         for client in entry.clients.values() {
             let Some(max_days) = client.api_key_max_days else { continue };
@@ -65,7 +72,7 @@ impl OwnAccountService {
                     continue;
                 }
                 let Some(offered) = offered_scopes(&entry, client, api) else { continue };
-                let request = self.key_request((&entry, client, &user), login.clone(), api, &[], None);
+                let request = self.key_request((&entry, client, &user), login, api, &[], None);
                 let organizations = organization_choices(&request, &facts);
                 let verdict = self.0.access.check(FactSource::Known(&facts), request).await?;
                 if matches!(
@@ -111,18 +118,16 @@ impl OwnAccountService {
         let FreshAccount { mut work, entry, token_user, user, .. } = self.begin_fresh(principal).await?;
         let (client, api) = find_offer(&entry, client_id, wanted)?;
         let now = self.0.clock.now();
-        let login = self.0.factors.session_authentication(&mut work, &token_user, now).await?;
+        let login = principal.grant.get()?;
         let (mut organization, mut confined_to) = (parse_organization(client, wanted)?, None);
         let mut ip = client_ip::current();
         if principal.delegated {
-            let session = work.refresh_tokens().find_family(token_user.session).await?;
-            let session = session.ok_or(Code::InvalidToken)?;
             // The request may come from the application's server, whose network says nothing about the user.
-            ip = session.ip;
+            ip = login.ip();
             // Such an application cannot switch its session either.
             if !client.first_party {
-                organization = organization.or(session.organization.map(OrganizationRef::Id));
-                confined_to = Some(session.organization);
+                organization = organization.or(login.organization().map(OrganizationRef::Id));
+                confined_to = Some(login.organization());
             }
         }
         let request = self.key_request((&entry, client, &user), login, api, &wanted.scopes, organization);
@@ -166,6 +171,13 @@ impl OwnAccountService {
     ) -> Result<()> {
         let (token_user, mut work) = self.begin(principal).await?;
         work.users().find_for_update(token_user.user).await?;
+        let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
+        if let Some(only) = only_organization(&entry, principal)?
+            && let Some(family) = work.refresh_tokens().find_family(FamilyId(key.0)).await?
+            && family.organization.is_some_and(|organization| organization != only)
+        {
+            return Ok(());
+        }
         if !work.api_keys().revoke(token_user.user, key, self.0.clock.now()).await? {
             return Ok(());
         }
@@ -180,7 +192,7 @@ impl OwnAccountService {
     fn key_request<'a>(
         &self,
         (entry, client, user): (&'a TenantEntry, &'a Client, &'a User),
-        login: Authentication,
+        login: &Grant,
         api: &TenantApi,
         scopes: &[ScopeName],
         organization: Option<OrganizationRef>,
@@ -188,7 +200,9 @@ impl OwnAccountService {
         let mut scopes = scopes.to_vec();
         scopes.sort();
         scopes.dedup();
-        let grant = Grant::of_login(login, self.0.clock.now().plus(DAY))
+        let grant = login
+            .clone()
+            .widened(GrantWidening::ApiKeyRequest(self.0.clock.now().plus(DAY)))
             .granting(&scopes, std::slice::from_ref(&api.resource))
             .asking_for(organization)
             .delegated();

@@ -88,6 +88,7 @@ impl BrowserUser {
             delegated: false,
             rights: crate::AdminRights::None,
             rights_expire_at: None,
+            grant: crate::PrincipalGrant::new(Grant::of_browser(&self.session)),
         }
     }
 

@@ -44,14 +44,16 @@ impl<'a> OrganizationManager<'a> {
     fn event(self, action: AdminAction) -> AdminEvent<'a> {
         match self {
             Self::Administrator(by, tenant) => AdminEvent::of_tenant(by, action, tenant),
-            Self::Owner(session) => AdminEvent::of_tenant(&session.by, action, &session.entry.tenant.slug),
+            Self::Owner(session) => {
+                AdminEvent::of_tenant(&session.by, action, &session.login.entry.tenant.slug)
+            }
         }
     }
 
     fn owner(self) -> Option<UserId> {
         match self {
             Self::Administrator(..) => None,
-            Self::Owner(session) => Some(session.user.id),
+            Self::Owner(session) => Some(session.login.user.id),
         }
     }
 }
@@ -192,7 +194,7 @@ impl UserService {
     fn entry_of_manager(&self, manager: OrganizationManager<'_>) -> Result<Arc<TenantEntry>> {
         let entry = match manager {
             OrganizationManager::Administrator(by, tenant) => self.entry(by, tenant)?,
-            OrganizationManager::Owner(session) => Arc::clone(&session.entry),
+            OrganizationManager::Owner(session) => Arc::clone(&session.login.entry),
         };
         organization_settings(&entry.tenant)?;
         Ok(entry)
@@ -207,7 +209,9 @@ impl UserService {
     ) -> Result<Organization> {
         match manager {
             OrganizationManager::Administrator(..) => find_organization(work, tenant, named).await,
-            OrganizationManager::Owner(session) => self.check_owner(work, session, named).await,
+            OrganizationManager::Owner(session) => {
+                session.login.check_owner(&self.0.access, work, named).await
+            }
         }
     }
 

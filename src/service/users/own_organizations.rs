@@ -4,24 +4,21 @@ use std::sync::Arc;
 
 use hellojohn_api::operations::organizations::OrganizationMemberBody;
 use hellojohn_api::operations::own_organizations::OwnOrganization;
-use hellojohn_control::documents::{OrganizationSettings, Tenant};
+use hellojohn_control::documents::OrganizationSettings;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::derived_slug::derive_slug;
 use hellojohn_domain::organization::{Organization, OrganizationId, OrganizationMembership, OrganizationRef};
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::user::UserId;
 use hellojohn_domain::{pasted, rng};
-use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::token_status::ClaimedSession;
 
 use super::UserService;
 use super::organizations::member_body;
-use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, Grant};
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::authenticator::{TokenUser, token_user_of};
 use crate::delivery::DAY;
-use crate::organizations::{LastOwner, LockedOrganization, organization_not_found, organization_settings};
+use crate::organizations::{LastOwner, LockedOrganization, MemberLogin, organization_settings};
 use crate::sessions::BrowserUser;
-use crate::{Code, Error, Principal, Result, client_ip};
+use crate::{Code, Error, Principal, Result};
 
 const CREATIONS_PER_DAY: i64 = 10;
 /// Characters of a new slug that come from the name.
@@ -31,15 +28,10 @@ const SLUG_STEM: usize = 40;
 #[derive(Debug)]
 pub struct MemberSession {
     pub(super) by: Administrator,
-    pub(super) entry: Arc<TenantEntry>,
-    pub(super) user: User,
-    point: AccessPoint,
-    grant: Grant,
+    pub(super) login: MemberLogin,
 }
 
 impl UserService {
-    /// The account pages open without a required second factor. An owner needs what an application would need.
-    ///
     /// # Errors
     /// `invalid_token`, `organizations_off`.
     pub fn member_session_of_browser(
@@ -49,8 +41,7 @@ impl UserService {
     ) -> Result<MemberSession> {
         let entry = self.entry_with_organizations(&login.session.tenant)?;
         let by = Administrator::of_user(&entry.tenant.slug, login.user.id, requester);
-        let (point, grant) = (AccessPoint::Authorize, Grant::of_browser(&login.session));
-        Ok(MemberSession { by, entry, user: login.user.clone(), point, grant })
+        Ok(MemberSession { by, login: MemberLogin::of_browser(entry, login) })
     }
 
     /// The route's guard has checked that the token acts as the account's owner.
@@ -62,14 +53,14 @@ impl UserService {
         requester: &Requester,
         principal: &Principal,
     ) -> Result<MemberSession> {
-        let TokenUser { tenant, user, session, token_id: jti, .. } = token_user_of(principal)?;
+        let TokenUser { tenant, user, .. } = token_user_of(principal)?;
         let entry = self.entry_with_organizations(&tenant)?;
         let by = Administrator::of_user(&tenant, user, requester);
-        let status = self.0.stores.token_status(&entry.tenant, ClaimedSession { tenant, jti, session, user });
-        let status = status.await?.ok_or(Code::InvalidToken)?;
-        let session = status.session.ok_or(Code::InvalidToken)?;
-        let grant = Grant::of_login(session.authentication, session.expires_at).used_at(session.ip);
-        Ok(MemberSession { by, entry, user: status.user, point: AccessPoint::AccountApi, grant })
+        let user = self.0.stores.read(&entry.tenant).await?.users().find_by_id(user).await?;
+        Ok(MemberSession {
+            by,
+            login: MemberLogin::of_token(entry, user.ok_or(Code::InvalidToken)?, principal)?,
+        })
     }
 
     /// The user's next organizations by slug.
@@ -82,13 +73,19 @@ impl UserService {
         after: Option<&Slug>,
         limit: usize,
     ) -> Result<Vec<OwnOrganization>> {
-        let tenant = &session.entry.tenant;
-        let (settings, mut work) = (organization_settings(tenant)?, self.0.stores.read(tenant).await?);
-        let found = work.organizations().of_user(session.user.id, after, limit).await?;
-        let item = |OrganizationMembership { organization, member }| {
-            own_organization(organization, settings.roles_in_force(&member.roles))
+        let tenant = &session.login.entry.tenant;
+        let (user, mut work) = (session.login.user.id, self.0.stores.read(tenant).await?);
+        let found = match session.login.confinement() {
+            Some(only) => Vec::from_iter(work.organizations().membership(&only.into(), user).await?),
+            None => work.organizations().of_user(user, after, limit).await?,
         };
-        Ok(found.into_iter().map(item).collect())
+        let is_next = |own: &OrganizationMembership| {
+            after.is_none_or(|after| own.organization.slug.as_str() > after.as_str())
+        };
+        let item = |own: OrganizationMembership| {
+            Ok(own_organization(own.organization, session.login.roles(&own.member)?))
+        };
+        found.into_iter().filter(is_next).map(item).collect()
     }
 
     /// Creates an organization with the user as its owner.
@@ -101,20 +98,20 @@ impl UserService {
         session: &MemberSession,
         name: &str,
     ) -> Result<OwnOrganization> {
-        let (tenant, user, now) = (&session.entry.tenant, session.user.id, self.0.clock.now());
+        let (tenant, user, now) = (&session.login.entry.tenant, session.login.user.id, self.0.clock.now());
         let event = AdminEvent::of_tenant(&session.by, AdminAction::CreateOrganization, &tenant.slug);
         if !organization_settings(tenant)?.self_creation {
             let why = "users of this tenant cannot create organizations; ask an administrator";
             return Err(Error::new(Code::Forbidden).detail(why));
         }
         // An owner can have mails sent to anybody.
-        if !session.user.email_verified {
+        if !session.login.user.email_verified {
             return Err(Code::EmailUnverified.into());
         }
         let (id, name) = (OrganizationId(rng::uuid(self.0.rng.as_ref())), pasted::trim(name));
         let organization = Organization::new(id, slug_with_ending(name, id)?, name.to_owned(), now);
         let mut work = self.0.stores.begin(tenant).await?;
-        self.decide_for_member(&mut work, session, None).await??;
+        session.login.check_may_create(&self.0.access, &mut work).await?;
         let locked = LockedOrganization::create(&mut work, tenant, organization.clone()).await?;
         let counter = self.0.keyed.hash(&[b"own_organizations", user.0.as_bytes()]);
         if work.count_message(&counter, DAY, now).await?.0 > CREATIONS_PER_DAY {
@@ -139,7 +136,10 @@ impl UserService {
         session: &MemberSession,
         named: &OrganizationRef,
     ) -> Result<Organization> {
-        self.check_owner(&mut self.0.stores.read(&session.entry.tenant).await?, session, named).await
+        session
+            .login
+            .check_owner(&self.0.access, &mut self.0.stores.read(&session.login.entry.tenant).await?, named)
+            .await
     }
 
     /// The next members by id.
@@ -153,9 +153,9 @@ impl UserService {
         after: Option<UserId>,
         limit: usize,
     ) -> Result<Vec<OrganizationMemberBody>> {
-        let tenant = &session.entry.tenant;
+        let tenant = &session.login.entry.tenant;
         let (settings, mut work) = (organization_settings(tenant)?, self.0.stores.read(tenant).await?);
-        let id = self.check_owner(&mut work, session, named).await?.id;
+        let id = session.login.check_owner(&self.0.access, &mut work, named).await?.id;
         let found = work.organizations().page_of_members(id, after, limit).await?;
         Ok(found.iter().map(|row| member_body(settings, &row.member, &row.user)).collect())
     }
@@ -175,20 +175,20 @@ impl UserService {
             Some(_) => AdminAction::ChangeOrganizationMember,
             None => AdminAction::RemoveOrganizationMember,
         };
-        let (tenant, object) = (&session.entry.tenant, user.to_string());
+        let (tenant, object) = (&session.login.entry.tenant, user.to_string());
         let event = AdminEvent::of_tenant(&session.by, action, &tenant.slug).to(&object);
         let changed: Result<()> = Box::pin(async {
             let mut work = self.0.stores.begin(tenant).await?;
             work.users().find_for_update(user).await?;
             let locked = LockedOrganization::lock(&mut work, tenant, named, self.0.clock.now()).await?;
-            if roles.is_none() && user == session.user.id {
-                self.check_may_leave(&mut work, session, named).await?;
+            if roles.is_none() && user == session.login.user.id {
+                session.login.check_may_leave(&self.0.access, &mut work, named).await?;
             } else {
-                self.check_owner(&mut work, session, named).await?;
+                session.login.check_owner(&self.0.access, &mut work, named).await?;
             }
             match roles {
                 Some(roles) => drop(locked.change_member(&mut work, user, roles, LastOwner::Stays).await?),
-                None if user == session.user.id => locked.leave(&mut work, user).await?,
+                None if user == session.login.user.id => locked.leave(&mut work, user).await?,
                 None => locked.remove_member(&mut work, user, LastOwner::Stays).await?,
             }
             self.0.stores.commit_with_audit(work, &[event]).await
@@ -197,67 +197,11 @@ impl UserService {
         self.0.stores.audit_refusal(&event, changed).await
     }
 
-    /// Who may manage an organization without a `sys:` role. Before a change, the organization must be locked.
-    pub(super) async fn check_owner(
-        &self,
-        work: &mut UnitOfWork,
-        session: &MemberSession,
-        named: &OrganizationRef,
-    ) -> Result<Organization> {
-        let found = find_own_membership(work, &session.entry.tenant, named, session.user.id).await?;
-        if !found.member.is_owner() {
-            return Err(Error::new(Code::Forbidden).detail("only an owner of the organization can do this"));
-        }
-        self.decide_for_member(work, session, Some(found.organization.id)).await??;
-        Ok(found.organization)
-    }
-
-    /// Leaving needs no `require`. But one company's provider must not take a user out of another company.
-    async fn check_may_leave(
-        &self,
-        work: &mut UnitOfWork,
-        session: &MemberSession,
-        named: &OrganizationRef,
-    ) -> Result<()> {
-        let found = find_own_membership(work, &session.entry.tenant, named, session.user.id).await?;
-        match self.decide_for_member(work, session, Some(found.organization.id)).await? {
-            Err(refusal @ AccessRefusal::OrganizationLoginOnly) => Err(refusal.into()),
-            Ok(()) | Err(_) => Ok(()),
-        }
-    }
-
-    async fn decide_for_member(
-        &self,
-        work: &mut UnitOfWork,
-        session: &MemberSession,
-        organization: Option<OrganizationId>,
-    ) -> Result<std::result::Result<(), AccessRefusal>> {
-        let request = AccessRequest {
-            point: session.point,
-            entry: &session.entry,
-            client: None,
-            user: &session.user,
-            grant: session.grant.clone().in_organization(organization),
-            ip: client_ip::current(),
-        };
-        Ok(Box::pin(self.0.access.check(FactSource::Work(work), request)).await?.map(drop))
-    }
-
     fn entry_with_organizations(&self, tenant: &Slug) -> Result<Arc<TenantEntry>> {
         let entry = self.0.plane.view().tenant(tenant).cloned().ok_or(Code::InvalidToken)?;
         organization_settings(&entry.tenant)?;
         Ok(entry)
     }
-}
-
-/// A user cannot tell the organizations of others from those that do not exist.
-async fn find_own_membership(
-    work: &mut UnitOfWork,
-    tenant: &Tenant,
-    named: &OrganizationRef,
-    user: UserId,
-) -> Result<OrganizationMembership> {
-    work.organizations().membership(named, user).await?.ok_or_else(|| organization_not_found(tenant, named))
 }
 
 /// Applications may know a customer by its slug. The ending keeps a user from taking that of another company.

@@ -228,3 +228,39 @@ async fn a_member_of_two_organizations_chooses_one_in_the_browser() {
     drop(browser);
     world.end().await;
 }
+
+/// Allows the client `app` in `globex`. Returns the consent page and the tokens.
+async fn consent_in_globex(browser: &mut PageBrowser<'_>, scope: &str) -> (VisitedPage, TokenPair) {
+    let asked = authorize_with(browser, &[("organization", "globex"), ("scope", scope)]).await;
+    let page = browser.follow(&asked).await;
+    let code = browser.submit(&page, &[("answer", "allow")]).await.sent("code").unwrap();
+    (page, TokenPair::of(&browser.world.redeem(&code, &[]).await))
+}
+
+#[tokio::test]
+async fn the_token_of_a_third_party_manages_only_its_own_organization() {
+    let (world, ada, _) = Box::pin(world_with_consultant()).await;
+    world.add_scopes("acme", json!([{"name": "account"}])).await;
+    let third_party = json!({"first_party": false, "require_consent": true, "scopes": ["openid", "account"]});
+    world.put_client("acme", "app", third_party).await;
+    for slug in ["globex", "initech"] {
+        world.give_membership(slug, &ada, "owner").await;
+    }
+    let mut browser = world.visitor();
+    browser.sit(ADA).await;
+    let (page, tokens) = Box::pin(consent_in_globex(&mut browser, "openid account")).await;
+    assert_eq!(page.url.path(), "/consent");
+    let get = async |below: &str| world.get(&format!("/v1/me/organizations{below}"), &tokens.access).await;
+    let listed = get("").await.text();
+    assert!(listed.contains("globex") && !listed.contains("initech"), "{listed}");
+    assert_eq!(get("/globex/members").await.status, 200);
+    assert_eq!(get("/initech/members").await.refusal().1, "organization_not_found");
+    let membership = format!("/v1/me/organizations/initech/members/{ada}");
+    for (method, body) in [("PUT", json!({"roles": ["billing", "owner"]})), ("DELETE", Value::Null)] {
+        assert_eq!(world.ask(method, &membership, &tokens.access, body).await.status, 404, "{method}");
+    }
+    world.put_client("acme", "app", json!({"first_party": true})).await;
+    assert_eq!(get("/initech/members").await.status, 200);
+    drop(browser);
+    world.end().await;
+}

@@ -371,6 +371,7 @@ pub(crate) fn context() -> WriteContext {
         delegated: false,
         rights: hellojohn_service::AdminRights::Installation,
         rights_expire_at: None,
+        grant: hellojohn_service::PrincipalGrant::default(),
     };
     let nowhere = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
     WriteContext::after_gate(principal, "test".to_owned(), nowhere, WriteCondition::None)

@@ -132,7 +132,7 @@ async fn setup_link(
     if !state.own_account.is_fresh(&page.principal()).await? {
         return Err(Code::ReauthenticationRequired.into());
     }
-    let token = state.console.issue_owner_setup_token(page.tenant.document(), id, page.login.user.id).await?;
+    let token = state.console.issue_owner_setup_token(id, &page.login).await?;
     Ok(page.request.relative(&format!("/t/{}/setup?token={}", page.tenant.slug(), token.expose())))
 }
 

@@ -91,6 +91,7 @@ impl Credential {
 pub(super) enum Widening {
     ClientLifetime(AuthRequest),
     PasswordShown,
+    ApiKeyRequest,
     ApiKeyLifetime,
     StayLoggedIn,
     FactorSetUp,
@@ -315,7 +316,7 @@ impl Rules {
                 return limit.until(parent.terms.expires_at);
             }
             // It changes only the organization, which `organizations.rs` checks.
-            Widening::OrganizationSwitch => return limit,
+            Widening::ApiKeyRequest | Widening::OrganizationSwitch => return limit,
             Widening::FactorSetUp => {
                 limit.terms.amr.push_str(" otp mfa");
                 return limit;
@@ -358,7 +359,7 @@ impl Rules {
 
     /// The key that a browser session with a recent login gives, unless it is refused.
     pub(super) fn make_key(&self, parent: &Credential, request: AuthRequest) -> Option<Credential> {
-        let session = self.authorize(parent, request)?;
+        let session = self.authorize(&self.widen(parent, Widening::ApiKeyRequest), request)?;
         let end = self.widen(parent, Widening::ApiKeyLifetime).session_end;
         (self.now - parent.terms.auth_time <= RECENT_LOGIN)
             .then(|| Credential { kind: Kind::ApiKey, ..session }.until(end))

@@ -1,6 +1,5 @@
 //! What a provider, a SCIM source and a setup link may do if they belong to an organization.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -12,7 +11,8 @@ use crate::api::tenant_roles::AUDITOR;
 use crate::harness::identity_provider::{CLIENT, FakeProvider, SECRET};
 use crate::harness::sweeps::make_due;
 use crate::oauth::{ASK, encoded, with};
-use crate::world::{World, slug, text_of};
+use crate::world::page_browser::{PageBrowser, VisitedPage};
+use crate::world::{World, text_of};
 
 const TENANT_ROLES: &str = "SELECT count(*) FROM user_roles";
 const OF_ORGANIZATION: &str = "SELECT count(*) FROM users WHERE account_origin = 'organization'";
@@ -102,23 +102,72 @@ async fn check_reach_of_provider(world: &World, provider: &FakeProvider, ann: &s
     person(provider, &json!({"sub": "ann-at-op", "email": "ann@example.com"}));
 }
 
-async fn check_token_of_owner(world: &World, globex: &str, ann: &str) {
-    let tenant = Arc::clone(&world.plane.view().tenant(&slug("acme")).unwrap().tenant);
-    let issue = async || {
-        world
-            .state
-            .console
-            .issue_owner_setup_token(&tenant, globex.parse().unwrap(), ann.parse().unwrap())
-            .await
-    };
-    let token = issue().await.unwrap();
-    assert_eq!(setup_status(world, token.expose()).await, 200);
+async fn ask_for_setup(browser: &mut PageBrowser<'_>) -> VisitedPage {
+    let fields = [("do", "setup"), ("organization", "globex")];
+    Box::pin(browser.use_page("/account/organization?tenant_id=acme", &fields)).await
+}
+
+/// Logs in, and returns the browser with the URL of its setup page.
+async fn open_setup_as<'a>(world: &'a World, email: &str) -> (PageBrowser<'a>, String) {
+    let mut browser = world.visitor();
+    browser.sit(email).await;
+    let asked = ask_for_setup(&mut browser).await;
+    let page = browser.follow(&asked).await;
+    assert_eq!((page.answer.status.as_u16(), page.url.path()), (200, "/t/acme/setup"));
+    (browser, page.url.into())
+}
+
+async fn check_token_of_owner(world: &World) {
+    const OWNER: &str = "owner@other.example";
+    let id = world.make_user(OWNER, true).await;
+    world.give_membership("globex", &id, "owner").await;
+    let (mut owner, url) = Box::pin(open_setup_as(world, OWNER)).await;
     world.sql("UPDATE organization_members SET roles = '{member}'").await;
-    assert!(issue().await.is_err());
-    assert_eq!(setup_status(world, token.expose()).await, 400);
+    assert_eq!(ask_for_setup(&mut owner).await.answer.status, 403);
+    assert_eq!(owner.open(&url).await.answer.status, 400);
     world.sql("UPDATE organization_members SET roles = '{owner}'").await;
+    change_globex(world, "PATCH", "", json!({"require": {"level": "mfa"}})).await;
+    assert_eq!(owner.open(&url).await.answer.status, 400);
+    change_globex(world, "PATCH", "", json!({"require": null})).await;
+    assert_eq!(owner.open(&url).await.answer.status, 200);
     world.clock.advance(Duration::from_secs(60 * 60));
-    assert_eq!(setup_status(world, token.expose()).await, 400);
+    assert_eq!(owner.open(&url).await.answer.status, 400);
+
+    let (mut again, url) = Box::pin(open_setup_as(world, OWNER)).await;
+    for mut other in [world.visitor(), owner] {
+        assert_eq!(other.open(&url).await.answer.status, 400, "it works only in its own session");
+    }
+    let sessions = format!("/v1/admin/users/{id}/sessions?tenant_id=acme");
+    assert!(world.ask("DELETE", &sessions, &world.root(), Value::Null).await.status.is_success());
+    assert_eq!(again.open(&url).await.answer.status, 400);
+}
+
+#[tokio::test]
+async fn a_login_at_the_provider_of_an_organization_reaches_no_api_key_in_another() {
+    let world = World::with_apps().await;
+    Box::pin(world.offer_api_keys()).await;
+    let (globex, provider) =
+        (world.add_globex_for_sources().await, FakeProvider::start(world.clock.clone()).await);
+    let own = json!({"organization": globex, "trustedEmailDomains": ["example.com"], "linkByEmail": true});
+    world.put_provider("corp", &provider, own).await;
+    world.put_client("acme", "web", json!({"organizations": "optional"})).await;
+    let (ann, mut browser) = (world.make_user("ann@example.com", true).await, world.visitor());
+    browser.through(&provider, START).await;
+    let access = world.login("acme", "ann@example.com").await.access;
+    world.add_organization_named("initech").await;
+    world.give_membership("initech", &ann, "member").await;
+    let (own, _) = world.make_api_key(&access, json!({"organization": "globex"})).await;
+    let (foreign, _) = world.make_api_key(&access, json!({"organization": "initech"})).await;
+
+    let page = browser.open("/t/acme/account/keys").await;
+    assert!(page.text().contains(&own) && !page.text().contains(&foreign), "{}", page.text());
+    for id in [&own, &foreign] {
+        browser.submit(&page, &[("do", "revoke"), ("id", id)]).await;
+    }
+    let left = world.get("/v1/me/keys", &access).await.text();
+    assert!(!left.contains(&own) && left.contains(&foreign), "{left}");
+    drop(browser);
+    world.end().await;
 }
 
 #[tokio::test]
@@ -135,7 +184,7 @@ async fn the_provider_of_an_organization_makes_members_and_reaches_no_further() 
 
     let ann = Box::pin(check_members_of_provider(&world, &provider)).await;
     Box::pin(check_reach_of_provider(&world, &provider, &ann)).await;
-    Box::pin(check_token_of_owner(&world, &globex, &ann)).await;
+    Box::pin(check_token_of_owner(&world)).await;
 
     assert_eq!(setup_status(&world, TOKEN).await, 200);
     for change in ["UPDATE organizations SET is_active = false", LOSE_ORGANIZATION] {
@@ -303,7 +352,7 @@ async fn the_scim_source_of_an_owner_gives_no_default_group_while_registration_i
     world.set(json!({"setupLinks": {"hr": link}})).await;
     assert_eq!(members_after("bob@example.com").await, 1, "an owner can take its token");
 
-    assert_eq!(send_setup_form(&world, "scim", "save", &[]).await.answer.status, 200);
+    assert_eq!(send_setup_form(&world, "scimSources", "save", &[]).await.answer.status, 200);
     world.set(json!({"setupLinks": {"hr": null}})).await;
     // This puts back the token that `source` sends.
     Source::new(&world, "acme", "hr").await;

@@ -1,0 +1,123 @@
+//! What a user's login may do in their organizations without a `sys:` role.
+
+use std::sync::Arc;
+
+use hellojohn_control::TenantEntry;
+use hellojohn_control::documents::{Client, OrganizationSettings};
+use hellojohn_domain::organization::{
+    Organization, OrganizationId, OrganizationMember, OrganizationMembership, OrganizationRef,
+};
+use hellojohn_domain::user::User;
+use hellojohn_store::UnitOfWork;
+
+use super::{organization_not_found, organization_settings};
+use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, FactSource, Grant};
+use crate::sessions::BrowserUser;
+use crate::{Code, Error, Principal, Result, client_ip};
+
+/// The login of a user who acts in their organizations.
+#[derive(Debug)]
+pub(crate) struct MemberLogin {
+    pub(crate) entry: Arc<TenantEntry>,
+    pub(crate) user: User,
+    point: AccessPoint,
+    grant: Grant,
+    /// The holder of a token.
+    client: Option<Arc<Client>>,
+}
+
+impl MemberLogin {
+    /// The account pages open without a required second factor. An owner needs what an application would need.
+    pub(crate) fn of_browser(entry: Arc<TenantEntry>, login: &BrowserUser) -> Self {
+        let (point, grant) = (AccessPoint::Authorize, Grant::of_browser(&login.session));
+        Self { entry, user: login.user.clone(), point, grant, client: None }
+    }
+
+    /// # Errors
+    /// `invalid_token` if the principal is no user's.
+    pub(crate) fn of_token(entry: Arc<TenantEntry>, user: User, principal: &Principal) -> Result<Self> {
+        let client = principal.client_id.as_deref().and_then(|id| entry.clients.get(id)).cloned();
+        Ok(Self {
+            entry,
+            user,
+            point: AccessPoint::AccountApi,
+            grant: principal.grant.get()?.clone(),
+            client,
+        })
+    }
+
+    /// The one organization that a third party's token can see.
+    pub(crate) fn confinement(&self) -> Option<OrganizationId> {
+        self.grant.confinement(self.client.as_deref())
+    }
+
+    /// The member's roles that count in this login.
+    pub(crate) fn roles(&self, member: &OrganizationMember) -> Result<Vec<String>> {
+        let tenant = &self.entry.tenant;
+        Ok(organization_settings(tenant)?.roles_in_force(&member.roles))
+    }
+
+    /// Who may manage an organization. Before a change, the organization must be locked.
+    ///
+    /// # Errors
+    /// `organization_not_found`, also for one of which the user is no member; `forbidden` for a member who is no owner; the
+    /// refusal of the access decision; `storage_unavailable`.
+    pub(crate) async fn check_owner(
+        &self,
+        access: &AccessPolicy,
+        work: &mut UnitOfWork,
+        named: &OrganizationRef,
+    ) -> Result<Organization> {
+        let (found, grant) = self.find_membership(work, named).await?;
+        if self.roles(&found.member)?.iter().all(|role| role != OrganizationSettings::OWNER) {
+            return Err(Error::new(Code::Forbidden).detail("only an owner of the organization can do this"));
+        }
+        self.decide(access, work, grant).await??;
+        Ok(found.organization)
+    }
+
+    /// Leaving needs no `require`. But one company's provider must not take a user out of another company.
+    pub(crate) async fn check_may_leave(
+        &self,
+        access: &AccessPolicy,
+        work: &mut UnitOfWork,
+        named: &OrganizationRef,
+    ) -> Result<()> {
+        let (_, grant) = self.find_membership(work, named).await?;
+        match self.decide(access, work, grant).await? {
+            Err(refusal @ AccessRefusal::OrganizationLoginOnly) => Err(refusal.into()),
+            Ok(()) | Err(_) => Ok(()),
+        }
+    }
+
+    /// # Errors
+    /// The refusal of a login that no application would accept.
+    pub(crate) async fn check_may_create(&self, access: &AccessPolicy, work: &mut UnitOfWork) -> Result<()> {
+        Ok(self.decide(access, work, self.grant.clone()).await??)
+    }
+
+    /// A user cannot tell the organizations of others from those that do not exist. Nor can a confined token.
+    async fn find_membership(
+        &self,
+        work: &mut UnitOfWork,
+        named: &OrganizationRef,
+    ) -> Result<(OrganizationMembership, Grant)> {
+        let found = work.organizations().membership(named, self.user.id).await?;
+        let grant = found
+            .as_ref()
+            .and_then(|found| self.grant.clone().turned_to(self.client.as_deref(), found.organization.id));
+        found.zip(grant).ok_or_else(|| organization_not_found(&self.entry.tenant, named))
+    }
+
+    async fn decide(
+        &self,
+        access: &AccessPolicy,
+        work: &mut UnitOfWork,
+        grant: Grant,
+    ) -> Result<std::result::Result<(), AccessRefusal>> {
+        let Self { point, entry, user, .. } = self;
+        let request =
+            AccessRequest { point: *point, entry, client: None, user, grant, ip: client_ip::current() };
+        Ok(Box::pin(access.check(FactSource::Work(work), request)).await?.map(drop))
+    }
+}
