@@ -132,6 +132,7 @@ impl ConsentPage {
             email => ask.email.as_str(),
             scopes,
             apis => ask.apis.clone(),
+            organization => ask.organization.as_deref().map(|name| fill(language, "consent_organization", &[("organization", name)])),
             receiver => ask.redirect_uri.as_deref().map(|uri| describe_receiver(language, uri)),
             csrf_token => oauth.csrf_token(session.secret(), self.matter()),
             client => ask.client_name.as_str(),

@@ -502,7 +502,7 @@ impl OAuthService {
                 .login_prompt(asked, proven, request, begun.unwrap_or(now))
                 .map(AuthorizeOutcome::ConfirmAddress);
         }
-        let known = work.consents().find(user.id, client.id).await?;
+        let known = work.consents().find_in(user.id, client.id, row.organization, now).await?;
         let held = known.as_ref().filter(|known| known.revoked_at.is_none());
         let covered = request.scope.iter().all(|scope| held.is_some_and(|held| held.scopes.contains(scope)));
         let policy = self.0.login_service.consent_policy();
@@ -516,10 +516,10 @@ impl OAuthService {
                 ));
             }
             work.rollback();
-            return self
-                .consent_prompt(asked, proven, request, &user, begun.unwrap_or(now))
-                .map(Box::new)
-                .map(AuthorizeOutcome::Consent);
+            let mut memberships = facts.memberships.into_iter().map(|membership| membership.organization);
+            let organization = memberships.find(|own| Some(own.id) == row.organization).map(|own| own.name);
+            let prompt = self.consent_prompt(asked, proven, request, &user, begun.unwrap_or(now))?;
+            return Ok(AuthorizeOutcome::Consent(Box::new(ConsentPrompt { organization, ..prompt })));
         }
         if !covered && !request.scope.is_empty() {
             let document = (client.id, &client.client_id);
@@ -527,6 +527,10 @@ impl OAuthService {
                 .upsert(user.id, document, &request.scope, now)
                 .await?
                 .ok_or(Code::LoginRequired)?;
+        }
+        // Also if it is covered, so that a consent of version 0.3 outlasts the session that has covered it.
+        if row.organization.is_some() {
+            work.consents().extend_to(user.id, client.id, row.organization, &request.scope, now).await?;
         }
         if let Some(user_code) = device_user_code(asked.params) {
             Box::pin(allow_device(&mut work, user_code, row)).await?;
@@ -586,6 +590,7 @@ impl OAuthService {
             redirect_uri: Some(&proven.redirect_uri)
                 .filter(|uri| client.is_agent() && client.allows_redirect_uri(uri))
                 .cloned(),
+            organization: None,
             email: user.label().to_owned(),
             locale: user.locale.clone(),
             below_tenant: asked.path.is_some(),

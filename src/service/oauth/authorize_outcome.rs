@@ -88,6 +88,8 @@ pub struct ConsentPrompt {
     pub apis: Vec<(String, String)>,
     /// Where the code goes, if that is an agent's redirect URI.
     pub redirect_uri: Option<String>,
+    /// The name of the organization for which the consent counts.
+    pub organization: Option<String>,
     /// The user's e-mail address.
     pub email: String,
     /// The language of their profile.

@@ -194,7 +194,8 @@ impl Sessions {
         if grant.scope().is_empty() || is_by_typed_password(grant) && !client.require_consent {
             return Ok(());
         }
-        let known = work.consents().find(user.id, client.id).await?;
+        let known =
+            work.consents().find_in(user.id, client.id, grant.organization(), self.0.clock.now()).await?;
         grant.keep_scopes(|scope| self.0.settings.consent.allows(client, known.as_ref(), scope));
         if grant.scope().is_empty() {
             let detail = "the user has not consented to this client: send them to /oauth2/authorize";

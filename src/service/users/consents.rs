@@ -92,6 +92,7 @@ impl UserService {
             .upsert(pair.user, document, &unique, self.0.clock.now())
             .await?
             .ok_or(Code::UserNotFound)?;
+        work.consents().extend_to(pair.user, client.id, None, &unique, self.0.clock.now()).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(consent)
     }

@@ -2,12 +2,14 @@
 
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
 use hellojohn_domain::consent::{ConnectedClient, Consent};
+use hellojohn_domain::organization::OrganizationId;
 use hellojohn_domain::user::UserId;
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use uuid::Uuid;
 
 use super::rows::{DomainRow, all_parsed, moment, optional_moment, parsed, read_row, to_db};
+use super::statement::statement;
 use crate::error::StoreError;
 use crate::unit_of_work::UnitOfWork;
 
@@ -32,17 +34,47 @@ macro_rules! columns {
     };
 }
 
+/// The column `organization_scopes` of the consent `c` at this time. See its migration.
+macro_rules! organization_scopes {
+    ($now:literal) => {
+        concat!(
+            "COALESCE(c.organization_scopes, (SELECT jsonb_object_agg(f.organization::text, to_jsonb(c.scopes)) \
+                FROM token_families f WHERE f.tenant = c.tenant AND f.user_id = c.user_id AND f.client_uuid = c.client_uuid \
+                AND f.organization IS NOT NULL AND f.revoked_at IS NULL AND f.expires_at > ",
+            $now,
+            "), '{}')"
+        )
+    };
+}
+
 // The same statement checks the account and keeps it from being deleted. Scopes of a revoked consent do not come back.
 const UPSERT: &str = concat!(
-    "INSERT INTO consents AS c (tenant, user_id, client_uuid, client_id, scopes, granted_at, updated_at) \
-     SELECT $1, id, $3, $4, $5, $6, $6 FROM users WHERE tenant = $1 AND id = $2 FOR KEY SHARE \
+    "INSERT INTO consents AS c (tenant, user_id, client_uuid, client_id, scopes, granted_at, updated_at, organization_scopes) \
+     SELECT $1, id, $3, $4, $5, $6, $6, '{}' FROM users WHERE tenant = $1 AND id = $2 FOR KEY SHARE \
      ON CONFLICT (tenant, user_id, client_uuid) DO UPDATE SET \
         scopes = CASE WHEN c.revoked_at IS NULL THEN \
             ARRAY(SELECT DISTINCT s COLLATE \"C\" FROM unnest(c.scopes || EXCLUDED.scopes) AS s ORDER BY 1) \
             ELSE EXCLUDED.scopes END, \
         granted_at = CASE WHEN c.revoked_at IS NULL THEN c.granted_at ELSE EXCLUDED.granted_at END, \
-        updated_at = EXCLUDED.updated_at, revoked_at = NULL RETURNING ",
+        organization_scopes = CASE WHEN c.revoked_at IS NULL THEN ",
+    organization_scopes!("$6"),
+    " ELSE '{}' END, updated_at = EXCLUDED.updated_at, revoked_at = NULL RETURNING ",
     columns!()
+);
+
+const EXTEND: &str = concat!(
+    "UPDATE consents c SET organization_scopes = (SELECT held || jsonb_build_object($4::text, ARRAY( \
+        SELECT jsonb_array_elements_text(held -> $4::text) UNION SELECT unnest($5::text[]))) FROM (SELECT ",
+    organization_scopes!("$6"),
+    " AS held) AS present) WHERE tenant = $1 AND user_id = $2 AND client_uuid = $3"
+);
+
+const FIND_IN_ORGANIZATION: &str = concat!(
+    "SELECT user_id, client_uuid, client_id, granted_at, updated_at, revoked_at, \
+        ARRAY(SELECT s FROM unnest(scopes) AS s WHERE held -> $4::text ? s OR held -> '*' ? s) AS scopes \
+     FROM consents c CROSS JOIN LATERAL (SELECT ",
+    organization_scopes!("$5"),
+    " AS held) AS present WHERE tenant = $1 AND user_id = $2 AND client_uuid = $3"
 );
 
 const OF_TENANT: &str = concat!(
@@ -70,7 +102,7 @@ const FIND: &str =
     concat!("SELECT ", columns!(), " FROM consents WHERE tenant = $1 AND user_id = $2 AND client_uuid = $3");
 
 // By the client's name, so that a consent to a deleted client can be revoked.
-const REVOKE: &str = "UPDATE consents SET revoked_at = $4, updated_at = $4 \
+const REVOKE: &str = "UPDATE consents SET revoked_at = $4, updated_at = $4, organization_scopes = '{}' \
     WHERE tenant = $1 AND user_id = $2 AND client_id = $3 AND revoked_at IS NULL";
 
 const DELETE: &str = "DELETE FROM consents WHERE tenant = $1 AND user_id = $2 AND client_id = $3";
@@ -141,6 +173,41 @@ impl Consents<'_> {
         let (connection, tenant, call) = self.0.call("consents.find")?;
         let query = sqlx::query(FIND).bind(tenant.as_str()).bind(user.0).bind(client);
         call.run(query.try_map(read_row).fetch_optional(connection)).await
+    }
+
+    /// As [`Self::find`], with only the scopes that count in this organization. Without one, all count.
+    pub async fn find_in(
+        &mut self,
+        user: UserId,
+        client: Uuid,
+        organization: Option<OrganizationId>,
+        now: Timestamp,
+    ) -> Result<Option<Consent>, StoreError> {
+        let Some(organization) = organization else { return self.find(user, client).await };
+        let (connection, tenant, call) = self.0.call("consents.find_in_organization")?;
+        let query = sqlx::query(FIND_IN_ORGANIZATION).bind(tenant.as_str()).bind(user.0).bind(client);
+        let query = query.bind(organization.0.to_string()).bind(to_db(now));
+        call.run(query.try_map(read_row).fetch_optional(connection)).await
+    }
+
+    /// Lets scopes of a consent count in an organization. Without one, they count in all.
+    pub async fn extend_to(
+        &mut self,
+        user: UserId,
+        client: Uuid,
+        organization: Option<OrganizationId>,
+        scopes: &[ScopeName],
+        now: Timestamp,
+    ) -> Result<(), StoreError> {
+        let key = organization.map_or_else(|| "*".to_owned(), |id| id.0.to_string());
+        statement!(
+            self.0,
+            "consents.extend",
+            sqlx::query(EXTEND),
+            [user.0, client, key, names(scopes), to_db(now)],
+            execute
+        )
+        .map(drop)
     }
 
     /// At most `limit` consents, revoked ones too, by account and client document, after `after`.

@@ -264,3 +264,45 @@ async fn the_token_of_a_third_party_manages_only_its_own_organization() {
     drop(browser);
     world.end().await;
 }
+
+/// Those of Ada's organizations for which `app` gets a code without a page.
+async fn consented_organizations(browser: &mut PageBrowser<'_>) -> Vec<&'static str> {
+    let mut consented = Vec::new();
+    for slug in ["globex", "initech"] {
+        let silent = authorize_with(browser, &[("organization", slug), ("prompt", "none")]).await;
+        match silent.sent("error") {
+            Some(error) => assert_eq!(error, "consent_required"),
+            None => consented.push(slug),
+        }
+    }
+    consented
+}
+
+#[tokio::test]
+async fn a_consent_counts_in_its_own_organization_and_an_administrators_in_all() {
+    const ROW_VERSION: &str = "SELECT xmin::text::bigint FROM consents";
+    const AS_VERSION_0_3: &str = "UPDATE consents SET organization_scopes = NULL";
+    let (world, ada, _) = Box::pin(world_with_consultant()).await;
+    world.put_client("acme", "app", json!({"first_party": false, "require_consent": true})).await;
+    let mut browser = world.visitor();
+    browser.sit(ADA).await;
+    let (page, tokens) = Box::pin(consent_in_globex(&mut browser, "openid profile")).await;
+    page.shows(200, "This access is for the organization globex.");
+    let version = world.count(ROW_VERSION).await;
+    assert_eq!(consented_organizations(&mut browser).await, ["globex"]);
+    assert_eq!(world.count(ROW_VERSION).await, version, "only the batched path writes no consent");
+
+    world.sql(AS_VERSION_0_3).await;
+    assert_eq!(consented_organizations(&mut browser).await, ["globex"], "it has a live session");
+    world.form("/t/acme/oauth2/revoke", &[], &[("client_id", "app"), ("token", &tokens.refresh)]).await;
+    assert_eq!(consented_organizations(&mut browser).await, ["globex"], "its use has stored it");
+    world.sql(AS_VERSION_0_3).await;
+    assert!(consented_organizations(&mut browser).await.is_empty());
+
+    let consent =
+        json!({"tenant_id": "acme", "user_id": ada, "client_id": "app", "scopes": ["openid", "profile"]});
+    assert!(world.ask("POST", "/v1/admin/consents/upsert", &world.root(), consent).await.status.is_success());
+    assert_eq!(consented_organizations(&mut browser).await, ["globex", "initech"]);
+    drop(browser);
+    world.end().await;
+}
