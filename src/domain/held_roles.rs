@@ -91,21 +91,26 @@ impl HeldRoles {
     /// in the sessions that began there.
     pub fn of_session<'a>(&'a self, tenant: &'a Tenant, amr: &[String]) -> BTreeSet<&'a str> {
         let first = FirstFactor::from_amr(amr);
-        let is_present = |source: &String| {
-            SourceKind::split(source).is_some_and(|(kind, id)| {
-                let began_there =
-                    matches!(&first, Some(FirstFactor::Provider(name)) if tenant.source_id(kind, name) == id);
-                if kind == SourceKind::Provider { began_there } else { tenant.has_source(kind, id) }
-            })
-        };
         let counts = |terms: &RoleTerms| match terms {
-            RoleTerms::Sources(sources) => sources.is_empty() || sources.iter().any(is_present),
+            RoleTerms::Sources(sources) => counts_in_session(tenant, first.as_ref(), sources),
             RoleTerms::Expiry(_) => true,
         };
         tenant.with_included_roles(
             self.0.iter().filter(|(_, terms)| counts(terms)).map(|(role, _)| role.as_str()),
         )
     }
+}
+
+/// Whether a role that these sources map counts in a session with this first factor. A role without a source always does.
+pub(crate) fn counts_in_session(tenant: &Tenant, first: Option<&FirstFactor>, sources: &[String]) -> bool {
+    let is_present = |source: &String| {
+        SourceKind::split(source).is_some_and(|(kind, id)| {
+            let began_there =
+                matches!(first, Some(FirstFactor::Provider(name)) if tenant.source_id(kind, name) == id);
+            if kind == SourceKind::Provider { began_there } else { tenant.has_source(kind, id) }
+        })
+    };
+    sources.is_empty() || sources.iter().any(is_present)
 }
 
 /// The roles of a client itself, with those that groups include. None is a `sys:` role.

@@ -1,15 +1,18 @@
 //! An organization is a customer company inside a tenant. Its members are users of the tenant.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
 pub use hellojohn_control::OrganizationId;
-use hellojohn_control::documents::{LoginRequirement, OrganizationSettings};
+use hellojohn_control::documents::{LoginRequirement, OrganizationSettings, Tenant};
 use hellojohn_control::{Slug, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use crate::first_factor::FirstFactor;
+use crate::held_roles::counts_in_session;
 use crate::pasted;
 use crate::user::UserId;
 
@@ -68,13 +71,67 @@ pub struct OrganizationMember {
     pub user_id: UserId,
     /// The stored roles, sorted. [`OrganizationSettings::roles_in_force`] tells which of them count.
     pub roles: Vec<String>,
+    /// The sources that map each role, by kind and id. A role that a user has given has none. One of version 0.3 has no entry.
+    pub role_sources: BTreeMap<String, Vec<String>>,
     /// The id of the provider, directory or SCIM source that added the member. `None` if a user did.
     pub source: Option<String>,
     pub created_at: Timestamp,
 }
 
 impl OrganizationMember {
-    /// Whether the member manages the other members.
+    /// The roles that count in a session, by the same rule as the tenant's roles.
+    pub fn roles_of_session(&self, tenant: &Tenant, amr: &[String]) -> Vec<String> {
+        let first = FirstFactor::from_amr(amr);
+        let mut roles = tenant
+            .settings
+            .organizations
+            .as_ref()
+            .map(|own| own.roles_in_force(&self.roles))
+            .unwrap_or_default();
+        roles.retain(|role| {
+            self.role_sources
+                .get(role)
+                .is_none_or(|sources| counts_in_session(tenant, first.as_ref(), sources))
+        });
+        roles
+    }
+
+    /// Gives the role by hand, or lets a source map it. One that was given by hand stays so.
+    pub fn give_role(&mut self, role: &str, source: Option<&str>) {
+        let place = self.roles.binary_search_by(|held| held.as_str().cmp(role));
+        if let Err(place) = place {
+            self.roles.insert(place, role.to_owned());
+            self.role_sources.remove(role);
+        }
+        let is_by_hand = self.role_sources.get(role).is_some_and(Vec::is_empty);
+        let sources = self.role_sources.entry(role.to_owned()).or_default();
+        match source {
+            None => sources.clear(),
+            Some(source) if is_by_hand || sources.iter().any(|known| known == source) => {}
+            Some(source) => sources.push(source.to_owned()),
+        }
+    }
+
+    /// The source does not give the role any more. It stays only if another source maps it.
+    pub fn take_role(&mut self, role: &str, source: &str) {
+        let sources = self.role_sources.entry(role.to_owned()).or_default();
+        sources.retain(|known| known != source);
+        if sources.is_empty() {
+            self.role_sources.remove(role);
+            self.roles.retain(|held| held != role);
+        }
+    }
+
+    /// Takes all roles that the source maps.
+    pub fn forget_source(&mut self, source: &str) {
+        for (role, sources) in self.role_sources.clone() {
+            if sources.iter().any(|known| known == source) {
+                self.take_role(&role, source);
+            }
+        }
+    }
+
+    /// Whether the member is an owner in any session.
     pub fn is_owner(&self) -> bool {
         self.roles.iter().any(|role| role == OrganizationSettings::OWNER)
     }

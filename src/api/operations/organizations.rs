@@ -261,6 +261,9 @@ pub struct OrganizationMemberBody {
     pub name: Option<String>,
     /// The roles in the organization.
     pub roles: Vec<String>,
+    /// The names of the sources that map each role. A role that a user has given has none. A role of version 0.3 has no entry.
+    #[serde(default)]
+    pub role_sources: std::collections::BTreeMap<String, Vec<String>>,
     /// The provider, directory or SCIM source that added the member. It is `null` if a user did.
     pub source: Option<String>,
     /// When the user joined.

@@ -203,7 +203,13 @@ impl AccessPolicy {
         }
         let membership = organizations::find_membership(&request, &first, facts)?;
         let claims = entry.tenant.settings.organizations.as_ref().zip(membership);
-        let claims = claims.map(|(settings, membership)| OrganizationClaims::of(settings, membership));
+        let claims = claims.map(|(settings, own)| {
+            OrganizationClaims::of(
+                settings,
+                &own.organization,
+                own.member.roles_of_session(&entry.tenant, request.grant.amr()),
+            )
+        });
         let holds_there = |name: &String| claims.as_ref().is_some_and(|claims| claims.roles.contains(name));
         let of_organization = membership.and_then(|membership| membership.organization.require.as_ref());
         let of_organization = of_organization.filter(|rule| rule.concerns(holds_there));

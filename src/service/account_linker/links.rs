@@ -2,7 +2,7 @@
 
 use hellojohn_connectors::providers::{ProviderAddress, ProviderIdentity};
 use hellojohn_control::Timestamp;
-use hellojohn_control::documents::SourceKind;
+use hellojohn_control::documents::{SourceKind, Tenant};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
@@ -10,6 +10,7 @@ use hellojohn_store::pg::identities::ProviderLink;
 
 use super::AccountLinker;
 use crate::Result;
+use crate::organizations::{BoundSource, take_mapped_roles};
 
 /// The link of a provider's identity.
 ///
@@ -57,15 +58,20 @@ fn is_same_name(one: &str, other: &str) -> bool {
 
 impl AccountLinker {
     /// Lets the SAML links of an account follow a name that its SCIM source has changed to `new`, or has given to another user.
+    /// With `only_of`, only the links to the providers of that source's organization follow.
     pub(crate) async fn move_saml_name(
         &self,
         work: &mut UnitOfWork,
         user: &User,
         old: &Email,
         new: Option<&Email>,
+        only_of: Option<BoundSource<'_>>,
     ) -> Result<()> {
         for link in work.identities().links(user.id).await? {
             if link.is_ended
+                || only_of.is_some_and(|source| {
+                    link.provider.as_deref().is_none_or(|id| !source.is_beside_provider(id))
+                })
                 || !link.issuer.starts_with("saml:")
                 || !is_same_name(&link.subject, old.as_str())
             {
@@ -96,11 +102,12 @@ impl AccountLinker {
 /// Removes the roles that the provider of a link has mapped.
 pub(crate) async fn remove_provider_roles(
     work: &mut UnitOfWork,
+    tenant: &Tenant,
     link: &ProviderLink,
     now: Timestamp,
 ) -> Result<()> {
     if let Some(provider) = &link.provider {
-        work.roles().map(link.user, &SourceKind::Provider.qualify(provider), &[], now).await?;
+        take_mapped_roles(work, tenant, link.user, &SourceKind::Provider.qualify(provider), now).await?;
     }
     Ok(())
 }
@@ -108,27 +115,38 @@ pub(crate) async fn remove_provider_roles(
 /// Removes a link to a provider.
 pub(crate) async fn unlink_provider(
     work: &mut UnitOfWork,
+    tenant: &Tenant,
     link: &ProviderLink,
     now: Timestamp,
 ) -> Result<()> {
     if !link.is_ended {
-        remove_provider_roles(work, link, now).await?;
+        remove_provider_roles(work, tenant, link, now).await?;
     }
     Ok(work.identities().unlink(link).await?)
 }
 
 /// Makes the account of a directory a local one, without a password.
-pub(crate) async fn unlink_directory(work: &mut UnitOfWork, user: &mut User, now: Timestamp) -> Result<()> {
+pub(crate) async fn unlink_directory(
+    work: &mut UnitOfWork,
+    tenant: &Tenant,
+    user: &mut User,
+    now: Timestamp,
+) -> Result<()> {
     let Some(directory) = user.directory.take() else { return Ok(()) };
     user.login_name = None;
     work.users().note_known_owner(user.id).await?;
-    work.roles().map(user.id, &SourceKind::Directory.qualify(&directory), &[], now).await?;
+    take_mapped_roles(work, tenant, user.id, &SourceKind::Directory.qualify(&directory), now).await?;
     Ok(work.directory_entries().unlink(user.id).await?)
 }
 
 /// Takes the account out of its SCIM source, if it has one.
-pub(crate) async fn unlink_scim(work: &mut UnitOfWork, user: UserId, now: Timestamp) -> Result<()> {
+pub(crate) async fn unlink_scim(
+    work: &mut UnitOfWork,
+    tenant: &Tenant,
+    user: UserId,
+    now: Timestamp,
+) -> Result<()> {
     let Some(owner) = work.scim().owner(user).await? else { return Ok(()) };
-    work.roles().map(user, &SourceKind::Scim.qualify(&owner.source), &[], now).await?;
+    take_mapped_roles(work, tenant, user, &SourceKind::Scim.qualify(&owner.source), now).await?;
     Ok(work.scim().release_user(user).await?)
 }

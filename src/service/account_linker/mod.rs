@@ -167,8 +167,8 @@ impl AccountLinker {
         // What is left of a source of this kind belongs to one that was removed.
         match claim.kind {
             SourceKind::Provider => {}
-            SourceKind::Directory => unlink_directory(work, user, now).await?,
-            SourceKind::Scim => unlink_scim(work, user.id, now).await?,
+            SourceKind::Directory => unlink_directory(work, &claim.entry.tenant, user, now).await?,
+            SourceKind::Scim => unlink_scim(work, &claim.entry.tenant, user.id, now).await?,
         }
         if rules.mails_owner {
             self.mail_owner(work, claim, user, mail).await?;

@@ -89,7 +89,7 @@ impl AccountLinker {
         let links = work.identities().links(user.id).await?;
         for link in &links {
             if !link.is_ended {
-                unlink_provider(work, link, self.clock.now()).await?;
+                unlink_provider(work, tenant, link, self.clock.now()).await?;
             }
         }
         if Box::pin(remove_attributes_of_links(work, tenant, user, &links)).await? {
@@ -127,7 +127,7 @@ impl AccountLinker {
     ) -> Result<(Vec<ProviderLink>, bool)> {
         let links = work.identities().unproven(user.id).await?;
         for link in &links {
-            unlink_provider(work, link, self.clock.now()).await?;
+            unlink_provider(work, tenant, link, self.clock.now()).await?;
         }
         let had_keys = self.may_be_a_strangers(work, user).await?
             && self.remove_factors(work, tenant, user, FactorChange::RemoveUnproven).await?;

@@ -40,6 +40,7 @@ impl AccountChanges {
     ) -> Result<()> {
         let now = self.stores.now();
         self.stores.keep_email_searchable(work, &tenant.slug, user, now).await?;
+        work.organizations().settle_invitations(user.id, None).await?;
         end_logins(work, user.id, LogoutCause::Disabled, now).await.map(drop)
     }
 }

@@ -2,12 +2,13 @@
 //!
 //! No token has them from the removal on, because only the roles of present sources count. This removes their rows.
 
-use hellojohn_control::Slug;
 use hellojohn_control::documents::{SourceKind, Tenant};
+use hellojohn_control::{OrganizationId, Slug};
 use hellojohn_store::Database;
 
 use super::ControlPlaneService;
 use super::token_revocation::CATCH_UP;
+use crate::organizations::{BoundSource, take_mapped_roles};
 use crate::user_store::UserStores;
 use crate::{Error, Result};
 
@@ -29,7 +30,10 @@ impl ControlPlaneService {
             for kind in SourceKind::ALL {
                 let id = before.source_id(kind, &name);
                 if before.has_source(kind, &id) && !after.has_source(kind, &id) {
-                    self.drop_mapped_roles(stores, after, &kind.qualify(&id)).await?;
+                    let organization =
+                        BoundSource::find(before, kind, &name).and_then(|source| source.organization_id());
+                    self.drop_mapped_roles(stores, after, &kind.qualify(&id), organization.map(|(id, _)| id))
+                        .await?;
                 }
             }
         }
@@ -60,22 +64,36 @@ impl ControlPlaneService {
                 let tenant = &entry.tenant;
                 let is_stored_here = tenant.settings.user_store.as_ref().map(|_| &tenant.slug) == only;
                 if is_stored_here && !is_present(tenant, source) {
-                    self.drop_mapped_roles(stores, tenant, source).await?;
+                    self.drop_mapped_roles(stores, tenant, source, None).await?;
                 }
             }
         }
     }
 
-    async fn drop_mapped_roles(&self, stores: &UserStores, tenant: &Tenant, source: &str) -> Result<()> {
+    async fn drop_mapped_roles(
+        &self,
+        stores: &UserStores,
+        tenant: &Tenant,
+        source: &str,
+        organization: Option<OrganizationId>,
+    ) -> Result<()> {
         loop {
             let mut work = stores.begin(tenant).await?;
-            let holders = work.roles().holders(source).await?;
+            let mut holders = work.roles().holders(source).await?;
+            if let Some(id) =
+                organization.filter(|_| holders.is_empty() && tenant.settings.organizations.is_some())
+            {
+                holders = work.organizations().holders(id, source).await?;
+            }
             if holders.is_empty() {
                 return Ok(());
             }
+            // Accounts are locked before organizations.
+            for user in &holders {
+                work.users().find_for_update(*user).await?;
+            }
             for user in holders {
-                work.users().find_for_update(user).await?;
-                work.roles().map(user, source, &[], self.plane.now()).await?;
+                take_mapped_roles(&mut work, tenant, user, source, self.plane.now()).await?;
             }
             work.commit().await?;
         }

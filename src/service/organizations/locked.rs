@@ -3,6 +3,8 @@
 //! The caller decides who may make a change, and writes its audit row. It locks a member's account before the organization,
 //! so that a concurrent login of that member sees the change or has its tokens ended by it.
 
+use std::collections::BTreeMap;
+
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{OrganizationSettings, SourceKey, Tenant};
 use hellojohn_domain::audit::AuditChanges;
@@ -179,20 +181,55 @@ impl<'a> LockedOrganization<'a> {
         if self.member(work, user).await?.is_some() {
             return Ok(None);
         }
-        let member = OrganizationMember {
-            organization_id: self.organization.id,
-            user_id: user,
-            roles,
-            source: source.map(str::to_owned),
-            created_at: self.now,
-        };
-        work.organizations().put_member(&member).await?;
-        self.note_roles(work, user, &[], &member.roles)?;
-        self.report(work, EventType::OrganizationMemberAdded, Some(user), json!({"roles": member.roles}));
+        let mut member = self.new_member(user, source);
+        for role in &roles {
+            member.give_role(role, None);
+        }
+        self.store_member(work, None, &member, LastOwner::Stays).await?;
+        work.organizations().settle_invitations(user, Some(self.organization.id)).await?;
         Ok(Some(member))
     }
 
-    /// Replaces the roles of a member. No roles stand for the default role.
+    /// A member without roles, who is not stored.
+    pub(crate) fn new_member(&self, user: UserId, source: Option<&str>) -> OrganizationMember {
+        OrganizationMember {
+            organization_id: self.organization.id,
+            user_id: user,
+            roles: Vec::new(),
+            role_sources: BTreeMap::new(),
+            source: source.map(str::to_owned),
+            created_at: self.now,
+        }
+    }
+
+    /// Stores a new or changed member. An open invitation stays, because a source adds the user who is about to accept it.
+    ///
+    /// # Errors
+    /// `last_owner`, `storage_unavailable`.
+    pub(crate) async fn store_member(
+        &self,
+        work: &mut UnitOfWork,
+        before: Option<&OrganizationMember>,
+        after: &OrganizationMember,
+        last_owner: LastOwner,
+    ) -> Result<()> {
+        if before == Some(after) {
+            return Ok(());
+        }
+        if let Some(before) = before.filter(|_| !after.is_owner()) {
+            self.keep_last_owner(work, before, last_owner).await?;
+        }
+        work.organizations().put_member(after).await?;
+        let (event, roles_before) = match before {
+            None => (EventType::OrganizationMemberAdded, [].as_slice()),
+            Some(before) if before.roles == after.roles => return Ok(()),
+            Some(before) => (EventType::OrganizationMemberUpdated, before.roles.as_slice()),
+        };
+        self.report(work, event, Some(after.user_id), json!({"roles": after.roles}));
+        self.note_roles(work, after.user_id, roles_before, &after.roles)
+    }
+
+    /// Replaces the roles of a member. No roles stand for the default role. A role that stays keeps its source.
     ///
     /// # Errors
     /// `validation_failed`, `organization_member_not_found`, `last_owner`, `storage_unavailable`.
@@ -205,24 +242,20 @@ impl<'a> LockedOrganization<'a> {
     ) -> Result<OrganizationMember> {
         let roles = checked_member_roles(self.settings, roles)?;
         let before = self.existing_member(work, user).await?;
-        let after = OrganizationMember { roles, ..before.clone() };
-        if after != before {
-            if !after.is_owner() {
-                self.keep_last_owner(work, &before, last_owner).await?;
-            }
-            work.organizations().put_member(&after).await?;
-            self.note_roles(work, user, &before.roles, &after.roles)?;
-            self.report(
-                work,
-                EventType::OrganizationMemberUpdated,
-                Some(user),
-                json!({"roles": after.roles}),
-            );
+        let mut after = before.clone();
+        after.roles.retain(|role| roles.contains(role));
+        after.role_sources.retain(|role, _| roles.contains(role));
+        for role in roles.iter().filter(|role| !before.roles.contains(role)) {
+            after.give_role(role, None);
+        }
+        if after.roles != before.roles {
+            self.store_member(work, Some(&before), &after, last_owner).await?;
+            work.organizations().settle_invitations(user, Some(self.organization.id)).await?;
         }
         Ok(after)
     }
 
-    /// Ends a membership, and the user's tokens that name the organization.
+    /// Ends a membership, its open invitation, and the user's tokens that name the organization.
     ///
     /// # Errors
     /// `organization_member_not_found`, `last_owner`, `storage_unavailable`.
@@ -234,6 +267,7 @@ impl<'a> LockedOrganization<'a> {
     ) -> Result<()> {
         let member = self.existing_member(work, user).await?;
         self.keep_last_owner(work, &member, last_owner).await?;
+        work.organizations().settle_invitations(user, Some(self.organization.id)).await?;
         work.organizations().remove_member(self.organization.id, user).await?;
         work.refresh_tokens().revoke_of_organization(self.organization.id, Some(user), self.now).await?;
         self.report(work, EventType::OrganizationMemberRemoved, Some(user), json!({"roles": member.roles}));

@@ -10,7 +10,7 @@ use hellojohn_domain::organization::{
 use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
-use super::{organization_not_found, organization_settings};
+use super::organization_not_found;
 use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, FactSource, Grant};
 use crate::sessions::BrowserUser;
 use crate::{Code, Error, Principal, Result, client_ip};
@@ -52,9 +52,8 @@ impl MemberLogin {
     }
 
     /// The member's roles that count in this login.
-    pub(crate) fn roles(&self, member: &OrganizationMember) -> Result<Vec<String>> {
-        let tenant = &self.entry.tenant;
-        Ok(organization_settings(tenant)?.roles_in_force(&member.roles))
+    pub(crate) fn roles(&self, member: &OrganizationMember) -> Vec<String> {
+        member.roles_of_session(&self.entry.tenant, self.grant.amr())
     }
 
     /// Who may manage an organization. Before a change, the organization must be locked.
@@ -69,7 +68,7 @@ impl MemberLogin {
         named: &OrganizationRef,
     ) -> Result<Organization> {
         let (found, grant) = self.find_membership(work, named).await?;
-        if self.roles(&found.member)?.iter().all(|role| role != OrganizationSettings::OWNER) {
+        if self.roles(&found.member).iter().all(|role| role != OrganizationSettings::OWNER) {
             return Err(Error::new(Code::Forbidden).detail("only an owner of the organization can do this"));
         }
         self.decide(access, work, grant).await??;

@@ -3,14 +3,16 @@
 //! It adds members, gives them roles there, and ends memberships. `AccessPolicy::source_reaches` says which accounts it may
 //! log in to or change. The caller must have locked the member's account.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use hellojohn_control::Timestamp;
-use hellojohn_control::documents::{OrganizationSettings, SourceKind, Tenant};
+use hellojohn_control::documents::{OrganizationSettings, SourceKind, Tenant, source_name};
 use hellojohn_domain::audit::AdminAction;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::organization::{Organization, OrganizationId, OrganizationMember};
+use hellojohn_domain::organization::{
+    Organization, OrganizationId, OrganizationMember, OrganizationMembership,
+};
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
@@ -119,11 +121,13 @@ impl<'a> BoundSource<'a> {
             return Ok(is_changed.then_some(AdminAction::ChangeOrganizationMember));
         }
         let (id, settings) = self.organization_id().ok_or(Code::ProviderNotAllowed)?;
-        let roles = self.roles_after(settings, &[settings.role_of_new_members().to_owned()], given);
         let locked = LockedOrganization::lock(work, self.tenant, &id.into(), now).await?;
-        let source = self.tenant.source_id(self.kind, self.name);
-        let added = locked.add_member(work, user, &roles, Some(&source)).await?;
-        Ok(added.map(|_| AdminAction::AddOrganizationMember))
+        let mut member = locked.new_member(user, Some(&self.tenant.source_id(self.kind, self.name)));
+        member.give_role(settings.role_of_new_members(), None);
+        locked
+            .store_member(work, None, &self.with_mapped_roles(settings, member, given), LastOwner::MayGo)
+            .await?;
+        Ok(Some(AdminAction::AddOrganizationMember))
     }
 
     /// Lets the roles of a member follow the groups. It makes nobody a member. Whether the roles have changed.
@@ -148,6 +152,12 @@ impl<'a> BoundSource<'a> {
         Ok(true)
     }
 
+    /// Whether the provider with this id belongs to the same organization.
+    pub(crate) fn is_beside_provider(&self, id: &str) -> bool {
+        Self::find(self.tenant, SourceKind::Provider, source_name(id))
+            .is_some_and(|own| own.organization == self.organization)
+    }
+
     /// Whether the user is a member of another organization, also of a disabled one.
     pub(crate) async fn is_member_elsewhere(&self, work: &mut UnitOfWork, user: UserId) -> Result<bool> {
         let own = OrganizationId::parse(self.organization).ok();
@@ -169,26 +179,58 @@ impl<'a> BoundSource<'a> {
         now: Timestamp,
     ) -> Result<bool> {
         let Some((id, settings)) = self.organization_id() else { return Ok(false) };
-        let before = settings.roles_in_force(&member.roles);
-        let after = self.roles_after(settings, &before, given);
-        if after == before {
+        let after = self.with_mapped_roles(settings, member.clone(), given);
+        if after == *member {
             return Ok(false);
         }
         let locked = LockedOrganization::lock(work, self.tenant, &id.into(), now).await?;
-        locked.change_member(work, member.user_id, &after, LastOwner::MayGo).await?;
-        Ok(true)
+        locked.store_member(work, Some(member), &after, LastOwner::MayGo).await?;
+        Ok(after.roles != member.roles)
     }
 
     /// The source decides about the roles that it maps. It never takes the default role.
-    fn roles_after(&self, settings: &OrganizationSettings, before: &[String], given: &[Role]) -> Vec<String> {
-        let mut roles: BTreeSet<String> = before.iter().cloned().collect();
+    fn with_mapped_roles(
+        &self,
+        settings: &OrganizationSettings,
+        mut member: OrganizationMember,
+        given: &[Role],
+    ) -> OrganizationMember {
+        let (source, default) =
+            (self.kind.qualify(&self.tenant.source_id(self.kind, self.name)), settings.role_of_new_members());
         for (_, role) in self.mapped_roles() {
             if given.iter().any(|given| given.as_str().eq_ignore_ascii_case(&role)) {
-                roles.insert(role);
-            } else if role != settings.role_of_new_members() {
-                roles.remove(&role);
+                member.give_role(&role, (role != default).then_some(source.as_str()));
+            } else if role != default {
+                member.take_role(&role, &source);
             }
         }
-        roles.into_iter().collect()
+        if member.roles.is_empty() {
+            member.give_role(default, None);
+        }
+        member
     }
+}
+
+/// Takes the roles that a source has mapped, in the tenant and in organizations. `source` is its kind and id.
+pub(crate) async fn take_mapped_roles(
+    work: &mut UnitOfWork,
+    tenant: &Tenant,
+    user: UserId,
+    source: &str,
+    now: Timestamp,
+) -> Result<()> {
+    work.roles().map(user, source, &[], now).await?;
+    let Some(settings) = &tenant.settings.organizations else { return Ok(()) };
+    for OrganizationMembership { member, .. } in work.organizations().of_user(user, None, usize::MAX).await? {
+        let mut after = member.clone();
+        after.forget_source(source);
+        if after != member {
+            if after.roles.is_empty() {
+                after.give_role(settings.role_of_new_members(), None);
+            }
+            let locked = LockedOrganization::lock(work, tenant, &member.organization_id.into(), now).await?;
+            locked.store_member(work, Some(&member), &after, LastOwner::MayGo).await?;
+        }
+    }
+    Ok(())
 }

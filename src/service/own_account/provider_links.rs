@@ -130,7 +130,7 @@ impl OwnAccountService {
             ));
         }
         work.identities().end(user.id, link, now).await?;
-        remove_provider_roles(&mut work, link, now).await?;
+        remove_provider_roles(&mut work, &entry.tenant, link, now).await?;
         self.0.accounts.check_login_method_is_left(&mut work, &entry, &user).await?;
         end_logins(&mut work, user.id, LogoutCause::LinkEnded(token_user.session), now).await?;
         let event = event(requester, AccountAction::UnlinkProvider, &token_user, principal);

@@ -3,7 +3,7 @@
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{Client, ClientOrganizations, OrganizationField, OrganizationSettings};
 use hellojohn_crypto::jwt::ACT_CLAIM;
-use hellojohn_domain::organization::{OrganizationId, OrganizationMembership};
+use hellojohn_domain::organization::{Organization, OrganizationId};
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
@@ -18,9 +18,11 @@ pub struct OrganizationClaims {
 }
 
 impl OrganizationClaims {
-    pub(crate) fn of(settings: &OrganizationSettings, membership: &OrganizationMembership) -> Self {
-        let OrganizationMembership { organization, member } = membership;
-        let roles = settings.roles_in_force(&member.roles);
+    pub(crate) fn of(
+        settings: &OrganizationSettings,
+        organization: &Organization,
+        roles: Vec<String>,
+    ) -> Self {
         let permissions = settings.permissions_of(&roles);
         Self { id: organization.id, slug: organization.slug.clone(), roles, permissions }
     }

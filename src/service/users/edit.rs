@@ -6,7 +6,6 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::Patch;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::user::{User, UserId};
-use serde_json::json;
 use serde_json::{Map, Value};
 
 use super::expiry::check_account_does_not_outlast;
@@ -141,7 +140,7 @@ impl UserService {
             return Ok(user);
         };
         let now = self.0.clock.now();
-        unlink_directory(&mut work, &mut user, now).await?;
+        unlink_directory(&mut work, &entry.tenant, &mut user, now).await?;
         let update = PasswordUpdate::ByAdministrator(hash);
         Box::pin(self.0.accounts.set_password(&mut work, &entry.tenant, &mut user, update)).await?;
         // As at a reset: the password goes to the owner of the address, and a stranger may have made the account.

@@ -100,10 +100,12 @@ impl UserService {
         };
         let was_login_method = match &stored {
             StoredLink::Provider(link) => {
-                unlink_provider(&mut work, link, now).await.map(|()| !link.is_ended)?
+                unlink_provider(&mut work, &entry.tenant, link, now).await.map(|()| !link.is_ended)?
             }
-            StoredLink::Directory => unlink_directory(&mut work, &mut user, now).await.map(|()| true)?,
-            StoredLink::Scim => unlink_scim(&mut work, id, now).await.map(|()| false)?,
+            StoredLink::Directory => {
+                unlink_directory(&mut work, &entry.tenant, &mut user, now).await.map(|()| true)?
+            }
+            StoredLink::Scim => unlink_scim(&mut work, &entry.tenant, id, now).await.map(|()| false)?,
         };
         if was_login_method {
             end_logins(&mut work, id, LogoutCause::Administrator, now).await?;

@@ -5,6 +5,7 @@ use hellojohn_api::operations::organizations::{
     UserOrganization,
 };
 use hellojohn_control::Slug;
+use hellojohn_control::documents::SourceKind;
 use hellojohn_control::documents::{OrganizationSettings, Patch, Tenant, source_name};
 use hellojohn_domain::derived_slug::derive_slug;
 use hellojohn_domain::organization::{
@@ -289,7 +290,18 @@ pub(super) fn member_body(
         email: user.label().to_owned(),
         name: user.name(),
         roles: settings.roles_in_force(&member.roles),
+        role_sources: member
+            .role_sources
+            .iter()
+            .filter(|(role, _)| member.roles.contains(role))
+            .map(names_of_sources)
+            .collect(),
         source: member.source.as_deref().map(|id| source_name(id).to_owned()),
         created_at: member.created_at,
     }
+}
+
+fn names_of_sources((role, sources): (&String, &Vec<String>)) -> (String, Vec<String>) {
+    let ids = sources.iter().filter_map(|source| SourceKind::split(source));
+    (role.clone(), ids.map(|(_, id)| source_name(id).to_owned()).collect())
 }

@@ -83,9 +83,9 @@ impl UserService {
             after.is_none_or(|after| own.organization.slug.as_str() > after.as_str())
         };
         let item = |own: OrganizationMembership| {
-            Ok(own_organization(own.organization, session.login.roles(&own.member)?))
+            own_organization(own.organization, session.login.roles(&own.member))
         };
-        found.into_iter().filter(is_next).map(item).collect()
+        Ok(found.into_iter().filter(is_next).map(item).collect())
     }
 
     /// Creates an organization with the user as its owner.

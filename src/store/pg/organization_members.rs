@@ -10,6 +10,7 @@ use hellojohn_domain::organization::{
 };
 use hellojohn_domain::user::{User, UserId, name_key};
 use sqlx::postgres::PgRow;
+use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
 use uuid::Uuid;
 
@@ -24,7 +25,7 @@ use crate::error::StoreError;
 macro_rules! member_columns {
     () => {
         "m.organization_id AS m_organization_id, m.user_id AS m_user_id, m.roles AS m_roles, m.source AS m_source, \
-         m.created_at AS m_created_at"
+         m.created_at AS m_created_at, COALESCE(m.role_sources, '{}') AS m_role_sources"
     };
 }
 
@@ -34,6 +35,7 @@ impl DomainRow for OrganizationMember {
             organization_id: OrganizationId(row.try_get("m_organization_id")?),
             user_id: UserId(row.try_get("m_user_id")?),
             roles: row.try_get("m_roles")?,
+            role_sources: row.try_get::<Json<_>, _>("m_role_sources")?.0,
             source: row.try_get("m_source")?,
             created_at: moment(row, "m_created_at")?,
         })
@@ -110,9 +112,11 @@ const PAGE: &str = concat!(
 const ACTIVE_OWNERS: &str = "SELECT m.user_id FROM organization_members m JOIN users u ON u.tenant = $1 AND u.id = m.user_id \
     WHERE m.tenant = $1 AND m.organization_id = $2 AND $3 = ANY(m.roles) AND u.status <> 'disabled' LIMIT 2";
 
-const PUT: &str = "INSERT INTO organization_members (tenant, organization_id, user_id, roles, source, created_at) \
-    VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (tenant, organization_id, user_id) \
-    DO UPDATE SET roles = excluded.roles, source = excluded.source";
+const PUT: &str = "INSERT INTO organization_members (tenant, organization_id, user_id, roles, source, created_at, role_sources) \
+    VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (tenant, organization_id, user_id) \
+    DO UPDATE SET roles = excluded.roles, source = excluded.source, role_sources = excluded.role_sources";
+const HOLDERS: &str = "SELECT user_id FROM organization_members m WHERE tenant = $1 AND organization_id = $2 \
+    AND EXISTS (SELECT FROM jsonb_each(m.role_sources) AS mapped WHERE mapped.value ? $3) ORDER BY user_id LIMIT 200";
 const DELETE: &str =
     "DELETE FROM organization_members WHERE tenant = $1 AND organization_id = $2 AND user_id = $3";
 
@@ -229,15 +233,31 @@ impl OrganizationRows<'_> {
 
     /// Stores a new member, or the roles and the source of a present one.
     pub async fn put_member(&mut self, member: &OrganizationMember) -> Result<(), StoreError> {
-        let OrganizationMember { organization_id, user_id, roles, source, created_at } = member;
+        let OrganizationMember { organization_id, user_id, roles, role_sources, source, created_at } = member;
         statement!(
             self.0,
             "organization_members.put",
             query(PUT),
-            [organization_id.0, user_id.0, roles, source, to_db(*created_at)],
+            [organization_id.0, user_id.0, roles, source, to_db(*created_at), Json(role_sources)],
             execute
         )
         .map(drop)
+    }
+
+    /// Some of the members who have roles from this source, by id.
+    pub async fn holders(
+        &mut self,
+        organization: OrganizationId,
+        source: &str,
+    ) -> Result<Vec<UserId>, StoreError> {
+        let ids: Vec<Uuid> = statement!(
+            self.0,
+            "organization_members.holders",
+            query_scalar(HOLDERS),
+            [organization.0, source],
+            fetch_all
+        )?;
+        Ok(ids.into_iter().map(UserId).collect())
     }
 
     /// Deletes a membership.

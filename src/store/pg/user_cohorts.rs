@@ -62,7 +62,7 @@ const PAGE: &str = concat!(
         UNION ALL SELECT tenant, user_id, ROW('source', role, source)::text FROM mapped_roles \
         UNION ALL SELECT tenant, user_id, ROW('provider', provider)::text FROM identities WHERE provider IS NOT NULL \
         UNION ALL SELECT DISTINCT tenant, user_id, '(passkey)' FROM passkeys \
-        UNION ALL SELECT tenant, user_id, ROW('member', organization_id, roles)::text FROM organization_members), \
+        UNION ALL SELECT tenant, user_id, ROW('member', organization_id, roles, role_sources)::text FROM organization_members), \
     facts AS (TABLE page UNION ALL SELECT user_id, fact FROM others \
         WHERE tenant = $1 AND user_id > $2 AND user_id <= (SELECT id FROM page ORDER BY id DESC LIMIT 1)), \
     keys AS (SELECT id, string_agg(fact, '' ORDER BY fact COLLATE \"C\") COLLATE \"C\" AS key FROM facts GROUP BY id) \

@@ -36,7 +36,7 @@ const TABLES: &[(&str, &str, &str)] = &[
     (
         "organization_members",
         "created_at, (SELECT o.slug FROM organizations o WHERE o.tenant = $1 AND o.id = organization_id) AS \
-         organization, roles, source",
+         organization, roles, role_sources, source",
         OF_USER,
     ),
     (

@@ -30,6 +30,7 @@ pub(crate) mod model;
 mod organization_accounts;
 mod organization_logins;
 mod organization_owners;
+mod organization_roles;
 mod password_api;
 mod password_grant;
 mod recovery_links;

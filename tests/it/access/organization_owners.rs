@@ -6,6 +6,7 @@ use hellojohn_domain::clock::Clock as _;
 use serde_json::{Value, json};
 
 use super::ADA;
+use crate::api::scim::Source;
 use crate::cli::import::{ran, serve};
 use crate::login::ANN;
 use crate::oauth::CALLBACK;
@@ -45,6 +46,13 @@ async fn open_link(browser: &mut PageBrowser<'_>, token: &str) -> VisitedPage {
     Box::pin(browser.open(&format!("/join?token={token}"))).await
 }
 
+async fn source_of_globex(world: &World) -> Source<'_> {
+    let globex = text_of(&world.at_organizations("GET", "/globex", Value::Null).await.json(), "id");
+    let source = Source::new(world, "acme", "hr").await;
+    source.set(json!({"organization": globex, "domains": ["company.example"], "linkByEmail": true})).await;
+    source
+}
+
 async fn roles_in_globex(world: &World, email: &str) -> Value {
     let found = world.at_organizations("GET", &format!("/globex/members?q={email}"), Value::Null).await;
     found.json()["items"][0]["roles"].clone()
@@ -52,7 +60,7 @@ async fn roles_in_globex(world: &World, email: &str) -> Value {
 
 #[tokio::test]
 async fn an_invitation_works_once_for_the_holder_of_its_email_address() {
-    let (mailing, [_, ada_id]) = Box::pin(with_two_owners()).await;
+    let (mailing, _) = Box::pin(with_two_owners()).await;
     let world = &mailing.world;
     let ann = world.login("acme", ANN).await.access;
     let (_, of_ada) = invite(&mailing, &ann, ADA).await;
@@ -81,7 +89,7 @@ async fn an_invitation_works_once_for_the_holder_of_its_email_address() {
     ada.submit(&page, &[("token", &of_ada), ("do", "join")]).await.shows(403, "First confirm");
     world.sql("UPDATE users SET email_verified = true").await;
     // A source may add her before she opens the link.
-    world.give_membership("globex", &ada_id, "member").await;
+    Box::pin(source_of_globex(world)).await.create("Users", json!({"userName": ADA})).await;
     let joined = ada.submit(&page, &[("token", &of_ada), ("do", "join")]).await;
     ada.follow(&joined).await.shows(200, "globex · billing, member");
     open_link(&mut ada, &of_ada).await.shows(400, "no longer works");
@@ -259,5 +267,34 @@ async fn invitations_to_an_organization_are_managed_by_commands() {
     }
     let audited = "SELECT count(DISTINCT action) FROM audit_events WHERE action LIKE 'organization.invite%' AND target = 'globex'";
     assert_eq!(world.count(audited).await, 2);
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn an_invitation_does_not_undo_a_later_decision_about_its_member() {
+    let (mailing, _) = Box::pin(with_two_owners()).await;
+    let (world, mut guest) = (&mailing.world, mailing.world.visitor());
+    let (ann, source) = (world.login("acme", ANN).await.access, Box::pin(source_of_globex(world)).await);
+    let (_, of_other) = invite(&mailing, &ann, NEW).await;
+    for decision in ["addition", "roles", "removal", "deletion"] {
+        let email = format!("{decision}@company.example");
+        let (_, token) = invite(&mailing, &ann, &email).await;
+        let id = if decision == "addition" {
+            world.make_user(&email, true).await
+        } else {
+            source.create("Users", json!({"userName": email})).await
+        };
+        open_link(&mut guest, &token).await.shows(200, "Log in to join");
+        let member = format!("/globex/members/{id}");
+        let done = match decision {
+            "removal" => call_own(world, &ann, "DELETE", &member, Value::Null).await,
+            "deletion" => world.on_user("DELETE", &id, "").await,
+            _ => world.at_organizations("PUT", &member, json!({"roles": ["owner"]})).await,
+        };
+        assert!(done.status.is_success(), "{decision}: {}", done.text());
+        assert_eq!(open_link(&mut guest, &token).await.answer.status, 400, "{decision}");
+    }
+    open_link(&mut guest, &of_other).await.shows(200, "Create my account");
+    drop(guest);
     mailing.end().await;
 }

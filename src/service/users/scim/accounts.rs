@@ -165,22 +165,20 @@ impl UserService {
                 if let Some(former) =
                     work.users().find_for_update(UserId(id)).await?.filter(|former| former.id != user.id)
                 {
-                    self.0.linker.move_saml_name(work, &former, name, None).await?;
+                    self.0.linker.move_saml_name(work, &former, name, None, None).await?;
                 }
             }
         }
-        // The link may be that of a provider which opens the user's other organizations.
-        if old != new
-            && let Some(source) = caller.bound_source()
-            && source.is_member_elsewhere(work, user.id).await?
-        {
-            return Ok(());
+        // A link to any other provider would open the user's other organizations.
+        let mut only_of = None;
+        if let Some(source) = caller.bound_source().filter(|_| old != new) {
+            only_of = source.is_member_elsewhere(work, user.id).await?.then_some(source);
         }
         for (old, successor) in old.iter().zip(&new) {
             if let Some(old) =
                 old.as_ref().filter(|old| new.iter().flatten().all(|kept| kept.key() != old.key()))
             {
-                self.0.linker.move_saml_name(work, user, old, successor.as_ref()).await?;
+                self.0.linker.move_saml_name(work, user, old, successor.as_ref(), only_of).await?;
             }
         }
         Ok(())
@@ -220,7 +218,7 @@ impl UserService {
                 }
                 // A successor gets the address, and not the account.
                 Some(_) if holder.status == UserStatus::Disabled => {
-                    self.0.linker.move_saml_name(work, &holder, &email, None).await?;
+                    self.0.linker.move_saml_name(work, &holder, &email, None, None).await?;
                     let (tenant, none) = (&caller.entry.tenant, Email::placeholder(&name, holder.id.0));
                     let by = EmailChanger::Succession;
                     Box::pin(self.0.accounts.change_email(work, tenant, &mut holder, none, false, by))
@@ -269,7 +267,7 @@ impl UserService {
         if let Some(source) = caller.bound_source() {
             Box::pin(source.dismiss(work, user.id, self.0.clock.now())).await?;
             if !self.0.access.source_reaches(work, source, &user).await? {
-                unlink_scim(work, user.id, self.0.clock.now()).await?;
+                unlink_scim(work, &caller.entry.tenant, user.id, self.0.clock.now()).await?;
                 return Ok(AdminAction::RemoveOrganizationMember);
             }
         }

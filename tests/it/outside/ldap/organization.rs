@@ -36,3 +36,18 @@ async fn the_directory_of_an_organization_gives_roles_there_only() {
     assert_eq!(log_in("bob@corp.example").await.refusal().1, "provider_not_allowed");
     mailing.end().await;
 }
+
+#[tokio::test]
+async fn a_role_in_an_organization_ends_with_its_directory() {
+    let Some(ldap) = OpenLdap::start() else { return };
+    let mailing = Mailing::with_ways(json!({})).await;
+    let (world, mut settings) = (&mailing.world, ldap.settings());
+    settings["organization"] = json!(world.add_globex_for_sources().await);
+    settings["groupRoles"] = json!({"outer": "billing"});
+    world.set(json!({"directories": {"corp": settings}})).await;
+    TokenPair::of(&world.try_login("acme", "ada@corp.example", DIRECTORY_PASSWORD).await);
+    assert_eq!(world.stored_member_roles().await, ["billing member"]);
+    world.set(json!({"directories": {"corp": null}})).await;
+    assert_eq!(world.stored_member_roles().await, ["member"]);
+    mailing.end().await;
+}
