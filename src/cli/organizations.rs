@@ -16,6 +16,7 @@ use hellojohn_api::operations::organizations::{
     PutOrganizationMember, RemoveOrganizationMember, UserOrganization,
 };
 use hellojohn_client::ApiAnswer;
+use hellojohn_control::ClientId;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Patch;
 use hellojohn_domain::email::Email;
@@ -206,6 +207,9 @@ pub struct InviteToOrganizationArgs {
     /// Role in the organization; repeatable, or separated by commas
     #[arg(long = "role", value_name = "ROLE", value_delimiter = ',')]
     roles: Vec<String>,
+    /// Application that opens after the user has joined
+    #[arg(long, value_name = "CLIENT_ID")]
+    client: Option<ClientId>,
     #[command(flatten)]
     invitation: OrganizationInvitationArgs,
 }
@@ -276,10 +280,11 @@ impl OrganizationsCommand {
                         .terminal
                         .show(&json!({"removed": id}), || format!("removed user {id} from {named}"))?;
                 }
-                Self::Invite(InviteToOrganizationArgs { roles, invitation }) => {
+                Self::Invite(InviteToOrganizationArgs { roles, client, invitation }) => {
                     let OrganizationArgs { named, tenant, connection } = &invitation.organization;
                     let email = invitation.email.as_str().to_owned();
-                    let new = NewOrganizationInvitation { email, roles: roles.clone() };
+                    let new =
+                        NewOrganizationInvitation { email, roles: roles.clone(), client_id: client.clone() };
                     let api = connection.authorised(context).await?;
                     let answer =
                         api.send(InviteToOrganization::call(named).tenant(tenant).body(&new)).await?;

@@ -1,5 +1,6 @@
 //! Invitations to organizations, for administrators. Owners use the same types.
 
+use hellojohn_control::ClientId;
 use hellojohn_control::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -33,7 +34,8 @@ operations! {
     /// Invite a user to an organization
     ///
     /// The mailed link works once, for seven days. It creates the account if there is none, also where registration is
-    /// closed. A new invitation replaces the organization's former one for that email address.
+    /// closed. It then stays usable until the user has a login method. A new invitation replaces the organization's former
+    /// one for that email address.
     InviteToOrganization(organization: ORGANIZATION) = Post "/v1/admin/organizations/{organization}/invitations" {
         tag: "organizations", plane: User, guard: Auth::MANAGE,
         parameters: [TENANT_ID],
@@ -66,6 +68,9 @@ pub struct NewOrganizationInvitation {
     /// The roles in the organization. Without any, the member gets the default role.
     #[serde(default)]
     pub roles: Vec<String>,
+    /// The application that opens after the user has joined.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_id: Option<ClientId>,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -76,6 +81,9 @@ pub struct OrganizationInvitationBody {
     pub email: String,
     /// The roles in the organization.
     pub roles: Vec<String>,
+    /// The application that opens after the user has joined.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_id: Option<ClientId>,
     /// The id of the owner who sent it. It is `null` if an administrator did.
     pub invited_by: Option<String>,
     pub created_at: Timestamp,

@@ -28,7 +28,7 @@ operations! {
     /// Create an organization, and become its owner
     ///
     /// This needs the tenant's `settings.organizations.selfCreation`, and a confirmed email address. The slug is derived
-    /// from the name, and gets a random ending.
+    /// from the name, and gets a random ending. An account that a stranger may have registered gets `email_unverified`.
     CreateMyOrganization() = Post "/v1/me/organizations" {
         tag: "me", plane: User, guard: Auth::Owner,
         request: RequiredJson<NewOwnOrganization>,

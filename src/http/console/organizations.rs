@@ -133,7 +133,8 @@ async fn change(visit: &Visit, editor: &Editor<'_>) -> Result<ApiReply, ApiProbl
         }
         "invite" => {
             let roles = visit.values("member_roles").map(str::to_owned).collect();
-            let new = NewOrganizationInvitation { email: visit.value("email").to_owned(), roles };
+            let new =
+                NewOrganizationInvitation { email: visit.value("email").to_owned(), roles, client_id: None };
             return visit.send(InviteToOrganization::call(id).tenant(slug).body(&new)).await;
         }
         "withdraw" => {

@@ -6,7 +6,7 @@ use axum::response::Response;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::LoginService;
+use hellojohn_service::login::{JoinRegistration, LoginService};
 use hellojohn_service::oauth::Params;
 use hellojohn_service::sessions::BrowserUser;
 use hellojohn_service::{Code, Result};
@@ -20,6 +20,9 @@ use super::page_request::PageRequest;
 use super::{redirect, required_field};
 use crate::ApiResult;
 use crate::server::extract::{Extracted, PathTenant, Query};
+
+/// The alert for a session that lacks the account's second factor.
+const LOG_IN_AGAIN: &str = "join_log_in_again";
 
 pub(super) async fn show(
     State(login_service): State<LoginService>,
@@ -45,11 +48,11 @@ pub(super) async fn submit(
     };
     let visit = visit.for_tenant(token.tenant());
     let error = match Box::pin(join(&login_service, &requester, &visit, &token, &params)).await {
-        Ok(next) => return Ok(redirect(&next)?),
+        Ok(next) => return Ok(next),
         Err(error) => error,
     };
     let alert = match error.code() {
-        Code::EmailUnverified => "access_request_unconfirmed",
+        Code::ReauthenticationRequired => LOG_IN_AGAIN,
         Code::EmailTaken => "email_taken",
         Code::RegistrationClosed => "welcome_no_method",
         Code::CsrfRefused | Code::Forbidden | Code::InvalidMailToken => "form_expired",
@@ -58,22 +61,32 @@ pub(super) async fn submit(
     Ok(Box::pin(offer(&login_service, visit, &token, Some(alert))).await?)
 }
 
-/// Returns the link to the next page.
+/// Returns the way to the next page.
 async fn join(
     login_service: &LoginService,
     requester: &Requester,
     visit: &PageRequest,
     token: &OpaqueToken,
     params: &Params,
-) -> Result<String> {
+) -> Result<Response> {
     if params.get("do") == Some("register") {
-        let next = Box::pin(login_service.join_organization_as_new_user(requester, token.secret())).await?;
-        return Ok(visit.relative(&format!("/t/{}/reset?token={}", token.tenant(), next.expose())));
+        Box::pin(login_service.join_organization_as_new_user(requester, token.secret())).await?;
+        return redirect(&choice_of_login_method(visit, token));
     }
     let (session, login) = find_login(login_service, visit, token).await?.ok_or(Code::Forbidden)?;
     check_session_form(visit, params, &session)?;
-    Box::pin(login_service.join_organization(requester, token.secret(), &login)).await?;
-    Ok(visit.link_to("account/organization"))
+    let client = Box::pin(login_service.join_organization(requester, token.secret(), &login)).await?;
+    let hosted = visit.oauth.find_page_tenant(&visit.tenant_hint(), client.as_ref())?;
+    let Some(url) = visit.oauth.end_of_invitation(&hosted) else {
+        return redirect(&visit.link_to("account/organization"));
+    };
+    // After a form, browsers would apply `form-action` to a redirect.
+    let url = visit.link_to_application(url);
+    HtmlPage { go_to: Some(&url), ..visit.page(Some(&hosted), "one_moment") }.show_message("")
+}
+
+fn choice_of_login_method(visit: &PageRequest, token: &OpaqueToken) -> String {
+    visit.relative(&format!("/t/{}/reset?token={}", token.tenant(), token.expose()))
 }
 
 /// The browser's session in the invitation's tenant.
@@ -96,8 +109,10 @@ async fn offer(
         Err(error) if error.code() == Code::InvalidMailToken => return dead_link_page(&visit),
         found => found?,
     };
+    let Some(offer) = offer else { return redirect(&choice_of_login_method(&visit, token)) };
     let login = find_login(login_service, &visit, token).await?;
-    let session = login.filter(|(_, login)| login.user.email.key() == offer.email.key());
+    let session =
+        login.filter(|(_, login)| login.user.email.key() == offer.email.key() && alert != Some(LOG_IN_AGAIN));
     let (visit, here) = (visit.with_hint(Some(offer.email.as_str())), mailed_link::address_of(token));
     let (hosted, back) = (visit.find_tenant()?, format!("/t/{}/join{here}", token.tenant()));
     let page = HtmlPage {
@@ -112,7 +127,8 @@ async fn offer(
         action => visit.link_to("join"),
         token => token.expose(),
         csrf_token => session.map(|(session, _)| visit.oauth.csrf_token(session.secret(), "")),
-        can_register => offer.can_register,
+        can_register => offer.registration == JoinRegistration::Open,
+        is_closed => offer.registration == JoinRegistration::Closed,
         login => visit.link_and_return("login", None, back.parse::<ReturnTo>().ok().as_ref()),
     };
     mailed_link::with_form_cookie(&visit, page.show("join.html", values)?)

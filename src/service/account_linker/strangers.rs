@@ -7,6 +7,8 @@
 use std::collections::BTreeSet;
 
 use hellojohn_control::documents::{SourceKey, SourceKind, Tenant};
+use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::ProviderLink;
@@ -15,8 +17,9 @@ use super::{AccountLinker, unlink_provider};
 use crate::accounts::{FactorChange, FactorChanger, PasswordUpdate};
 use crate::audit::Requester;
 use crate::declared_attributes::{WritableAttributes, exclude_provisioned, maps};
+use crate::second_factors::both_factors::has_both_factors;
 use crate::second_factors::has_own_factor;
-use crate::{Error, Result};
+use crate::{Code, Error, Result};
 
 impl AccountLinker {
     /// Whether nothing shows that the account's user reads its mailbox. A link that was opened outside the account's
@@ -115,6 +118,51 @@ impl AccountLinker {
         user.email_verified = true;
         user.updated_at = work.users().update(user, self.clock.now()).await?;
         Ok(())
+    }
+
+    /// For a logged-in user who has opened a link that was mailed to the account. A stranger keeps no way into it.
+    ///
+    /// # Errors
+    /// `reauthentication_required` if the account has a second factor that this session has not shown.
+    pub(crate) async fn prove_mailbox(
+        &self,
+        work: &mut UnitOfWork,
+        tenant: &Tenant,
+        user: &mut User,
+        session: &BrowserSession,
+        requester: &Requester,
+    ) -> Result<()> {
+        if !self.is_email_unproven(work, user).await? {
+            return Ok(());
+        }
+        let (first, now) = (FirstFactor::from_amr(&session.amr), self.clock.now());
+        // The passkey is also the second factor, so a stranger's password opens nothing. The doubt stays.
+        if user.email_verified && first == Some(FirstFactor::Passkey) {
+            return Ok(());
+        }
+        // Only a verified address lets the reader of the mailbox log in beside a stranger.
+        if user.email_verified && first != Some(FirstFactor::Password) {
+            if has_own_factor(work, user.id).await? && !has_both_factors(&session.amr) {
+                return Err(Code::ReauthenticationRequired.into());
+            }
+            let update =
+                PasswordUpdate::Dropped { requester: Some(requester), own_session: Some(session.id) };
+            self.accounts.set_password(work, tenant, user, update).await?;
+            self.shut_out_strangers(work, tenant, user).await?;
+            let own = match &first {
+                Some(FirstFactor::Provider(name)) => Some(tenant.source_id(SourceKind::Provider, name)),
+                _ => None,
+            };
+            for link in work.identities().links(user.id).await? {
+                if !link.is_ended && (own.is_none() || link.provider != own) {
+                    unlink_provider(work, tenant, &link, now).await?;
+                }
+            }
+        }
+        user.email_verified = true;
+        user.updated_at = work.users().update(user, now).await?;
+        work.identities().confirm_address(user.id).await?;
+        Ok(work.users().note_known_owner(user.id).await?)
     }
 
     /// Removes unproven links, and the passkeys and the phone number that a stranger may have added.

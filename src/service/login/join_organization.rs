@@ -1,8 +1,10 @@
 //! Accept an invitation to an organization.
 //!
 //! Its link is only ever mailed, so it proves the mailbox. It opens no account that exists: that user must log in.
+//! For a new user it becomes the tenant's own invitation, and stays usable until the user has a login method.
 
-use hellojohn_control::documents::Tenant;
+use hellojohn_control::documents::{Client, Tenant};
+use hellojohn_control::{ClientId, TenantEntry};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::email::Email;
 use hellojohn_domain::mail::MailKind;
@@ -10,6 +12,7 @@ use hellojohn_domain::organization::Organization;
 use hellojohn_domain::rng;
 use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::mail_tokens::NewToken;
 use hellojohn_store::pg::organization_invitations::OrganizationInvitation;
 
 use super::LoginService;
@@ -20,57 +23,79 @@ use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::default_groups::could_register;
 use crate::delivery::mail::Recipient;
 use crate::new_accounts::{AccountOrigin, create_account};
-use crate::organizations::{LastOwner, LockedOrganization, organization_settings};
+use crate::organizations::{LastOwner, LockedOrganization, checked_member_roles, organization_settings};
 use crate::sessions::BrowserUser;
-use crate::{Code, Error, Result};
+use crate::{Code, Result};
 
 /// What the page of an invitation to an organization shows.
 #[derive(Debug)]
 pub struct JoinOffer {
     pub organization: Organization,
     pub email: Email,
-    /// Whether the link can create the account.
-    pub can_register: bool,
+    pub registration: JoinRegistration,
+}
+
+/// Whether an invitation can create the account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum JoinRegistration {
+    Open,
+    /// The account exists, or a login at a directory or a provider creates it.
+    NeedsLogin,
+    /// The sender may not bring new users in.
+    Closed,
 }
 
 impl LoginService {
-    /// Reads an invitation. It stays valid.
+    /// Reads an invitation. It stays valid. `None` if it has created its account, whose user has no login method yet.
     ///
     /// # Errors
     /// `invalid_mail_token`, `tenant_suspended`, `storage_unavailable`.
-    pub async fn read_join_offer(&self, token: &SecretString) -> Result<JoinOffer> {
+    pub async fn read_join_offer(&self, token: &SecretString) -> Result<Option<JoinOffer>> {
         let presented = self.parse_mailed_token(token)?;
         let tenant = &presented.entry.tenant;
         let mut work = self.0.stores.read(tenant).await?;
-        let (organization, OrganizationInvitation { email, .. }) =
-            self.find_organization_invitation(&mut work, &presented).await?;
-        let can_register =
-            !is_created_elsewhere(tenant, &email) && work.users().find_by_email(&email).await?.is_none();
-        Ok(JoinOffer { organization, email, can_register })
+        let next = work.mail_tokens().find_reset(&presented.hash, self.0.clock.now()).await?;
+        if next.is_some_and(|next| next.is_newcomer && next.is_invited) {
+            return Ok(None);
+        }
+        let (organization, invitation) = self.find_organization_invitation(&mut work, &presented).await?;
+        let registration = if is_created_elsewhere(tenant, &invitation.email)
+            || work.users().find_by_email(&invitation.email).await?.is_some()
+        {
+            JoinRegistration::NeedsLogin
+        } else if groups_of_invited(tenant, &invitation).is_none() {
+            JoinRegistration::Closed
+        } else {
+            JoinRegistration::Open
+        };
+        Ok(Some(JoinOffer { organization, email: invitation.email, registration }))
     }
 
-    /// Uses the invitation up, and makes the user of this session a member.
+    /// Uses the invitation up, and makes the user of this session a member. Returns the application in which it ends.
     ///
     /// # Errors
-    /// `invalid_mail_token`; `forbidden` for a user with another email address; `email_unverified`; `storage_unavailable`.
+    /// `invalid_mail_token`; `forbidden` for a user with another email address; `reauthentication_required`;
+    /// `storage_unavailable`.
     pub async fn join_organization(
         &self,
         requester: &Requester,
         token: &SecretString,
         login: &BrowserUser,
-    ) -> Result<()> {
+    ) -> Result<Option<ClientId>> {
         let presented = self.parse_mailed_token(token)?;
         let tenant = &presented.entry.tenant;
         let mut work = self.0.stores.begin(tenant).await?;
-        let user = work.users().find_for_update(login.user.id).await?.ok_or(Code::Forbidden)?;
-        Box::pin(self.use_organization_invitation(&mut work, &presented, &user)).await?;
+        let mut user = work.users().find_for_update(login.user.id).await?.ok_or(Code::Forbidden)?;
+        let invitation = Box::pin(self.use_organization_invitation(&mut work, &presented, &user)).await?;
+        Box::pin(self.0.linker.prove_mailbox(&mut work, tenant, &mut user, &login.session, requester))
+            .await?;
         let (by, object) = (Administrator::of_user(&tenant.slug, user.id, requester), user.id.to_string());
         let event = AdminEvent::of_tenant(&by, AdminAction::AddOrganizationMember, &tenant.slug).to(&object);
-        self.0.stores.commit_with_audit(work, &[event]).await
+        self.0.stores.commit_with_audit(work, &[event]).await?;
+        Ok(invited_client(&presented.entry, &invitation).map(|client| client.client_id.clone()))
     }
 
-    /// Uses the invitation up, and creates the member's account. Returns the token of the tenant's own invitation, with
-    /// which the user chooses a login method.
+    /// Creates the member's account. From then on the same token is the tenant's own invitation of that account.
     ///
     /// # Errors
     /// `invalid_mail_token`; `email_taken`; `registration_closed` if the sender may not bring this user in, or the user
@@ -79,31 +104,36 @@ impl LoginService {
         &self,
         requester: &Requester,
         token: &SecretString,
-    ) -> Result<SecretString> {
+    ) -> Result<()> {
         let presented = self.parse_mailed_token(token)?;
         let (tenant, now, rng) = (&presented.entry.tenant, self.0.clock.now(), self.0.rng.as_ref());
         let mut work = self.0.stores.begin(tenant).await?;
         let (_, invitation) = self.find_organization_invitation(&mut work, &presented).await?;
         let groups = groups_of_invited(tenant, &invitation).ok_or(Code::RegistrationClosed)?;
-        let mut user =
-            User { email_verified: true, ..User::new(UserId(rng::uuid(rng)), invitation.email, None, now) };
+        let (client, email) = (invited_client(&presented.entry, &invitation), invitation.email.clone());
+        let mut user = User { email_verified: true, ..User::new(UserId(rng::uuid(rng)), email, None, now) };
         create_account(&mut work, rng, AccountOrigin::OrganizationInvitation, &groups, &mut user).await?;
         let methods =
-            Box::pin(self.invitation_methods(&mut work, &presented.entry, None, &user, true)).await?;
+            Box::pin(self.invitation_methods(&mut work, &presented.entry, client, &user, true)).await?;
         if methods.is_empty() || is_created_elsewhere(tenant, &user.email) {
             return Err(Code::RegistrationClosed.into());
         }
         Box::pin(self.use_organization_invitation(&mut work, &presented, &user)).await?;
         let to = Recipient::of(Some(&user), &user.email, requester.language);
-        let mut link = self.0.mails.invitation(tenant, MailKind::Invite, &to, None, None, now)?;
-        let url = link.take_from_mail(Vec::new());
-        let (_, next) = url.rsplit_once("token=").ok_or_else(|| Error::internal("a link has no token"))?;
-        work.mail_tokens().issue(&link.token, now).await?;
+        let usual = self.0.mails.invitation(tenant, MailKind::Invite, &to, client, None, now)?.token;
+        // Like a link that an administrator has seen, it opens only an unused account without a `sys:` role.
+        let next = NewToken {
+            hash: presented.hash,
+            expires_at: usual.expires_at.max(invitation.expires_at),
+            mail: None,
+            shown_roles: Some(Vec::new()),
+            ..usual
+        };
+        work.mail_tokens().issue(&next, now).await?;
         let (by, object) = (Administrator::of_user(&tenant.slug, user.id, requester), user.id.to_string());
         let events = [AdminAction::AddOrganizationMember, AdminAction::CreateUser]
             .map(|action| AdminEvent::of_tenant(&by, action, &tenant.slug).to(&object));
-        self.0.stores.commit_with_audit(work, &events).await?;
-        Ok(SecretString::from(next))
+        self.0.stores.commit_with_audit(work, &events).await
     }
 
     /// The user's account must be locked. A source may have added the user meanwhile, who then gains the invitation's roles.
@@ -112,7 +142,7 @@ impl LoginService {
         work: &mut UnitOfWork,
         presented: &MailedToken,
         user: &User,
-    ) -> Result<()> {
+    ) -> Result<OrganizationInvitation> {
         let tenant = &presented.entry.tenant;
         let (found, _) = self.find_organization_invitation(work, presented).await?;
         let locked = LockedOrganization::lock(work, tenant, &found.id.into(), self.0.clock.now()).await?;
@@ -121,19 +151,14 @@ impl LoginService {
         if invitation.email.key() != user.email.key() {
             return Err(Code::Forbidden.into());
         }
-        if !user.email_verified {
-            return Err(Code::EmailUnverified.into());
-        }
         work.organizations().remove_invitation(found.id, invitation.id).await?;
-        let settings = organization_settings(tenant)?;
-        let roles = settings.roles_in_force(&invitation.roles);
-        match locked.member(work, user.id).await? {
-            Some(member) => {
-                let roles = [roles, settings.roles_in_force(&member.roles)].concat();
-                locked.change_member(work, user.id, &roles, LastOwner::Stays).await.map(drop)
-            }
-            None => locked.add_member(work, user.id, &roles, None).await.map(drop),
+        let (settings, before) = (organization_settings(tenant)?, locked.member(work, user.id).await?);
+        let mut after = before.clone().unwrap_or_else(|| locked.new_member(user.id, None));
+        for role in checked_member_roles(settings, &settings.roles_in_force(&invitation.roles))? {
+            after.give_role(&role, None);
         }
+        locked.store_member(work, before.as_ref(), &after, LastOwner::Stays).await?;
+        Ok(invitation)
     }
 
     async fn find_organization_invitation(
@@ -149,6 +174,15 @@ impl LoginService {
         let organization = work.organizations().find(&invitation.organization_id.into()).await?;
         Ok((organization.filter(Organization::is_active).ok_or(Code::InvalidMailToken)?, invitation))
     }
+}
+
+/// The application may have been deleted or disabled since.
+fn invited_client<'a>(entry: &'a TenantEntry, invitation: &OrganizationInvitation) -> Option<&'a Client> {
+    entry
+        .clients
+        .get(invitation.client_id.as_ref()?)
+        .map(AsRef::as_ref)
+        .filter(|client: &&Client| client.enabled)
 }
 
 /// The groups of the account that the invitation creates. `None` if it creates none.

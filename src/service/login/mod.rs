@@ -57,7 +57,7 @@ use hellojohn_domain::password_policy::PasswordPolicy;
 use hellojohn_domain::rng::Rng;
 pub use hellojohn_store::pg::mail_tokens::ResetToken;
 pub use invitation::InvitationOffer;
-pub use join_organization::JoinOffer;
+pub use join_organization::{JoinOffer, JoinRegistration};
 pub use password::Credentials;
 pub use pending_login::{CompletedLogin, MfaRequired, PendingLoginAnswer};
 pub use register::{FirstSession, NewAccount, Registration, RegistrationOutcome};

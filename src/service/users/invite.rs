@@ -214,7 +214,7 @@ pub(super) fn no_mail_server() -> Error {
 }
 
 /// The client, if an invitation can lead into it.
-fn invited_client<'a>(entry: &'a TenantEntry, id: &ClientId) -> Result<&'a Client> {
+pub(super) fn invited_client<'a>(entry: &'a TenantEntry, id: &ClientId) -> Result<&'a Client> {
     let Some(client) = entry.clients.get(id) else {
         return Err(Error::invalid_field("client_id", "unknown_client", "is no client of the tenant"));
     };

@@ -14,13 +14,14 @@ use hellojohn_domain::rng;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::organization_invitations::OrganizationInvitation;
+use hellojohn_texts::Language;
 use uuid::Uuid;
 
-use super::invite::{INVITATIONS_AT_ONCE, no_mail_server};
+use super::invite::{INVITATIONS_AT_ONCE, invited_client, no_mail_server};
 use super::organizations::find_organization;
 use super::{MemberSession, UserService};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::delivery::mail::{COOL_DOWN, ORGANIZATION_INVITATION_LIFE};
+use crate::delivery::mail::{COOL_DOWN, ORGANIZATION_INVITATION_LIFE, Recipient};
 use crate::delivery::{DAY, MailSamples};
 use crate::organizations::{LockedOrganization, checked_member_roles, organization_settings};
 use crate::{Code, Error, Result};
@@ -94,16 +95,19 @@ impl UserService {
             let inviter = self.name_inviter(event.by, &entry.tenant.slug).await?;
             let (tenant, mut work) = (&entry.tenant, self.0.stores.begin(&entry.tenant).await?);
             let organization = self.lock_managed(&mut work, tenant, manager, named).await?;
-            let invitation =
+            new.client_id.as_ref().map(|id| invited_client(&entry, id)).transpose()?;
+            let (invitation, language) =
                 self.check_new_invitation(&mut work, tenant, manager, &organization, new).await?;
             let token = OpaqueToken::generate_of(TokenKind::Mail, self.0.rng.as_ref(), &tenant.slug);
             work.organizations().put_invitation(&invitation, &token.hash()).await?;
             self.0.stores.commit_with_audit(work, &[event.to(organization.slug.as_str())]).await?;
+            let reader =
+                Recipient::of(None, &invitation.email, language.unwrap_or(event.by.requester.language));
             let sent = mails.send_organization_invitation(
                 event.by,
                 tenant,
                 (&organization.name, inviter.as_deref()),
-                &invitation.email,
+                &reader,
                 &token,
             );
             let Err(why) = Box::pin(sent).await? else { return Ok(invitation_body(invitation)) };
@@ -140,7 +144,7 @@ impl UserService {
         self.0.stores.audit_refusal(&event.to(&object), withdrawn).await
     }
 
-    /// Counts the invitation in its limits.
+    /// Counts the invitation in its limits. Also returns the language of the invited user, if that is known.
     async fn check_new_invitation(
         &self,
         work: &mut UnitOfWork,
@@ -148,7 +152,7 @@ impl UserService {
         manager: OrganizationManager<'_>,
         organization: &Organization,
         new: &NewOrganizationInvitation,
-    ) -> Result<OrganizationInvitation> {
+    ) -> Result<(OrganizationInvitation, Option<Language>)> {
         let email = Email::parse(&new.email)
             .map_err(|error| Error::invalid_field("email", "invalid_email", error.to_string()))?;
         let roles = checked_member_roles(organization_settings(tenant)?, &new.roles)?;
@@ -159,7 +163,9 @@ impl UserService {
             return Err(no_mail_server());
         }
         // The same statements run without an account, so that the time reveals nothing.
-        let holder = work.users().find_by_email(&email).await?.map_or(UserId(Uuid::nil()), |user| user.id);
+        let holder = work.users().find_by_email(&email).await?;
+        let language = holder.as_ref().and_then(|user| Language::parse(user.locale.as_deref()?));
+        let holder = holder.map_or(UserId(Uuid::nil()), |user| user.id);
         if work.organizations().membership(&organization.id.into(), holder).await?.is_some() {
             return Err(Error::invalid_field(
                 "email",
@@ -180,15 +186,17 @@ impl UserService {
                 return Err(Error::new(Code::TooManyRequests).detail(why));
             }
         }
-        Ok(OrganizationInvitation {
+        let invitation = OrganizationInvitation {
             id: rng::uuid(self.0.rng.as_ref()),
             organization_id: organization.id,
             email,
             roles,
             invited_by,
+            client_id: new.client_id.clone(),
             created_at: now,
             expires_at: now.plus(ORGANIZATION_INVITATION_LIFE),
-        })
+        };
+        Ok((invitation, language))
     }
 
     fn entry_of_manager(&self, manager: OrganizationManager<'_>) -> Result<Arc<TenantEntry>> {
@@ -233,6 +241,7 @@ fn invitation_body(invitation: OrganizationInvitation) -> OrganizationInvitation
         id: invitation.id.to_string(),
         email: invitation.email.as_str().to_owned(),
         roles: invitation.roles,
+        client_id: invitation.client_id,
         invited_by: invitation.invited_by.map(|user| user.to_string()),
         created_at: invitation.created_at,
         expires_at: invitation.expires_at,

@@ -111,6 +111,11 @@ impl UserService {
         let (id, name) = (OrganizationId(rng::uuid(self.0.rng.as_ref())), pasted::trim(name));
         let organization = Organization::new(id, slug_with_ending(name, id)?, name.to_owned(), now);
         let mut work = self.0.stores.begin(tenant).await?;
+        // A stranger who has registered the address would leave the organization in its owner's account.
+        if self.0.linker.is_email_unproven(&mut work, &session.login.user).await? {
+            let why = "the email address was verified outside this account's session: open the link again while logged in, or reset the password";
+            return Err(Error::new(Code::EmailUnverified).detail(why));
+        }
         session.login.check_may_create(&self.0.access, &mut work).await?;
         let locked = LockedOrganization::create(&mut work, tenant, organization.clone()).await?;
         let counter = self.0.keyed.hash(&[b"own_organizations", user.0.as_bytes()]);

@@ -1,7 +1,7 @@
 //! The open invitations to organizations. Only the hash of a link's token is stored.
 
-use hellojohn_control::Timestamp;
 use hellojohn_control::documents::OrganizationSettings;
+use hellojohn_control::{ClientId, Timestamp};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::organization::OrganizationId;
 use hellojohn_domain::user::UserId;
@@ -10,7 +10,7 @@ use sqlx::{FromRow, Row as _, query, query_as};
 use uuid::Uuid;
 
 use super::organizations::OrganizationRows;
-use super::rows::{moment, parsed_by, to_db};
+use super::rows::{moment, optional_parsed, parsed_by, to_db};
 use super::statement::statement;
 use crate::error::StoreError;
 
@@ -23,6 +23,8 @@ pub struct OrganizationInvitation {
     pub roles: Vec<String>,
     /// The owner who sent it. `None` for an administrator.
     pub invited_by: Option<UserId>,
+    /// The application in which it ends.
+    pub client_id: Option<ClientId>,
     pub created_at: Timestamp,
     pub expires_at: Timestamp,
 }
@@ -35,6 +37,7 @@ impl FromRow<'_, PgRow> for OrganizationInvitation {
             email: parsed_by(row, "email", Email::parse)?,
             roles: row.try_get("roles")?,
             invited_by: row.try_get::<Option<_>, _>("invited_by")?.map(UserId),
+            client_id: optional_parsed(row, "client_id")?,
             created_at: moment(row, "created_at")?,
             expires_at: moment(row, "expires_at")?,
         })
@@ -46,7 +49,7 @@ impl FromRow<'_, PgRow> for OrganizationInvitation {
 macro_rules! select_open {
     ($rest:literal) => {
         concat!(
-            "SELECT i.id, i.organization_id, i.email, i.roles, i.invited_by, i.created_at, i.expires_at \
+            "SELECT i.id, i.organization_id, i.email, i.roles, i.invited_by, i.client_id, i.created_at, i.expires_at \
              FROM organization_invitations i WHERE i.tenant = $1 AND i.expires_at > $2 \
              AND (i.invited_by IS NULL OR EXISTS (SELECT 1 FROM organization_members m \
                 JOIN users u ON u.tenant = $1 AND u.id = m.user_id \
@@ -61,10 +64,11 @@ const BY_HASH: &str = select_open!("i.token_hash = $4");
 const PAGE: &str = select_open!("i.organization_id = $4 AND i.email_key > $5 ORDER BY i.email_key LIMIT $6");
 
 const PUT: &str = "INSERT INTO organization_invitations \
-    (tenant, id, organization_id, email, email_key, roles, token_hash, invited_by, created_at, expires_at) \
-    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT (tenant, organization_id, email_key) \
+    (tenant, id, organization_id, email, email_key, roles, token_hash, invited_by, created_at, expires_at, client_id) \
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) ON CONFLICT (tenant, organization_id, email_key) \
     DO UPDATE SET id = excluded.id, email = excluded.email, roles = excluded.roles, token_hash = excluded.token_hash, \
-    invited_by = excluded.invited_by, created_at = excluded.created_at, expires_at = excluded.expires_at";
+    invited_by = excluded.invited_by, created_at = excluded.created_at, expires_at = excluded.expires_at, \
+    client_id = excluded.client_id";
 const DELETE: &str =
     "DELETE FROM organization_invitations WHERE tenant = $1 AND organization_id = $2 AND id = $3";
 const SETTLE: &str = "DELETE FROM organization_invitations i USING organization_members m, users u \
@@ -127,8 +131,16 @@ impl OrganizationRows<'_> {
         invitation: &OrganizationInvitation,
         hash: &[u8; 32],
     ) -> Result<(), StoreError> {
-        let OrganizationInvitation { id, organization_id, email, roles, invited_by, created_at, expires_at } =
-            invitation;
+        let OrganizationInvitation {
+            id,
+            organization_id,
+            email,
+            roles,
+            invited_by,
+            client_id,
+            created_at,
+            expires_at,
+        } = invitation;
         statement!(
             self.0,
             "organization_invitations.put",
@@ -142,7 +154,8 @@ impl OrganizationRows<'_> {
                 hash.as_slice(),
                 invited_by.map(|user| user.0),
                 to_db(*created_at),
-                to_db(*expires_at)
+                to_db(*expires_at),
+                client_id.as_ref().map(ClientId::as_str)
             ],
             execute
         )

@@ -109,3 +109,29 @@ async fn a_companys_provider_removes_a_password_that_may_be_a_strangers() {
     assert_eq!(world.try_login("acme", ADA, PASSWORD).await.status, 401);
     mailing.end().await;
 }
+
+#[tokio::test]
+async fn a_strangers_password_neither_creates_an_organization_nor_opens_the_inviting_one() {
+    let settings = json!({"logins": {"mailCode": true}, "organizations": {"selfCreation": true}});
+    let mailing = Mailing::with_ways(settings).await;
+    let (world, mut owner) = (&mailing.world, mailing.world.visitor());
+    register_and_confirm(&mailing, ADA).await;
+    let stranger = world.login("acme", ADA).await;
+    let created = world.ask("POST", "/v1/me/organizations", &stranger.access, json!({"name": "Trap"})).await;
+    assert_eq!(created.refusal().1, "email_unverified");
+
+    world.add_organization_named("globex").await;
+    let invitation = json!({"email": ADA, "roles": ["owner"]});
+    assert_eq!(world.at_organizations("POST", "/globex/invitations", invitation).await.status, 201);
+    let token = mailing.sink.mails().pop().unwrap().token();
+    let (page, mail) = Box::pin(mailing.mail_after(owner.ask_for_code(ADA))).await;
+    owner.submit(&page, &[("code", &mail.unwrap().code())]).await;
+    let joined = owner.use_page(&format!("/join?token={token}"), &[("token", &token), ("do", "join")]).await;
+    let page = owner.follow(&joined).await;
+    assert_eq!(world.try_login("acme", ADA, PASSWORD).await.status, 401);
+    assert_eq!(world.refresh(&stranger.refresh).await.status, 401);
+    assert_eq!(owner.submit(&page, &[("do", "create"), ("name", "Own")]).await.answer.status, 200);
+    assert_eq!(world.stored_member_roles().await, ["owner", "owner"]);
+    drop(owner);
+    mailing.end().await;
+}

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::ADA;
 use crate::api::scim::Source;
 use crate::cli::import::{ran, serve};
+use crate::harness::smtp::Received;
 use crate::login::ANN;
 use crate::oauth::CALLBACK;
 use crate::world::mailing::Mailing;
@@ -85,9 +86,6 @@ async fn an_invitation_works_once_for_the_holder_of_its_email_address() {
     ada.sit(ADA).await;
     let page = open_link(&mut ada, &of_ada).await;
     ada.submit(&page, &[("token", &of_new), ("do", "join")]).await.shows(403, NEW);
-    world.sql("UPDATE users SET email_verified = false").await;
-    ada.submit(&page, &[("token", &of_ada), ("do", "join")]).await.shows(403, "First confirm");
-    world.sql("UPDATE users SET email_verified = true").await;
     // A source may add her before she opens the link.
     Box::pin(source_of_globex(world)).await.create("Users", json!({"userName": ADA})).await;
     let joined = ada.submit(&page, &[("token", &of_ada), ("do", "join")]).await;
@@ -124,7 +122,14 @@ async fn an_owner_gives_no_group_and_a_self_made_one_opens_no_registration() {
             .set(json!({"selfRegistration": is_open, "organizations": {"selfCreation": self_creation}}))
             .await;
         let (_, token) = invite(&mailing, &ann, email).await;
-        let action = open_link(&mut guest, &token).await.action();
+        let page = open_link(&mut guest, &token).await;
+        assert_eq!(page.text().contains("Create my account"), expected.0 == 303, "{email}");
+        assert_eq!(
+            page.text().contains("only an administrator can create one"),
+            expected.0 == 403,
+            "{email}"
+        );
+        let action = page.url.join("/join?tenant_id=acme").unwrap();
         let made = guest.post(&action, &[], &[("token", &token), ("do", "register")]).await;
         assert_eq!((made.answer.status.as_u16(), world.count(IN_STAFF).await), expected, "{email}");
     }
@@ -296,5 +301,63 @@ async fn an_invitation_does_not_undo_a_later_decision_about_its_member() {
     }
     open_link(&mut guest, &of_other).await.shows(200, "Create my account");
     drop(guest);
+    mailing.end().await;
+}
+
+const LOGIN_URL: &str = "https://app.example/login";
+
+/// Ann invites to `globex` and to the client `app`. Returns the email.
+async fn invite_to_application(mailing: &Mailing, email: &str) -> Received {
+    let world = &mailing.world;
+    world
+        .put_client("acme", "app", json!({"redirect_uris": [CALLBACK], "initiate_login_uri": LOGIN_URL}))
+        .await;
+    let ann = world.login("acme", ANN).await.access;
+    let body = |client: &str| json!({"email": email, "roles": ["billing"], "client_id": client});
+    let unknown = call_own(world, &ann, "POST", "/globex/invitations", body("absent")).await;
+    assert_eq!(unknown.errors(), ["client_id: unknown_client"]);
+    let made = call_own(world, &ann, "POST", "/globex/invitations", body("app")).await;
+    assert_eq!(made.json()["client_id"], "app", "{}", made.text());
+    mailing.sink.mails().pop().unwrap()
+}
+
+#[tokio::test]
+async fn an_invitation_goes_on_until_its_new_user_can_log_in_and_ends_in_its_application() {
+    let (mailing, _) = Box::pin(with_two_owners()).await;
+    let token = Box::pin(invite_to_application(&mailing, NEW)).await.token();
+    let (mut closed, mut later) = (mailing.world.visitor(), mailing.world.visitor());
+    let action = open_link(&mut closed, &token).await.action();
+    assert_eq!(closed.post(&action, &[], &[("token", &token), ("do", "register")]).await.answer.status, 303);
+
+    let resumed = open_link(&mut later, &token).await;
+    let welcome = later.follow(&resumed).await;
+    let done = later.submit(&welcome, &[("token", &token), ("new_password", "quartz lantern meadow")]).await;
+    let last = later.go_on(&done).await;
+    assert!(last.answer.header("location").is_some_and(|to| to.starts_with(LOGIN_URL)), "{last:?}");
+    assert_eq!(roles_in_globex(&mailing.world, NEW).await, json!(["billing"]));
+
+    open_link(&mut closed, &token).await.shows(400, "no longer works");
+    assert_eq!(mailing.reset(&token, "amber violin orchard").await.refusal().1, "invalid_mail_token");
+    drop((closed, later));
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn an_unverified_user_is_invited_in_their_language_joins_and_ends_in_the_application() {
+    let (mailing, [_, ada_id]) = Box::pin(with_two_owners()).await;
+    let (world, mut ada) = (&mailing.world, mailing.world.visitor());
+    world
+        .sql("UPDATE users SET email_verified = false, locale = 'de' WHERE email = 'ada@company.example'")
+        .await;
+    let mail = Box::pin(invite_to_application(&mailing, ADA)).await;
+    assert!(mail.header("Subject").contains("Einladung"), "{}", mail.data);
+    ada.sit(ADA).await;
+    let page = open_link(&mut ada, &mail.token()).await;
+    let joined = ada.submit(&page, &[("token", &mail.token()), ("do", "join")]).await;
+    assert!(joined.goes_to().starts_with(LOGIN_URL), "{}", joined.text());
+    assert_eq!(roles_in_globex(world, ADA).await, json!(["billing"]));
+    assert_eq!(world.on_user("GET", &ada_id, "").await.json()["user"]["email_verified"], true);
+    assert_eq!(world.try_login("acme", ADA, PASSWORD).await.status, 200, "she has shown the password too");
+    drop(ada);
     mailing.end().await;
 }

@@ -102,6 +102,12 @@ async fn change(
             let new = NewOrganizationInvitation {
                 email: params.get("email").unwrap_or_default().to_owned(),
                 roles,
+                // The owner has come from this application.
+                client_id: page
+                    .tenant
+                    .client()
+                    .filter(|_| state.oauth.end_of_invitation(&page.tenant).is_some())
+                    .map(|client| client.client_id.clone()),
             };
             users.invite_to_organization(owner, &named, &new, &state.mail_samples).await?;
             return Ok("own_org_invited");

@@ -119,10 +119,10 @@ impl MailSamples {
         by: &Administrator,
         tenant: &Tenant,
         (organization, inviter): (&str, Option<&str>),
-        to: &Email,
+        reader: &Recipient<'_>,
         token: &OpaqueToken,
     ) -> Result<std::result::Result<(), String>> {
-        let (sender, kind) = (self.outbox.sender(), MailKind::OrganizationInvite);
+        let (sender, kind, to) = (self.outbox.sender(), MailKind::OrganizationInvite, reader.email);
         // The pages of an operator's `EMAIL_BASE_URL` do not know this link.
         let base = tenant.public_url(&sender.writer.0.settings.public_url);
         let link = format!("{base}/join?token={}", token.expose());
@@ -133,7 +133,7 @@ impl MailSamples {
             // A user may have chosen the name, and mail programs would make a link of a URL.
             application: Some(organization.replace("://", " ")),
             inviter: inviter.map(str::to_owned),
-            ..MailContent::to(&Recipient::of(None, to, by.requester.language))
+            ..MailContent::to(reader)
         };
         if !sender.writer.has_server(tenant) {
             let (writer, now) = (&sender.writer, self.stores.now());
