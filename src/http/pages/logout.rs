@@ -96,8 +96,9 @@ impl LogoutPage {
             params: &self.params,
             sessions: &self.visit.sessions(),
             confirmed: self.form == Some(true),
+            is_navigation: self.visit.headers.get("sec-fetch-mode").is_some_and(|mode| mode == "navigate"),
         };
-        let leaving = self.visit.oauth.log_out(&asked).await.map_err(|error| {
+        let leaving = Box::pin(self.visit.oauth.log_out(&asked)).await.map_err(|error| {
             let (params, whereabouts) = (&self.params, oauth2::tenant_hint(self.path.clone(), &self.params));
             let client = self.visit.oauth.name_client(&whereabouts, params.get("client_id"), params);
             ApiError::from(error).of_client(client)

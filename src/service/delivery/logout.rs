@@ -9,7 +9,7 @@ use std::time::Duration;
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp, View};
-use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_store::Database;
 use hellojohn_store::pg::outbox::{LogoutNotice, NotifiedClient, Taken};
 
@@ -209,15 +209,15 @@ async fn drop_strangers(
 impl UserStores {
     /// Waits until clients were told that a session has ended, for 2 s at most: the browser should return to a client that
     /// knows (RP-Initiated Logout §3).
-    pub(crate) async fn until_clients_know(&self, session: &BrowserSession) {
+    pub(crate) async fn until_clients_know(&self, tenant: &Slug, sid: FamilyId) {
         let view = self.view();
-        let database = view.tenant(&session.tenant).map(|entry| self.database(&entry.tenant));
+        let database = view.tenant(tenant).map(|entry| self.database(&entry.tenant));
         let Some(Ok(database)) = database else { return };
         let told = async {
             loop {
                 let sent = self.duties.logouts.sent.notified();
                 // If the database does not answer, there is nothing to wait for.
-                if !database.has_notices(&session.tenant, session.sid).await.unwrap_or(false) {
+                if !database.has_notices(tenant, sid).await.unwrap_or(false) {
                     return;
                 }
                 let _elapsed = tokio::time::timeout(LOOK, sent).await;

@@ -4,6 +4,8 @@
 //! the user is asked first (§2). Afterwards the browser goes to a registered address of the client, compared
 //! like a redirect URI, or stays here (§3).
 //!
+//! A session that is idle or has expired is ended like a live one, because its applications may still be logged in.
+//!
 //! Some applications call this address themselves, without the browser's cookie. Then the ID token is all there is.
 //! ID tokens stand in addresses and logs, so it counts only until it expires, and ends only the session in its `sid`.
 
@@ -12,13 +14,14 @@ use hellojohn_control::documents::{RedirectKind, ResponseMode};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_domain::browser_session::BrowserSession;
+use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::user::{User, UserId};
 
 use super::authorization_request::invalid_parameter;
 use super::id_token_hint::{LogoutHint, read_logout_hint};
 use super::{AuthorizationResponse, OAuthService, PageTenant, Params, TenantHint};
 use crate::Result;
 use crate::audit::Requester;
-use crate::sessions::BrowserUser;
 
 /// A logout request with what the browser sent along.
 #[derive(Debug)]
@@ -33,6 +36,8 @@ pub struct LogoutInput<'a> {
     pub sessions: &'a CookieTokens,
     /// Whether the user has confirmed the logout on our page.
     pub confirmed: bool,
+    /// Whether a browser says that it opens a page. Without a cookie, only this tells it from an application's server.
+    pub is_navigation: bool,
 }
 
 /// The outcome of a logout request.
@@ -71,14 +76,15 @@ impl OAuthService {
             whereabouts.path = self.only_tenant_with_logout_uri(client_id, params);
         }
         let tenant = whereabouts.slug()?;
-        let session = self.find_live_session(sessions, tenant.as_ref(), client_id.as_ref()).await?;
+        let (session, user) =
+            self.choose_session(sessions, tenant.as_ref(), client_id.as_ref()).await?.unzip();
         if tenant.is_none() {
             whereabouts.path =
                 session.as_ref().map(|session| session.tenant.clone()).or_else(host_tenant::slug);
         }
         let said = whereabouts.slug()?.is_some() || client_id.is_some();
         let hosted = said.then(|| self.find_page_tenant(&whereabouts, client_id.as_ref())).transpose()?;
-        // Without a tenant there is no live session either.
+        // Without a tenant there is no session either.
         let (left, kept) = sessions.split_off(hosted.as_ref().map(PageTenant::slug));
         let mut back = hosted.as_ref().and_then(|hosted| post_logout_location(hosted, params));
         let lost = back.is_none() && params.get("post_logout_redirect_uri").is_some();
@@ -90,15 +96,18 @@ impl OAuthService {
             };
         if certain {
             self.0.sessions.end_browser_sessions(requester, &left).await?;
-            let ended = match (session, hint.filter(|_| sessions.is_empty())) {
-                (Some(session), _) => {
-                    self.0.stores.until_clients_know(&session).await;
-                    back = self.0.login_service.saml().after_logout(&session, back).await?;
-                    true
-                }
-                (None, Some(hint)) => self.end_hinted_session(requester, &hint).await?,
-                (None, None) => false,
+            let ended_session = match (session, &hint) {
+                (Some(session), _) => Some((session.tenant, session.user_id, session.sid)),
+                (None, Some(hint)) => self.end_hinted_session(requester, hint).await?,
+                (None, None) => None,
             };
+            let ended = ended_session.is_some();
+            if let Some((tenant, user_id, sid)) = ended_session
+                && (asked.is_navigation || !sessions.is_empty())
+            {
+                self.0.stores.until_clients_know(&tenant, sid).await;
+                back = self.0.login_service.saml().after_logout(&tenant, user_id, sid, back).await?;
+            }
             if ended
                 && let Some(page) = &hosted
                 && let Some((client, uri)) = page.client().zip(params.get("post_logout_redirect_uri"))
@@ -107,19 +116,20 @@ impl OAuthService {
             }
             return Ok(LogoutOutcome { hosted, ask: None, locale: None, ended, back, lost, kept });
         }
-        let logged_in = match left.iter().next() {
-            Some(token) => self.0.sessions.browser_user(token).await?,
-            None => None,
-        };
-        let locale = logged_in.as_ref().and_then(|browser_user| browser_user.user.locale.clone());
-        let ask = logged_in.map(|browser_user| browser_user.user.label().to_owned());
+        let ask = user.as_ref().map(|user| user.label().to_owned());
+        let locale = user.and_then(|user| user.locale);
         Ok(LogoutOutcome { hosted, ask, locale, ended: false, back, lost, kept })
     }
 
-    /// Ends the session that a valid ID token names, for a request without the browser's cookie.
-    async fn end_hinted_session(&self, requester: &Requester, hint: &LogoutHint) -> Result<bool> {
-        let Some((user, sid)) = hint.live_session(self.0.clock.now()) else { return Ok(false) };
-        self.0.sessions.end_session_by_sid(requester, &hint.tenant, user, sid).await
+    /// Ends the session that a valid ID token names, for a request whose cookie names none. Returns its tenant, user and `sid`.
+    async fn end_hinted_session(
+        &self,
+        requester: &Requester,
+        hint: &LogoutHint,
+    ) -> Result<Option<(Slug, UserId, FamilyId)>> {
+        let Some((user, sid)) = hint.live_session(self.0.clock.now()) else { return Ok(None) };
+        let ended = self.0.sessions.end_session_by_sid(requester, &hint.tenant, user, sid).await?;
+        Ok(ended.then(|| (hint.tenant.clone(), user, sid)))
     }
 
     /// The only tenant whose client has registered `post_logout_redirect_uri`. Several tenants may have a client of
@@ -136,25 +146,29 @@ impl OAuthService {
         knowing.next().is_none().then(|| only.tenant.slug.clone())
     }
 
-    /// The live session to end: that of the named tenant, otherwise the latest one in a tenant that has the client.
-    async fn find_live_session(
+    /// The session to end: that of the named tenant, otherwise the latest one in a tenant that has the client. Expired
+    /// sessions come last.
+    async fn choose_session(
         &self,
         sessions: &CookieTokens,
         tenant: Option<&Slug>,
         client_id: Option<&ClientId>,
-    ) -> Result<Option<BrowserSession>> {
+    ) -> Result<Option<(BrowserSession, User)>> {
         let view = self.0.plane.view();
         let may_be = |at: &Slug| match (tenant, client_id) {
             (Some(tenant), _) => at == tenant,
             (None, Some(id)) => view.tenant(at).is_some_and(|entry| entry.clients.contains_key(id)),
             (None, None) => true,
         };
+        let mut expired = None;
         for token in sessions.iter().filter(|token| may_be(token.tenant())) {
-            if let Some(BrowserUser { session, .. }) = self.0.sessions.browser_user(token).await? {
-                return Ok(Some(session));
+            let found = self.0.sessions.find_session_to_end(token).await?;
+            if found.as_ref().is_some_and(|(session, _)| self.0.clock.now() < session.expires_at) {
+                return Ok(found);
             }
+            expired = expired.or(found);
         }
-        Ok(None)
+        Ok(expired)
     }
 }
 

@@ -10,7 +10,6 @@ use hellojohn_connectors::saml::metadata::SamlPeer;
 use hellojohn_connectors::saml::{MessageHeader, SamlError};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
-use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::saml_subject::SamlParty;
 use hellojohn_domain::user::UserId;
@@ -50,12 +49,13 @@ impl SamlService<'_> {
     /// `storage_unavailable`.
     pub async fn after_logout(
         &self,
-        session: &BrowserSession,
+        tenant: &Slug,
+        user: UserId,
+        sid: FamilyId,
         back: Option<String>,
     ) -> Result<Option<String>> {
-        let Ok(entry) = self.entry(&session.tenant) else { return Ok(back) };
-        let round =
-            LogoutRound { session: Some((session.user_id, session.sid.0)), then: AfterLogout::GoTo(back) };
+        let Ok(entry) = self.entry(tenant) else { return Ok(back) };
+        let round = LogoutRound { session: Some((user, sid.0)), then: AfterLogout::GoTo(back) };
         self.next_stop(&entry, round).await
     }
 

@@ -164,8 +164,22 @@ impl Sessions {
         Some(life)
     }
 
-    /// Ends the session of a token, and the tokens that clients got in it without `offline_access`. Ignores an invalid token and
-    /// an ended session.
+    /// The session that a logout with this token would end, and its user. It may be idle, expired or refused.
+    ///
+    /// # Errors
+    /// `storage_unavailable`.
+    pub(crate) async fn find_session_to_end(
+        &self,
+        token: &OpaqueToken,
+    ) -> Result<Option<(BrowserSession, User)>> {
+        let Some((mut work, session)) = self.find_browser_session(token).await? else { return Ok(None) };
+        let user = work.users().find_by_id(session.user_id).await?;
+        work.rollback();
+        Ok(user.map(|user| (session, user)))
+    }
+
+    /// Ends the session of a token, also an expired one, and the tokens that clients got in it without `offline_access`.
+    /// Ignores an invalid token and an ended session.
     ///
     /// # Errors
     /// `storage_unavailable`: nothing was ended.
@@ -178,7 +192,7 @@ impl Sessions {
     }
 
     /// Ends the one session that clients know by this `sid`: of a browser, as [`Self::end_browser_session`], or of
-    /// tokens alone. False if it was not live.
+    /// tokens alone. False if nothing was left to end.
     ///
     /// # Errors
     /// `storage_unavailable`: nothing was ended.
@@ -194,16 +208,20 @@ impl Sessions {
         let now = self.0.clock.now();
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         work.users().find_for_update(user).await?;
-        if let Some(id) = work.browser_sessions().id_of(user, sid, now).await? {
+        if let Some(id) = work.browser_sessions().id_of(user, sid).await? {
             let event = logout_event(requester, tenant, user, id);
             return self.end_locked_session(work, &event, (user, id, sid)).await;
         }
         let family = work.refresh_tokens().find_family(sid).await?;
-        if !family.is_some_and(|family| family.user_id == user && family.is_live_at(now)) {
-            return Ok(false);
+        let ended = if family.is_some_and(|family| family.user_id == user && family.is_live_at(now)) {
+            work.refresh_tokens().revoke_family(sid, now, RevocationReason::Logout).await?
+        } else {
+            // Tokens outlive their browser session when another user takes the browser over.
+            work.refresh_tokens().revoke_of_browser_session(sid, now, RevocationReason::Logout).await? > 0
+        };
+        if ended {
+            self.0.stores.commit_with_audit(work, &[logout_event(requester, tenant, user, sid)]).await?;
         }
-        let ended = work.refresh_tokens().revoke_family(sid, now, RevocationReason::Logout).await?;
-        self.0.stores.commit_with_audit(work, &[logout_event(requester, tenant, user, sid)]).await?;
         Ok(ended)
     }
 
@@ -282,14 +300,14 @@ impl Sessions {
         if sites.is_empty() {
             return Ok(());
         }
-        let successor = work.browser_sessions().find(successor, now).await?;
+        let successor = work.browser_sessions().find_unrevoked(successor).await?;
         if successor.is_none_or(|successor| successor.user_id != former.user_id) {
             work.refresh_tokens().revoke_of_clients_in_browser(former.sid, &sites, now).await?;
         }
         Ok(())
     }
 
-    /// The session of a token, unless it has ended, and the unit of work that read it.
+    /// The session of a token, unless it was ended, and the unit of work that read it. It may have expired.
     async fn find_browser_session(
         &self,
         token: &OpaqueToken,
@@ -297,7 +315,7 @@ impl Sessions {
         let view = self.0.plane.view();
         let Some(entry) = view.tenant(token.tenant()) else { return Ok(None) };
         let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let found = work.browser_sessions().find(&TokenHash(token.hash()), self.0.clock.now()).await;
+        let found = work.browser_sessions().find_unrevoked(&TokenHash(token.hash())).await;
         Ok(found?.map(|session| (work, session)))
     }
 

@@ -92,8 +92,8 @@ impl Sessions {
         let mut session = family.id;
         if let Some(sid) = family.browser_session {
             work.refresh_tokens().revoke_of_browser_session(sid, now, reason).await?;
-            let live = work.browser_sessions().id_of(family.user_id, sid, now).await?;
-            if let Some(id) = live {
+            let browser_session = work.browser_sessions().id_of(family.user_id, sid).await?;
+            if let Some(id) = browser_session {
                 work.browser_sessions().end(family.user_id, id, now, reason).await?;
                 session = id;
             }

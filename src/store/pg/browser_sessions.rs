@@ -1,5 +1,7 @@
 //! Browser sessions in PostgreSQL, found by the hash of their cookie's value.
 //!
+//! An expired session logs nobody in. Its row stays while anything that was granted in it lives, and a logout can end it.
+//!
 //! Order of locks: account, tokens of mailed links, token families, then browser sessions. `RefreshTokens` runs the
 //! statements that end many sessions, together with the revocation of families. Each of them also queues the notices
 //! for clients (`outbox`).
@@ -64,7 +66,7 @@ pub(super) use session_columns;
 const FIND: &str = concat!(
     "SELECT ",
     session_columns!(),
-    " FROM browser_sessions b WHERE b.tenant = $1 AND b.token_hash = $2 AND b.revoked_at IS NULL AND b.expires_at > $3"
+    " FROM browser_sessions b WHERE b.tenant = $1 AND b.token_hash = $2 AND b.revoked_at IS NULL"
 );
 
 // Locked until the end of the unit of work, so that a concurrent logout waits and sees what was granted meanwhile.
@@ -81,18 +83,22 @@ const TOUCH: &str = "UPDATE browser_sessions SET last_used_at = $3 \
 const REPLACE: &str = "UPDATE browser_sessions SET revoked_at = $3, revoke_reason = 'logout' \
     WHERE tenant = $1 AND id = $2 AND revoked_at IS NULL RETURNING set_config('hellojohn.replaced', id::text, true)";
 
-const CONTINUE: &str =
-    "UPDATE browser_sessions SET sid = $4 WHERE tenant = $1 AND token_hash = $2 AND user_id = $3";
+// A SAML provider at which the user has logged in again knows only its new session.
+const CONTINUE: &str = "WITH successor AS ( \
+        UPDATE browser_sessions SET sid = $4 WHERE tenant = $1 AND token_hash = $2 AND user_id = $3 RETURNING id) \
+    DELETE FROM saml_sessions WHERE tenant = $1 AND user_id = $3 AND is_provider AND sid IN ($4, $5) AND party IN ( \
+        SELECT p.party FROM saml_sessions p JOIN successor ON p.sid = successor.id \
+        WHERE p.tenant = $1 AND p.user_id = $3 AND p.is_provider)";
 
 const SID: &str = "SELECT COALESCE(sid, id) FROM browser_sessions \
     WHERE tenant = $1 AND user_id = $2 AND id = $3 AND revoked_at IS NULL AND expires_at > $4";
 
 const ID: &str = "SELECT id FROM browser_sessions \
-    WHERE tenant = $1 AND user_id = $2 AND COALESCE(sid, id) = $3 AND revoked_at IS NULL AND expires_at > $4";
+    WHERE tenant = $1 AND user_id = $2 AND COALESCE(sid, id) = $3 AND revoked_at IS NULL";
 
 const END_ONE: &str = concat!(
     "WITH ended AS (UPDATE browser_sessions SET revoked_at = $4, revoke_reason = $5 \
-        WHERE tenant = $1 AND user_id = $2 AND id = $3 AND revoked_at IS NULL AND expires_at > $4 RETURNING *)",
+        WHERE tenant = $1 AND user_id = $2 AND id = $3 AND revoked_at IS NULL RETURNING *)",
     and_notify_clients_of_browser!()
 );
 
@@ -217,14 +223,10 @@ impl BrowserSessions<'_> {
         Ok(())
     }
 
-    /// The session for a cookie, if it was not ended and has not expired at `now`.
-    pub async fn find(
-        &mut self,
-        hash: &TokenHash,
-        now: Timestamp,
-    ) -> Result<Option<BrowserSession>, StoreError> {
+    /// The session for a cookie, if it was not ended. It may have expired.
+    pub async fn find_unrevoked(&mut self, hash: &TokenHash) -> Result<Option<BrowserSession>, StoreError> {
         let (connection, tenant, call) = self.0.call("browser_sessions.find")?;
-        let query = sqlx::query(FIND).bind(tenant.as_str()).bind(hash.0.as_slice()).bind(to_db(now));
+        let query = sqlx::query(FIND).bind(tenant.as_str()).bind(hash.0.as_slice());
         call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
@@ -269,7 +271,8 @@ impl BrowserSessions<'_> {
             .bind(tenant.as_str())
             .bind(successor.0.as_slice())
             .bind(session.user_id.0)
-            .bind(session.sid.0);
+            .bind(session.sid.0)
+            .bind(session.id.0);
         call.run(query.execute(connection)).await?;
         Ok(true)
     }
@@ -287,20 +290,15 @@ impl BrowserSessions<'_> {
         Ok(sid.map(FamilyId))
     }
 
-    /// The session of the account that clients know by this `sid`, if it is live at `now`.
-    pub async fn id_of(
-        &mut self,
-        user: UserId,
-        sid: FamilyId,
-        now: Timestamp,
-    ) -> Result<Option<FamilyId>, StoreError> {
+    /// The session of the account that clients know by this `sid`, if it was not ended. It may have expired.
+    pub async fn id_of(&mut self, user: UserId, sid: FamilyId) -> Result<Option<FamilyId>, StoreError> {
         let (connection, tenant, call) = self.0.call("browser_sessions.id_of")?;
-        let query = sqlx::query_scalar(ID).bind(tenant.as_str()).bind(user.0).bind(sid.0).bind(to_db(now));
+        let query = sqlx::query_scalar(ID).bind(tenant.as_str()).bind(user.0).bind(sid.0);
         let id: Option<Uuid> = call.run(query.fetch_optional(connection)).await?;
         Ok(id.map(FamilyId))
     }
 
-    /// Ends a session of the account. False if it was not live at `now`. First call
+    /// Ends a session of the account, also an expired one. False if it was ended before. First call
     /// `RefreshTokens::revoke_of_browser_session` to revoke what was granted in it.
     pub async fn end(
         &mut self,

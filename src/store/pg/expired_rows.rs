@@ -1,5 +1,5 @@
-//! Deletes expired rows of all tenants in a database. The statements check only the age of rows. They can be repeated
-//! and interrupted at any time. Each is a separate job, so that a failing one does not stop the others.
+//! Deletes expired rows of all tenants in a database. The statements can be repeated and interrupted at any time.
+//! Each is a separate job, so that a failing one does not stop the others.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -114,6 +114,52 @@ macro_rules! delete {
     };
 }
 
+/// Deletes the due rows `s`, except those that are needed until a later time. These get that time in `$column`, so that
+/// no run reads them before. Both count towards the portion.
+macro_rules! delete_or_postpone {
+    ($table:literal, $due_at:literal, $column:literal, $needed_until:literal) => {
+        concat!(
+            "WITH due AS (SELECT s.ctid AS place, (",
+            $needed_until,
+            ") AS needed_until FROM ",
+            $table,
+            " s WHERE ",
+            $due_at,
+            " <= $1 LIMIT $2 FOR UPDATE OF s SKIP LOCKED), postponed AS (UPDATE ",
+            $table,
+            " s SET ",
+            $column,
+            " = due.needed_until FROM due WHERE s.ctid = due.place AND due.needed_until > $1), \
+            deleted AS (DELETE FROM ",
+            $table,
+            " s USING due WHERE s.ctid = due.place AND (due.needed_until > $1) IS NOT TRUE) \
+            SELECT 1 FROM due"
+        )
+    };
+}
+
+// A logout finds its work by this row, so it stays while tokens of the session live. Nobody knows how long a SAML party
+// keeps its own session, so a week is assumed.
+const SWEEP_BROWSER_SESSIONS: &str = delete_or_postpone!(
+    "browser_sessions",
+    "COALESCE(s.kept_until, s.expires_at)",
+    "kept_until",
+    "CASE WHEN s.revoked_at IS NULL THEN GREATEST( \
+        (SELECT max(f.expires_at) FROM token_families f \
+            WHERE f.tenant = s.tenant AND f.browser_session = COALESCE(s.sid, s.id) AND f.revoked_at IS NULL), \
+        (SELECT s.expires_at + interval '168 hours' FROM saml_sessions p \
+            WHERE p.tenant = s.tenant AND p.user_id = s.user_id AND p.sid IN (s.id, s.sid) LIMIT 1)) END"
+);
+
+// A party stays as long as the row of its browser session, whose own sweep may be behind.
+const SWEEP_SAML_SESSIONS: &str = delete_or_postpone!(
+    "saml_sessions",
+    "s.expires_at",
+    "expires_at",
+    "SELECT GREATEST(b.expires_at, b.kept_until, $1) + interval '24 hours' FROM browser_sessions b \
+        WHERE b.tenant = s.tenant AND b.user_id = s.user_id AND s.sid IN (b.id, b.sid) AND b.revoked_at IS NULL LIMIT 1"
+);
+
 /// All rows that expire.
 pub const SWEEPS: [Sweep; 35] = [
     // Sealed successors of refresh tokens whose overlap has ended.
@@ -134,7 +180,7 @@ pub const SWEEPS: [Sweep; 35] = [
     sweep!("organization_invitations", delete!("organization_invitations", "tenant, id"), Duration::ZERO),
     sweep!("membership_requests", delete!("membership_requests", "tenant, id"), Duration::ZERO),
     sweep!("known_devices", delete!("known_devices", "tenant, user_id, device"), Duration::ZERO),
-    sweep!("browser_sessions", delete!("browser_sessions", "tenant, id"), Duration::ZERO),
+    sweep!("browser_sessions", SWEEP_BROWSER_SESSIONS, Duration::ZERO),
     sweep!("codes", delete!("authorization_codes", "tenant, code_hash"), KEEP_CODES),
     sweep!("device_requests", delete!("device_requests", "tenant, device_hash"), KEEP_DEVICE_REQUESTS),
     sweep!("pushed_requests", delete!("pushed_requests", "tenant, id"), Duration::ZERO),
@@ -142,7 +188,7 @@ pub const SWEEPS: [Sweep; 35] = [
     sweep!("attempts", delete!("finished_attempts", "tenant, hash"), Duration::ZERO),
     sweep!("provider_logins", delete!("provider_logins", "tenant, hash"), Duration::ZERO),
     sweep!("form_answers", delete!("form_answers", "tenant, hash"), Duration::ZERO),
-    sweep!("saml_sessions", delete!("saml_sessions", "tenant, id"), Duration::ZERO),
+    sweep!("saml_sessions", SWEEP_SAML_SESSIONS, Duration::ZERO),
     sweep!("scim_users", ERASE_DELETED, Duration::ZERO, NOW_AND_THEN, FAMILIES),
     sweep!(
         "test_users",

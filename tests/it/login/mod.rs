@@ -7,6 +7,7 @@ pub(crate) mod authenticator;
 mod code_after_password;
 mod events;
 mod logout;
+mod logout_states;
 mod mail_code;
 mod mfa;
 mod own_domains;

@@ -18,7 +18,13 @@ impl PageBrowser<'_> {
         self.post_saml("sso", "AuthnRequest", attributes, "").await
     }
 
-    async fn post_saml(&mut self, page: &str, name: &str, attributes: &str, content: &str) -> VisitedPage {
+    pub(super) async fn post_saml(
+        &mut self,
+        page: &str,
+        name: &str,
+        attributes: &str,
+        content: &str,
+    ) -> VisitedPage {
         let xml = format!(
             r#"<{name} xmlns="urn:oasis:names:tc:SAML:2.0:protocol" xmlns:a="urn:oasis:names:tc:SAML:2.0:assertion"
             ID="_1" Version="2.0" {attributes}><a:Issuer>wiki</a:Issuer>{content}</{name}>"#
@@ -28,7 +34,7 @@ impl PageBrowser<'_> {
     }
 
     /// The same, up to the answer or the redirect to the login page.
-    async fn ask_by_saml(&mut self, attributes: &str) -> VisitedPage {
+    pub(super) async fn ask_by_saml(&mut self, attributes: &str) -> VisitedPage {
         let taken = self.post_request(attributes).await;
         self.follow(&taken).await
     }

@@ -27,16 +27,18 @@ mod tiles;
 
 use axum::extract::State;
 use axum::http::header;
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::{Code, Error, Result};
 use hellojohn_texts::text;
 use minijinja::{Value, context};
 
-use self::account_page::{AccountPage, HOME, account_error};
+use self::account_page::{AccountPage, HOME, NoAccountPage, account_error};
 use crate::pages::html_page::HtmlPage;
+use crate::pages::page_request::PageRequest;
 use crate::pages::page_route::PageHandler;
+use crate::pages::redirect;
 use crate::server::extract::Extracted;
 use crate::server::router::tenant_paths;
 use crate::server::state::AppState;
@@ -83,15 +85,26 @@ async fn show(State(state): State<AppState>, page: AccountPage) -> ApiResult<Res
 async fn submit(
     State(state): State<AppState>,
     Extracted(requester): Extracted<Requester>,
-    page: AccountPage,
+    page: std::result::Result<AccountPage, NoAccountPage>,
+    visit: PageRequest,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let wanted = params.get("do");
+    let page = match page {
+        Ok(page) => page,
+        // The session may have expired while the page was open. Its applications are still logged in then.
+        Err(NoAccountPage::LoggedOut(_)) if wanted == Some("log_out") => {
+            return Ok(redirect(&visit.link_to_with_client("oauth2/logout", None))?);
+        }
+        Err(refusal) => return Ok(refusal.into_response()),
+    };
     let outcome = match (page.check(&params), wanted) {
         (Err(error), _) => Err(error),
         (Ok(()), Some("log_out")) => {
             state.login_service.sessions().end_browser_session(&requester, &page.token).await?;
-            let next = state.login_service.saml().after_logout(&page.login.session, None).await?;
+            let (saml, session) = (state.login_service.saml(), &page.login.session);
+            let next =
+                Box::pin(saml.after_logout(&session.tenant, session.user_id, session.sid, None)).await?;
             return Ok(logged_out_page(&page, "logged_out", next.as_deref())?);
         }
         (Ok(()), Some("verify")) => {

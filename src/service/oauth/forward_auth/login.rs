@@ -133,12 +133,12 @@ impl ProtectedSite<'_> {
         let TokenUser { user, session, .. } =
             parts.authenticator.read_token_user(tokens.access.token.expose())?;
 
-        // No logout reaches a browser session that has expired, so the cookie must not outlive it.
+        // The cookie stands for the browser session at this site, so it must not outlive it.
         let now = parts.clock.now();
         let mut work = parts.stores.begin(&self.tenant_client.entry.tenant).await?;
         let family = work.refresh_tokens().find_family(session).await?.ok_or(Code::LoginRequired)?;
         let sid = family.browser_session.ok_or(Code::LoginRequired)?;
-        let id = work.browser_sessions().id_of(user, sid, now).await?.ok_or(Code::LoginRequired)?;
+        let id = work.browser_sessions().id_of(user, sid).await?.ok_or(Code::LoginRequired)?;
         let browser = work.browser_sessions().find_live(id, now).await?.ok_or(Code::LoginRequired)?;
         work.rollback();
         Ok((user, session, family.expires_at.min(browser.expires_at).secs()))

@@ -1,0 +1,1 @@
+CREATE INDEX CONCURRENTLY browser_sessions_due ON browser_sessions ((COALESCE(kept_until, expires_at)));
