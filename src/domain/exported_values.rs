@@ -22,7 +22,6 @@ pub fn status(text: &str) -> Option<UserStatus> {
     match text.to_ascii_lowercase().replace([' ', '-'], "_").as_str() {
         "active"
         | "enabled"
-        | "staged"
         | "provisioned"
         | "recovery"
         | "password_expired"
@@ -35,6 +34,7 @@ pub fn status(text: &str) -> Option<UserStatus> {
         | "inactive"
         | "blocked"
         | "suspended"
+        | "staged"
         | "deprovisioned"
         | "archived"
         | "deactivated"

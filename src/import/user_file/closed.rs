@@ -1,11 +1,13 @@
-//! The columns by which other systems say that a user may not log in.
+//! The columns by which other systems say that a user may not log in, or only until a date, or only with MFA.
 //!
 //! A value that cannot be read closes the account or refuses the line. That is easier to mend than the opposite.
 
+use hellojohn_api::operations::import::LineProblem;
 use hellojohn_control::Timestamp;
-use hellojohn_domain::exported_values::{ZERO_DATE, flag, status, time};
+use hellojohn_domain::expiry::earlier_expiry;
+use hellojohn_domain::exported_values::{ZERO_DATE, flag, names, status, time};
 use hellojohn_domain::user::UserStatus;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::cells::{Cells, is_blank};
 
@@ -50,6 +52,9 @@ const CLOSED_SINCE: &[&str] = &[
 ];
 const STATUS_WORDS: &[&str] =
     &["status", "accountstatus", "userstatus", "accountstate", "userstate", "statusreadonly"];
+/// The second factors of Auth0 and Firebase as lists, and the flags of Cognito and ASP.NET Identity.
+const SECOND_FACTORS: &[&str] =
+    &["mfafactors", "multifactor", "mfainfo", "mfaenabled", "cognitomfaenabled", "twofactorenabled"];
 /// The bit `ACCOUNTDISABLE` in Active Directory's `userAccountControl`.
 const ACCOUNT_DISABLE: u32 = 2;
 /// Active Directory's `accountExpires` counts tenths of a microsecond since 1601.
@@ -83,7 +88,6 @@ pub(super) fn derive_status(
         // The server refuses it.
         account.insert("status".to_owned(), word.clone());
     }
-    let is_date = |at: &Value| !at.as_str().is_some_and(|text| text.starts_with(ZERO_DATE));
     // `state` is also a part of a postal address, so only known words count there.
     let is_off = cells.get("state").is_some_and(is_closed)
         | cells.any(STATUS_WORDS, is_closed)
@@ -91,8 +95,6 @@ pub(super) fn derive_status(
         | cells.any(OPEN_IF_FALSE, |off| flag(off) != Some(false))
         | cells.any(CLOSED_UNTIL, |end| is_date(end) && time(end).is_none_or(|end| end > now))
         | cells.any(CLOSED_SINCE, is_date)
-        | cells.any(&["accountexpires"], |end| has_expired(end, now))
-        | cells.any(&["accountexpirationdate"], |end| time(end).is_none_or(|end| end <= now))
         | cells
             .any(&["useraccountcontrol"], |bits| number(bits).is_none_or(|bits| bits & ACCOUNT_DISABLE != 0));
     if is_off {
@@ -100,13 +102,53 @@ pub(super) fn derive_status(
     }
 }
 
-fn has_expired(end: &Value, now: Timestamp) -> bool {
-    match (time(end), end.to_string().trim_matches('"').parse::<i64>()) {
-        (Some(end), _) => end <= now,
-        (None, Ok(0 | i64::MAX)) => false,
-        (None, Ok(ticks)) => Timestamp::from_secs(ticks / TICKS_PER_SECOND - SECONDS_BEFORE_1970) <= now,
-        (None, Err(_)) => true,
+/// Takes the expiry of Active Directory. One that has passed closes the account, also if `expires_at` is left out.
+pub(super) fn derive_expiry(
+    cells: &mut Cells,
+    account: &mut Map<String, Value>,
+    is_left_out: bool,
+    now: Timestamp,
+) {
+    let of_ticks = cells.take(&["accountexpires"]).and_then(|end| account_expires(&end, now));
+    let of_date = cells.take(&["accountexpirationdate"]).map(|end| time(&end).unwrap_or(now));
+    let Some(end) = earlier_expiry(of_ticks, of_date) else { return };
+    // An `expires_at` that cannot be read stays, and the server refuses it.
+    let is_later = |own: &Value| !is_date(own) || time(own).is_some_and(|own| own > end);
+    if end <= now {
+        account.insert("status".to_owned(), "disabled".into());
+    } else if !is_left_out && account.get("expires_at").is_none_or(is_later) {
+        account.insert("expires_at".to_owned(), json!(end));
     }
+}
+
+/// `None` stands for never. What cannot be read expires `now`.
+fn account_expires(end: &Value, now: Timestamp) -> Option<Timestamp> {
+    match (time(end), end.to_string().trim_matches('"').parse::<i64>()) {
+        (Some(end), _) => Some(end),
+        (None, Ok(0 | i64::MAX)) => None,
+        (None, Ok(ticks)) => Some(Timestamp::from_secs(ticks / TICKS_PER_SECOND - SECONDS_BEFORE_1970)),
+        (None, Err(_)) => Some(now),
+    }
+}
+
+/// # Errors
+/// The user had a second factor, and the account has none.
+pub(super) fn check_second_factor(cells: &Cells, account: &Map<String, Value>) -> Result<(), LineProblem> {
+    let is_none = |factors: &Value| {
+        flag(factors) == Some(false) || names(factors).is_some_and(|names| names.is_empty())
+    };
+    if account.contains_key("totp_secret")
+        || SECOND_FACTORS.iter().filter_map(|name| cells.get(name)).all(is_none)
+    {
+        return Ok(());
+    }
+    let message = "is missing, and the user's other second factors cannot be imported; \
+        --map totp_secret= imports without MFA";
+    Err(LineProblem { field: "totp_secret".to_owned(), ..LineProblem::of_line("invalid", message) })
+}
+
+fn is_date(at: &Value) -> bool {
+    !at.as_str().is_some_and(|text| text.starts_with(ZERO_DATE))
 }
 
 fn number(value: &Value) -> Option<u32> {

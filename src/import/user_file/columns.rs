@@ -184,6 +184,7 @@ impl Columns {
         }
         derive_members(&mut cells, &mut account);
         closed::derive_status(&mut cells, &mut account, self.is_chosen("status"), self.now);
+        closed::derive_expiry(&mut cells, &mut account, self.is_left_out("expires_at"), self.now);
         if !self.is_left_out("totp_secret")
             && let Some(secret) = totp_secret_of(&mut cells)
         {
@@ -195,6 +196,9 @@ impl Columns {
             account.insert("password_hash".to_owned(), hash.into());
         }
         keycloak::convert_login(&mut cells, &mut account, |member| self.is_left_out(member))?;
+        if !self.is_left_out("totp_secret") {
+            closed::check_second_factor(&cells, &account)?;
+        }
         cells.0.retain(|name, _| {
             self.choices.iter().all(|choice| simplified(&choice.column) != simplified(name))
         });
@@ -314,6 +318,10 @@ mod tests {
             (json!({"UserStatus": "ARCHIVED"}), true),
             (json!({"User Status": "Deactivated"}), true),
             (json!({"Status": "Active", "Account Status": "Locked out"}), true),
+            (json!({"User Status": "STAGED"}), true),
+            (json!({"User Status": "PROVISIONED"}), false),
+            (json!({"AccountExpirationDate": "05/01/2099"}), true),
+            (json!({"accountExpires": "soon"}), true),
             (json!({"Enabled": ""}), true),
             (json!({"userAccountControl": "514"}), true),
             (json!({"state": "blocked"}), true),
@@ -336,6 +344,53 @@ mod tests {
         assert_eq!(account(&[], json!({"user_login": "ann", "user_status": "0"})).get("status"), None);
         let kept = account(&["custom.was=enabled"], json!({"enabled": "no"}));
         assert_eq!((&kept["status"], &kept["custom"]["was"]), (&json!("disabled"), &json!("no")));
+    }
+
+    #[test]
+    fn an_account_of_active_directory_keeps_its_earliest_expiry() {
+        let (ticks, end) = ("135379296000000000", json!("2030-01-01T00:00:00.000Z"));
+        for (row, expires_at) in [
+            (json!({"accountExpires": ticks}), &end),
+            (json!({"AccountExpirationDate": "2030-01-01"}), &end),
+            (json!({"accountExpires": ticks, "AccountExpirationDate": "2031-01-01"}), &end),
+            (json!({"accountExpires": ticks, "expires_at": "2031-01-01"}), &end),
+            (json!({"accountExpires": ticks, "expires_at": "0000-00-00"}), &end),
+            (json!({"accountExpires": ticks, "expires_at": "2029-01-01"}), &json!("2029-01-01")),
+            (json!({"accountExpires": ticks, "expires_at": "soon"}), &json!("soon")),
+            (json!({"accountExpires": "9223372036854775807"}), &Value::Null),
+            (json!({"accountExpires": 0}), &Value::Null),
+        ] {
+            let imported = account(&[], row.clone());
+            assert_eq!((&imported["expires_at"], imported.get("status")), (expires_at, None), "{row}");
+        }
+        assert_eq!(account(&["expires_at="], json!({"accountExpires": ticks})).get("expires_at"), None);
+        assert_eq!(
+            account(&["expires_at="], json!({"AccountExpirationDate": "2020-01-01"}))["status"],
+            "disabled"
+        );
+    }
+
+    #[test]
+    fn a_user_whose_second_factors_cannot_come_along_is_refused() {
+        let phone = json!({"phone": {"value": "+15005550006"}});
+        for row in [
+            json!({"mfa_factors": [phone]}),
+            json!({"mfa_factors": json!([phone]).to_string()}),
+            json!({"multifactor": ["guardian"]}),
+            json!({"mfaInfo": [{"phoneInfo": "+15005550006"}]}),
+            json!({"cognito:mfa_enabled": "TRUE"}),
+            json!({"TwoFactorEnabled": 1}),
+        ] {
+            let refused = Columns::new(Vec::new(), None, Timestamp::default()).account_of(row.clone(), true);
+            assert_eq!(refused.unwrap_err().field, "totp_secret", "{row}");
+            assert_eq!(account(&["totp_secret="], row), json!({"email": "ann@example.com"}));
+        }
+        for row in [json!({"mfa_factors": []}), json!({"multifactor": "[]"}), json!({"mfa_enabled": "FALSE"})]
+        {
+            assert_eq!(account(&[], row), json!({"email": "ann@example.com"}));
+        }
+        let both = json!({"mfa_factors": [phone, {"totp": {"secret": "GEZDGNBVGY3TQOJQ"}}]});
+        assert_eq!(account(&[], both)["totp_secret"], "GEZDGNBVGY3TQOJQ");
     }
 
     #[test]
