@@ -16,6 +16,11 @@ const REPETITION_BITS: f64 = 4.0;
 /// What a letter adds that often follows the one before it in words.
 const WORD_BITS: f64 = 1.0;
 
+/// How crypt(3), PHC strings, Authelia, Django, Werkzeug, Spring and LDAP begin a stored secret, in lower case.
+const STORED_FORMS: &str = "$1$ $2a$ $2b$ $2x$ $2y$ $5$ $6$ $7$ $y$ $apr1$ $argon2 $bcrypt $pbkdf2 $scrypt $sha1$ \
+    $plaintext$ $base64$ argon2$ bcrypt$ bcrypt_sha256$ pbkdf2_sha1$ pbkdf2_sha256$ scrypt$ pbkdf2:sha scrypt: \
+    {argon2 {bcrypt} {crypt} {md5} {noop} {pbkdf2 {scrypt {sha} {sha256} {sha512} {sha-1} {sha-256} {smd5} {ssha";
+
 /// Rows of a keyboard, which count as seen before.
 const KEYBOARD: &[u8] = b"qwertyuiop asdfghjkl zxcvbnm 1234567890 0987654321 ";
 
@@ -37,6 +42,11 @@ pub enum UnfitSecret {
     /// Characters that applications write differently in a header and in a form.
     #[error("must have printable ASCII characters without blanks")]
     Characters,
+    /// It is what another system stores in place of the secret. Taken as the secret, it would get tokens.
+    #[error(
+        "is a hash or another stored form of a secret; send the secret that the application uses, or make a new one"
+    )]
+    StoredForm,
     /// It is not random.
     #[error("can be guessed; make one, for example by `openssl rand -hex 32`")]
     Guessable,
@@ -48,6 +58,7 @@ impl UnfitSecret {
         match self {
             Self::Length | Self::EmptyOrTooLong => "out_of_range",
             Self::Characters => "invalid_characters",
+            Self::StoredForm => "invalid_value",
             Self::Guessable => "guessable",
         }
     }
@@ -58,7 +69,9 @@ impl UnfitSecret {
 /// # Errors
 /// What is wrong with it, without a part of it.
 pub fn check_client_secret(text: &str) -> Result<(), UnfitSecret> {
-    if !(MIN_LENGTH..=MAX_LENGTH).contains(&text.len()) {
+    if is_stored_form(text) {
+        Err(UnfitSecret::StoredForm)
+    } else if !(MIN_LENGTH..=MAX_LENGTH).contains(&text.len()) {
         Err(UnfitSecret::Length)
     } else if !text.bytes().all(|b| b.is_ascii_graphic()) {
         Err(UnfitSecret::Characters)
@@ -74,7 +87,9 @@ pub fn check_client_secret(text: &str) -> Result<(), UnfitSecret> {
 /// # Errors
 /// What is wrong with it, without a part of it.
 pub fn check_short_client_secret(text: &str) -> Result<(), UnfitSecret> {
-    if !(1..=MAX_LENGTH).contains(&text.len()) {
+    if is_stored_form(text) {
+        Err(UnfitSecret::StoredForm)
+    } else if !(1..=MAX_LENGTH).contains(&text.len()) {
         Err(UnfitSecret::EmptyOrTooLong)
     } else if !text.bytes().all(|b| b.is_ascii_graphic()) {
         Err(UnfitSecret::Characters)
@@ -86,6 +101,12 @@ pub fn check_short_client_secret(text: &str) -> Result<(), UnfitSecret> {
 /// Whether only `exceptions.short_secret` allows this secret. It must never be stored under a fast hash.
 pub fn is_short_client_secret(text: &str) -> bool {
     check_short_client_secret(text).is_ok() && check_client_secret(text).is_err()
+}
+
+fn is_stored_form(text: &str) -> bool {
+    STORED_FORMS
+        .split_ascii_whitespace()
+        .any(|start| text.get(..start.len()).is_some_and(|own| own.eq_ignore_ascii_case(start)))
 }
 
 /// A low estimate of the entropy. A random character adds what the number of different characters allows. Repetitions,
@@ -154,6 +175,28 @@ mod tests {
             "00000000-0000-0000-0000-000000000001",
         ] {
             assert_eq!(check_client_secret(bad), Err(UnfitSecret::Guessable), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_hash_is_no_secret_even_with_the_exception() {
+        let random = "9f86d081884c7d659a2feaa0c55ad015";
+        for start in [
+            "$pbkdf2-sha512$310000$c2FsdA$",
+            "$argon2id$v=19$m=65536,t=3,p=4$c2FsdA$",
+            "$2b$12$",
+            "$6$rounds=50000$salt$",
+            "$plaintext$",
+            "pbkdf2_sha256$600000$salt$",
+            "{bcrypt}$2a$10$",
+            "{SSHA512}",
+        ] {
+            let hash = format!("{start}{random}");
+            assert_eq!(check_client_secret(&hash), Err(UnfitSecret::StoredForm), "{hash}");
+            assert_eq!(check_short_client_secret(&hash), Err(UnfitSecret::StoredForm), "{hash}");
+        }
+        for start in ["$", "$x$", "{a}", "x$2b$"] {
+            assert_eq!(check_client_secret(&format!("{start}{random}")), Ok(()), "{start}");
         }
     }
 

@@ -45,6 +45,23 @@ fn code_after(answer: &TestAnswer, start: &str) -> String {
 }
 
 #[tokio::test]
+async fn the_digest_of_a_secret_is_refused_with_and_without_the_exception() {
+    const DIGEST: &str = "$pbkdf2-sha512$310000$c8p78n7pUMln0jzvd4aK4Q$9f86d081884c7d659a2feaa0c55ad015";
+    let world = World::with_apps().await;
+    let (admin, brought) = (world.admin().await, json!({"client_secret": DIGEST}));
+    let rotation = format!("{SERVER}/secret");
+    for allows_short in [false, true] {
+        world.put_client("acme", "server", short_secret(allows_short)).await;
+        for (method, path) in [("PUT", SERVER), ("POST", rotation.as_str())] {
+            let refused = write(&world, &admin, method, path, &brought).await;
+            assert_eq!(refused.errors(), ["client_secret: invalid_value"], "{method}");
+        }
+        assert_eq!(token_status(&world, "acme", HOME, DIGEST).await, 401);
+    }
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_short_secret_works_only_with_its_exception() {
     let world = World::with_apps().await;
     let admin = world.admin().await;
