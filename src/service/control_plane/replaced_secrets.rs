@@ -26,6 +26,7 @@ impl LaterChanges<'_> {
     pub(super) fn keep_replaced(&self, image: &mut TenantImage) -> Result<Vec<String>> {
         let mut notes = self.keep_owner_links(Arc::make_mut(&mut image.tenant));
         notes.extend(self.keep_receivers_removed(Arc::make_mut(&mut image.tenant)));
+        notes.extend(self.keep_receivers_moved(Arc::make_mut(&mut image.tenant)));
         notes.extend(self.keep_api_clients_removed(Arc::make_mut(&mut image.tenant)));
         notes.extend(self.keep_settings(Arc::make_mut(&mut image.tenant))?);
         for client in &mut image.clients {
@@ -183,6 +184,40 @@ impl LaterChanges<'_> {
             stays("outbound SCIM of the client", "provisioning", name, is_present)
         });
         notes
+    }
+
+    /// A receiver can move and keep its secret, or have none. The users' data must not go to the former one.
+    fn keep_receivers_moved(&self, tenant: &mut Tenant) -> Vec<String> {
+        let Some(entry) = self.present else { return Vec::new() };
+        let (saved, present, mut moved) = (&mut tenant.settings, &entry.tenant.settings, Vec::new());
+        for (name, webhook) in &mut saved.webhooks {
+            if let Some(now) = present.webhooks.get(name).filter(|now| now.url != webhook.url) {
+                webhook.clone_from(now);
+                moved.push(format!("webhooks.{name}"));
+            }
+        }
+        for (name, target) in &mut saved.provisioning {
+            if let Some(now) = present.provisioning.get(name).filter(|now| now.url != target.url) {
+                target.clone_from(now);
+                moved.push(format!("provisioning.{name}"));
+            }
+        }
+        if let (Some(smtp), Some(now)) = (&mut saved.smtp, &present.smtp)
+            && (&smtp.host, smtp.port) != (&now.host, now.port)
+        {
+            smtp.clone_from(now);
+            moved.push("smtp".to_owned());
+        }
+        if let (Some(sms), Some(now)) = (&mut saved.sms, &present.sms)
+            && (sms.kind, &sms.url) != (now.kind, &now.url)
+        {
+            sms.clone_from(now);
+            moved.push("sms".to_owned());
+        }
+        let note = |setting: String| {
+            format!("settings.{setting} got another receiver after the backup, and stays as it is now")
+        };
+        moved.into_iter().map(note).collect()
     }
 
     /// The secret of such a client still works, so it could introspect and exchange the API's tokens at once.

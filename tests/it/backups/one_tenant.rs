@@ -150,6 +150,40 @@ async fn a_removed_target_of_outbound_scim_stays_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_receiver_that_has_moved_with_its_secret_stays_moved() {
+    let (world, host) = OperatorHost::start(&[]).await;
+    world.wait_for_newest_format().await;
+    let urls = |name: &str| {
+        json!({
+            "webhooks": {"crm": {"url": format!("https://{name}.example/hooks")}},
+            "provisioning": {"web": {"url": format!("https://{name}.example/scim")}},
+            "smtp": {"host": format!("smtp.{name}.example")},
+            "sms": {"url": format!("https://{name}.example/sms")},
+        })
+    };
+    // No such event happens and no target is started, so nothing is sent.
+    let mut first = urls("former");
+    first["events"] = json!({});
+    first["webhooks"]["crm"]["events"] = json!(["user.deleted"]);
+    first["webhooks"]["crm"]["secret"] = json!("whsec_ZXhhbXBsZS1vbmx5LW1ha2UteW91ci1vd24h");
+    first["provisioning"]["web"]["token"] = json!("token");
+    first["smtp"]["from"] = json!("no-reply@acme.example");
+    first["sms"]["secret"] = json!("secret");
+    world.set(first).await;
+    host.succeeds("backup");
+    world.set(urls("present")).await;
+    let settings = || json!(world.plane.view().tenant(&slug("acme")).unwrap().tenant.settings);
+    let present = settings();
+
+    let notes = host.succeeds("restore --tenant acme --replace")["notes"].to_string();
+    for setting in ["webhooks", "provisioning", "smtp", "sms"] {
+        assert_eq!(settings()[setting], present[setting]);
+        assert!(notes.contains(&format!("settings.{setting}")), "{notes}");
+    }
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn keys_and_secrets_that_were_replaced_stay_replaced() {
     let (world, host) = OperatorHost::start(&[]).await;
     let scim = |token: &str| json!({"settings": {"issuerMode": "path", "scimSources": {"hr": {"token": token, "domains": ["example.com"]}}}});
