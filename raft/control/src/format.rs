@@ -37,7 +37,8 @@ pub const GRANTS_FORMAT: u16 = 7;
 /// login by username.
 pub const CLAIMS_FORMAT: u16 = 7;
 
-/// The first format in which a restored cluster names its predecessors, and a moved tenant is remembered.
+/// The first format in which a restored cluster names its predecessors, a moved tenant is remembered, and a
+/// group stays while a rule names it.
 pub const OWNERS_FORMAT: u16 = 8;
 
 /// The first format in which a client can be confined to the scopes that it lists.

@@ -58,7 +58,7 @@ operations! {
 
     /// Delete a group
     ///
-    /// The members leave the group. A group that a client allows or another group includes is refused (`group_in_use`).
+    /// The members leave the group. A group that a client, a rule or another group names is refused (`group_in_use`).
     DeleteGroup(slug: SLUG, name: NAME) = Delete "/v1/admin/tenants/{slug}/groups/{name}" {
         tag: "rbac", plane: Control, guard: Auth::MANAGE,
         parameters: [IF_MATCH, IDEMPOTENCY_KEY],

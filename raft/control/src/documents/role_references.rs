@@ -2,6 +2,10 @@
 
 use super::{ClaimSource, Client, SamlSource, ScopeCatalogue, SourceKey, Tenant};
 
+/// The fields that only show or give a role. A deleted group in them changes nobody's rights.
+const WITHOUT_RULE: [&str; 4] =
+    ["visible_groups", "settings.directories", "settings.scimSources", "settings.socialProviders"];
+
 /// A document that names roles.
 pub(crate) trait NamesRoles: Clone {
     /// Calls `visit` with each name and its field.
@@ -9,9 +13,22 @@ pub(crate) trait NamesRoles: Clone {
 
     /// The field and the name of the first role that is wanted.
     fn find_role(&self, is_wanted: impl Fn(&str) -> bool) -> Option<(&'static str, String)> {
+        self.find_reference(|_, role| is_wanted(role))
+    }
+
+    /// As [`Self::find_role`], in the fields that decide something by a role.
+    fn find_role_in_rule(&self, is_wanted: impl Fn(&str) -> bool) -> Option<(&'static str, String)> {
+        self.find_reference(|field, role| !WITHOUT_RULE.contains(&field) && is_wanted(role))
+    }
+
+    /// The first field and role that are wanted.
+    fn find_reference(
+        &self,
+        is_wanted: impl Fn(&'static str, &str) -> bool,
+    ) -> Option<(&'static str, String)> {
         let mut found = None;
         self.clone().visit_roles(&mut |field, role| {
-            if found.is_none() && is_wanted(role) {
+            if found.is_none() && is_wanted(field, role) {
                 found = Some((field, role.clone()));
             }
         });

@@ -11,9 +11,11 @@ use super::proxy_headers::check_writable_attributes;
 use super::workloads::check_removed_issuers;
 use super::{Machine, check, invalid, limit};
 use crate::command::ScopesMode;
-use crate::documents::{Alg, IssuerMode, NewKey, Scope, ScopeCatalogue, Tenant, TenantPatch};
+use crate::documents::{
+    Alg, Client, IssuerMode, NamesRoles, NewKey, Scope, ScopeCatalogue, Tenant, TenantPatch,
+};
 use crate::envelope::Precondition;
-use crate::format::ACCESS_FORMAT;
+use crate::format::{ACCESS_FORMAT, OWNERS_FORMAT};
 use crate::keyring::KeyRing;
 use crate::outcome::{Outcome, Reject};
 use crate::state::{TenantEntry, client_name, scopes_name, tenant_name};
@@ -61,6 +63,9 @@ impl Machine {
         }
         if let Some(entry) = existing.as_ref().filter(|_| tenant.deleted_groups != base.deleted_groups) {
             check_deleted_groups(entry, &tenant)?;
+            if self.state.format() >= OWNERS_FORMAT {
+                check_rules_of_deleted_groups(entry, &tenant)?;
+            }
         }
         if let Some(entry) = &existing {
             check_removed_apis(entry, &tenant, self.state.format())?;
@@ -252,6 +257,27 @@ fn check_deleted_groups(before: &TenantEntry, after: &Tenant) -> Result<(), Reje
             errors.add(format!("settings.groups.{name}"), "group_in_use", message);
             break;
         }
+    }
+    errors.into_result().map_err(invalid)
+}
+
+/// A rule that names a deleted group would no longer hold for its members, and a new group of that name would inherit it.
+fn check_rules_of_deleted_groups(before: &TenantEntry, after: &Tenant) -> Result<(), Reject> {
+    let is_deleted =
+        |name: &str| before.tenant.settings.groups.contains_key(name) && after.deleted_groups.contains(name);
+    let of_tenant = after
+        .find_role_in_rule(is_deleted)
+        .or_else(|| ScopeCatalogue::find_role_in_rule(&before.scopes, is_deleted));
+    let named = of_tenant.map(|(field, name)| (field.to_owned(), name)).or_else(|| {
+        before.clients.values().find_map(|client| {
+            let (field, name) = Client::find_role_in_rule(client, is_deleted)?;
+            Some((format!("{field} of the client {}", client.client_id), name))
+        })
+    });
+    let mut errors = DocumentErrors::default();
+    if let Some((place, name)) = named {
+        let message = format!("this group is named in {place}; take it out there first");
+        errors.add(format!("settings.groups.{name}"), "group_in_use", message);
     }
     errors.into_result().map_err(invalid)
 }

@@ -4,7 +4,9 @@ use serde_json::json;
 
 use super::support::{ACME, finding, findings, raised, slug};
 use crate::documents::SourceKind::Scim;
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT, LISTED_SCOPES_FORMAT};
+use crate::format::{
+    ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT, LISTED_SCOPES_FORMAT, OWNERS_FORMAT,
+};
 use crate::{Command, Issuer, Machine, Reject};
 
 #[test]
@@ -137,6 +139,39 @@ fn groups_form_no_cycle_and_stay_while_they_are_named() {
     machine.client("web", json!({"saml": null}), 1);
     assert!(machine.tenant(ACME, groups(&json!({"a": null}))).0.with_included_roles(["a"]).is_empty());
     assert!(machine.tenant(ACME, groups(&json!({"a": {}}))).0.deleted_groups.is_empty());
+}
+
+#[test]
+fn a_group_stays_while_a_rule_names_it() {
+    let rule = json!({"networks": ["192.0.2.0/24"], "roles": ["a"]});
+    let api = json!({"resource": "https://wiki.example", "everybody": true, "require": rule});
+    for (settings, client, is_rule) in [
+        (json!({"require": rule}), json!({}), true),
+        (json!({"apis": {"wiki": api}}), json!({}), true),
+        (json!({"logins": {"twoFactorRoles": ["a"]}}), json!({}), true),
+        (json!({}), json!({"require": rule}), true),
+        (json!({}), json!({"two_factor_roles": ["a"]}), true),
+        (json!({}), json!({"claims": {"level": "by_role:a=viewer"}}), true),
+        (json!({}), json!({"visible_groups": ["a"]}), false),
+    ] {
+        for format in [CLAIMS_FORMAT, OWNERS_FORMAT] {
+            let mut machine = raised(&[format]);
+            machine.tenant(ACME, groups(&json!({"a": {}, "b": {}})));
+            machine.tenant(ACME, json!({"settings": settings}));
+            machine.client("web", client.clone(), 1);
+            machine.tenant(ACME, groups(&json!({"b": null})));
+            let deleted = machine.try_tenant(ACME, groups(&json!({"a": null})));
+            if is_rule && format == OWNERS_FORMAT {
+                assert_eq!(findings(deleted), finding("settings.groups.a", "group_in_use"));
+            } else {
+                assert!(deleted.is_ok(), "{settings} {client}: {deleted:?}");
+            }
+        }
+    }
+    let mut machine = raised(&[OWNERS_FORMAT]);
+    machine.tenant(ACME, json!({"settings": {"groups": {"a": {}}, "require": rule}}));
+    let (tenant, _) = machine.tenant(ACME, json!({"settings": {"groups": null, "require": null}}));
+    assert!(tenant.deleted_groups.contains("a"), "one write can remove both");
 }
 
 #[test]
