@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail the test")]
 
 mod audit;
+mod equal_rows;
 mod failover;
 mod growth;
 mod migrations;
