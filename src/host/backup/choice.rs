@@ -5,6 +5,7 @@ use std::time::Duration;
 use hellojohn_cli::context::CommandContext;
 use hellojohn_cli::error::CommandError;
 use hellojohn_config::Config;
+use hellojohn_control::Timestamp;
 
 use super::archive::summarize_archive;
 use super::folder::BackupFolder;
@@ -15,7 +16,8 @@ const CLOCK_SKEW: Duration = Duration::from_secs(3600);
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum ArchiveChoice {
     Newest,
-    /// Nodes that lost their disks form a cluster without tenants. Its archives must not hide the good ones.
+    /// Nodes that lost their disks form a cluster without tenants, and a trial lacks some databases. Their archives must
+    /// not hide the good ones.
     NewestWorthRestoring,
 }
 
@@ -33,28 +35,59 @@ impl ArchiveChoice {
                 folder.place_of(&newest)
             ));
         }
-        if self == Self::Newest {
-            return Ok(newest);
-        }
-        let (_, state) = summarize_archive(folder, &newest, config).await?;
-        if state.tenants > 0 {
+        let (manifest, state) = match summarize_archive(folder, &newest, config).await {
+            Ok(summary) => summary,
+            Err(error) => return Err(name_readable_archive(error, folder, &newest, made_at, config).await),
+        };
+        if self == Self::Newest || state.tenants > 0 && manifest.is_complete() {
             return Ok(newest);
         }
         for name in folder.older_archives(made_at).await? {
-            let Ok((_, older)) = summarize_archive(folder, &name, config).await else { continue };
-            if older.tenants == 0 {
+            let Ok((older_manifest, older)) = summarize_archive(folder, &name, config).await else {
+                continue;
+            };
+            if older.tenants == 0 || state.tenants > 0 && !older_manifest.is_complete() {
                 continue;
             }
-            // The same cluster had tenants before, so somebody has deleted them.
+            // The same cluster was whole before, so its newest archive has the latest changes.
             if older.cluster_id == state.cluster_id {
                 break;
             }
+            let place = folder.place_of(&name);
+            if state.tenants > 0 {
+                let newest = folder.place_of(&newest);
+                return Err(CommandError::usage(format!(
+                    "{newest} is of a cluster that has made no complete archive, and may be a trial"
+                ))
+                .remedy(format!(
+                    "name that archive, or the newest complete one of another cluster: {place}"
+                )));
+            }
             context.terminal.note(&format!(
-                "taking {}, because the newer archives are of a cluster without tenants",
-                folder.place_of(&name)
+                "taking {place}, because the newer archives are of a cluster without tenants"
             ));
             return Ok(name);
         }
         Ok(newest)
     }
+}
+
+/// The command takes no older archive by itself, because its own master keys may be the outdated ones.
+async fn name_readable_archive(
+    error: CommandError,
+    folder: &BackupFolder,
+    newest: &str,
+    made_at: Timestamp,
+    config: &Config,
+) -> CommandError {
+    let error = error.while_doing(format_args!("reading {}", folder.place_of(newest)));
+    for name in folder.older_archives(made_at).await.unwrap_or_default() {
+        if summarize_archive(folder, &name, config).await.is_ok() {
+            let place = folder.place_of(&name);
+            return error.remedy(format!(
+                "check the master keys; if that archive is damaged or another cluster's, name the newest one that opens: {place}"
+            ));
+        }
+    }
+    error
 }

@@ -1,6 +1,6 @@
 //! Applies `BACKUP_KEEP` after a complete backup, without deleting the last copy of anything.
-
-use std::collections::BTreeSet;
+//!
+//! A cluster counts and deletes only its own archives. A stray or a trial may share the location, and cannot be told from a successor.
 
 use hellojohn_cli::error::CommandError;
 use hellojohn_config::Config;
@@ -32,9 +32,9 @@ impl RetentionRun {
         let older =
             if config.backup.keep > 0 { folder.older_archives(new.made_at).await? } else { Vec::new() };
         let (mut staying, mut is_accepted) = (Vec::new(), new.accepts_fewer_users);
-        let mut clusters = BTreeSet::from([cluster_id]);
-        for (rank, name) in (2..).zip(older) {
-            let (is_due, place) = (rank > config.backup.keep, folder.place_of(&name));
+        let mut newer_good_ones = 1;
+        for name in older {
+            let (is_due, place) = (newer_good_ones >= config.backup.keep, folder.place_of(&name));
             let Ok((old, state)) = Box::pin(summarize_archive(folder, &name, config)).await else {
                 self.kept.extend(
                     is_due.then(|| format!("{place}, which is unreadable or needs another master key")),
@@ -42,7 +42,10 @@ impl RetentionRun {
                 continue;
             };
             let last_of = only_copy(&old, &staying.iter().chain([new]).collect::<Vec<_>>());
-            let other_cluster = state.cluster_id.filter(|id| clusters.insert(Some(id.clone())));
+            let other_cluster = state.cluster_id.filter(|id| Some(id) != cluster_id.as_ref());
+            if other_cluster.is_none() && old.is_complete() {
+                newer_good_ones += 1;
+            }
             let stays_for_good = is_due && (last_of.is_some() || other_cluster.is_some());
             // An archive that stays for good must not stop every later run.
             if let Some(loss) = collapse(&old, new).filter(|_| !is_accepted && !stays_for_good) {
@@ -54,14 +57,14 @@ impl RetentionRun {
             is_accepted |= old.accepts_fewer_users;
             if is_due {
                 let reason = match (last_of, other_cluster) {
-                    (Some(part), _) => format!("with {part}"),
-                    (None, Some(id)) => format!("of cluster {id}"),
+                    (Some(part), _) => format!("the last archive with {part}"),
+                    (None, Some(id)) => format!("an archive of cluster {id}"),
                     (None, None) => {
                         due.push(name);
                         continue;
                     }
                 };
-                self.kept.push(format!("{place}, the last archive {reason}"));
+                self.kept.push(format!("{place}, {reason}"));
             }
             staying.push(old);
         }

@@ -263,10 +263,10 @@ async fn only_a_good_backup_counts_and_replaces_older_ones() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_last_archive_of_a_cluster_outlives_those_of_its_successor() {
+async fn the_archives_of_a_cluster_outlive_those_of_its_successor() {
     let mut cluster = start_with(&[("acme", None)]).await;
+    let [earlier, last] = [(); 2].map(|()| json_output(&command(&cluster, &["backup"], &[])));
     cluster.set("BACKUP_KEEP", "1");
-    let last = json_output(&command(&cluster, &["backup"], &[]));
     for name in NAMES {
         cluster.kill9(name);
         fs::remove_dir_all(cluster.root(name)).unwrap();
@@ -274,14 +274,24 @@ async fn the_last_archive_of_a_cluster_outlives_those_of_its_successor() {
     json_output(&command(&cluster, &["restore", "--missing-only"], &[]));
     cluster.start_node("node1");
     cluster.ready("node1").await;
+    command(&cluster, &["backup", "--skip", "_global"], &[]);
+    let taken = command(&cluster, &["restore", "--missing-only"], &[]);
+    assert!(String::from_utf8_lossy(&taken.stderr).contains("has made no complete archive"), "{taken:?}");
     let [first, second] = [(); 2].map(|()| json_output(&command(&cluster, &["backup"], &[])));
     let (place, id) = (last["place"].as_str().unwrap(), last["state"]["cluster_id"].as_str().unwrap());
-    assert_eq!(second["kept"], json!([format!("{place}, the last archive of cluster {id}")]));
+    let kept = [place, earlier["place"].as_str().unwrap()]
+        .map(|place| format!("{place}, an archive of cluster {id}"));
+    assert_eq!(second["kept"], json!(kept));
     assert_eq!(second["deleted"], json!([first["place"]]));
 
     fs::rename(place, path_in(&cluster, "backups/hellojohn-2999-01-01T00-00-00.000Z.backup")).unwrap();
     let verified = command(&cluster, &["backup", "verify"], &[]);
     assert!(String::from_utf8_lossy(&verified.stderr).contains("is dated in the future"), "{verified:?}");
+
+    fs::write(path_in(&cluster, "backups/hellojohn-3000-01-01T00-00-00.000Z.backup"), "of another cluster")
+        .unwrap();
+    let refused = String::from_utf8(command(&cluster, &["backup", "verify"], &[]).stderr).unwrap();
+    assert!(refused.contains("hellojohn-3000") && refused.contains("one that opens"), "{refused}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
