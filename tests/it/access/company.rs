@@ -49,6 +49,6 @@ impl CompanyProvider {
         let form = self.0.answer(to, name, attributes, world.clock.now()).unwrap();
         let fields = form.fields.each_ref().map(|(name, value)| (*name, value.as_str()));
         let taken = browser.post(&form.url.parse().unwrap(), &[], &fields).await;
-        browser.follow(&taken).await
+        if taken.answer.status == 303 { browser.follow(&taken).await } else { taken }
     }
 }

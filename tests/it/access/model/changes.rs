@@ -1,189 +1,291 @@
-//! The tenant of the walk, and the steps that change it or its clock.
+//! What an administrator does. Sending a change is apart from following it in the model, so that it can overlap another step.
+
+use std::collections::BTreeSet;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::clock::Clock as _;
 use serde_json::{Value, json};
 
-use super::rights::{PROD, REPORTS, Rules, Switch, TEST};
-use super::walk::{AGENT, Walk};
-use crate::access::ADA;
-use crate::access::company::CompanyProvider;
-use crate::access::forward_auth::SITE;
+use super::accounts::{Author, TENANT};
+use super::cast::{Actor, Company, RoleSource};
+use super::rights::{Switch, names};
+use super::stage::Stage;
+use super::step::Step;
 use crate::api::tenant_roles::AUDITOR;
-use crate::oauth::CALLBACK;
-use crate::world::PASSWORD;
-use crate::world::mailing::Mailing;
 
+/// The step's `is_on` gives the direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Change {
-    Wait(u64),
-    On(Switch),
-    Off(Switch),
-    /// Ada is in `staff` for this many seconds.
-    StaffFor(i64),
+    /// Only the step's pause passes.
+    Wait,
+    Turn(Switch),
     /// Deletes the client, and creates one of the same name.
     ReplaceClient(&'static str),
     ReplaceProvider,
+    ReplaceSource,
+    EnableProvider,
+    SsoOnly,
+    EnableOrganization,
+    /// With a password, and a verified email address if `is_on`.
+    CreateUser,
+    EnableUser,
+    Role(&'static str),
+    /// The user is in `staff` for five minutes.
+    BriefStaff,
+    SetPassword,
+    /// The user's account gets the actor's email address.
+    SetEmail,
+    RemoveFactors,
+    EndSessions,
+    RemoveLinks,
+    /// As an owner if `is_on`.
+    AddMember,
+    Invite,
+    RemoveMember,
 }
 
-impl<'a> Walk<'a> {
-    pub(super) async fn new(mailing: &'a Mailing, company: &'a CompanyProvider) -> Self {
-        let world = &mailing.world;
-        let switches = [
-            Switch::PrivilegedScopes,
-            Switch::ProdApi,
-            Switch::WriteScope,
-            Switch::Staff,
-            Switch::InNetwork,
-            Switch::GrantException,
-        ];
-        let mut walk = Self {
-            world,
-            mailing,
-            company,
-            blank: world.at_console(&world.services),
-            rules: Rules { switches: switches.into(), now: world.clock.now().secs(), staff_until: None },
-            password: PASSWORD.to_owned(),
-            robot_secret: String::new(),
-            held: Vec::new(),
-            step: String::new(),
-            has_given: false,
-            mismatches: Vec::new(),
+impl Change {
+    pub(super) const ALL: [Self; 33] = [
+        Self::Wait,
+        Self::Turn(Switch::PrivilegedScopes),
+        Self::Turn(Switch::ShortLifetime),
+        Self::Turn(Switch::EndsWithSession),
+        Self::Turn(Switch::ProdApi),
+        Self::Turn(Switch::WriteScope),
+        Self::Turn(Switch::ProdInOffice),
+        Self::Turn(Switch::TenantInOffice),
+        Self::Turn(Switch::MaxAge),
+        Self::Turn(Switch::GlobexMfa),
+        Self::Turn(Switch::SelfEmailChange),
+        Self::Turn(Switch::GrantException),
+        Self::ReplaceClient("web"),
+        Self::ReplaceClient("partner"),
+        Self::ReplaceClient("robot"),
+        Self::ReplaceProvider,
+        Self::ReplaceSource,
+        Self::EnableProvider,
+        Self::SsoOnly,
+        Self::EnableOrganization,
+        Self::CreateUser,
+        Self::EnableUser,
+        Self::Role("staff"),
+        Self::Role(AUDITOR),
+        Self::BriefStaff,
+        Self::SetPassword,
+        Self::SetEmail,
+        Self::RemoveFactors,
+        Self::EndSessions,
+        Self::RemoveLinks,
+        Self::AddMember,
+        Self::Invite,
+        Self::RemoveMember,
+    ];
+}
+
+impl Stage<'_> {
+    pub(super) async fn administer(&mut self, step: &Step, change: Change) {
+        let account = self.account_of(step.user(), step.skipped);
+        if Box::pin(self.send_change(step, change, account.as_deref())).await {
+            Box::pin(self.follow_change(step, change, account.as_deref())).await;
+        }
+    }
+
+    /// Whether the product has made the change. A replacement only removes here.
+    pub(super) async fn send_change(&self, step: &Step, change: Change, account: Option<&str>) -> bool {
+        let (world, name, slug) = (self.world, step.company.name(), step.owned_organization());
+        let set_provider = async |name: &str, settings: Value| {
+            Box::pin(world.set(json!({"socialProviders": {name: settings}}))).await;
         };
-        let scopes = ["account", "sys:admin", "read", "write"].map(|name| json!({"name": name}));
-        world.add_scopes("acme", json!(scopes)).await;
-        world.set(json!({"groups": {"staff": {}}, "passkeys": {}, "logins": {"mailCode": true}})).await;
-        let saml = json!({"entity_id": "wiki", "acs_urls": ["https://wiki.example/acs"]});
-        world.put_client("acme", "wiki", json!({"saml": saml, "providers": ["password", "corp"]})).await;
-        let reports = json!({"access": {"allow": ["staff"]}, "providers": ["password", "corp"]});
-        world.put_client("acme", REPORTS, reports).await;
-        Box::pin(walk.write_apis()).await;
-        walk.robot_secret = world.secret("acme", "robot").await;
-        world.make_user(ADA, true).await;
-        Box::pin(walk.set_role("staff", true)).await;
-        Box::pin(walk.link_provider()).await;
-        walk
-    }
-
-    async fn write_client(&self, name: &str) {
-        let mut client = match name {
-            "web" => json!({"grant_types": ["authorization_code", "refresh_token", "device_code"],
-                "api_key_max_days": 1, "first_party": true, "ends_with_session": self.rules.has(Switch::EndsWithSession),
-                "default_audiences": [REPORTS]}),
-            "script" => {
-                json!({"grant_types": ["refresh_token"], "password_api": false, "default_audiences": [REPORTS],
-                "exceptions": {"password_grant": self.rules.has(Switch::GrantException)}})
-            }
-            "app" => json!({"proxy": {"origins": [SITE]}, "first_party": true}),
-            "agent" => json!({"metadata_url": AGENT}),
-            "relay" => json!({"client_type": "confidential", "grant_types": ["token_exchange"]}),
-            _ => json!({"client_type": "confidential", "grant_types": ["client_credentials"]}),
-        };
-        client["scopes"] = json!(self.rules.scopes_of(name));
-        client["resources"] = json!(self.rules.apis());
-        if name != "robot" {
-            client["redirect_uris"] = json!([CALLBACK]);
-            client["providers"] = json!(["password", "corp"]);
-            client["refresh_ttl_seconds"] = json!(self.rules.session_life(name));
-        }
-        self.world.put_client("acme", name, client).await;
-    }
-
-    /// The clients come first, because an API cannot be deleted while one lists it.
-    async fn write_apis(&self) {
-        for name in ["web", "app", "agent", "script", "robot", "relay"] {
-            Box::pin(self.write_client(name)).await;
-        }
-        let test = json!({"resource": TEST, "scopes": self.rules.scopes_of(TEST), "everybody": true,
-            "clients": ["relay"]});
-        let network = if self.rules.has(Switch::InNetwork) { "0.0.0.0" } else { "192.0.2.0/24" };
-        let prod = json!({"resource": PROD, "scopes": self.rules.scopes_of(PROD), "allow": ["staff"],
-            "require": {"networks": [network]}});
-        let prod = if self.rules.has(Switch::ProdApi) { prod } else { Value::Null };
-        self.world.set(json!({"apis": {"prod": prod, "test": test}})).await;
-    }
-
-    async fn set_role(&self, role: &str, is_held: bool) {
-        let (id, change) = (self.world.id_of(ADA).await, if is_held { "add" } else { "remove" });
-        let response = self.world.change_role(&self.world.root(), &id, json!({change: [role]})).await;
-        assert_eq!(response.status, 200, "{}", response.text());
-    }
-
-    /// An email address links no administrator, so Ada gets her role afterwards.
-    async fn link_provider(&self) {
-        Box::pin(self.set_role(AUDITOR, false)).await;
-        Box::pin(self.visit_provider(&mut self.blank.clone(), "&client_id=app")).await;
-        Box::pin(self.set_role(AUDITOR, true)).await;
-    }
-
-    /// A first party needs a consent only for the privileged scopes.
-    pub(super) async fn consent_to_web(&self, user: &str) {
-        let (id, scopes) = (self.world.id_of(user).await, self.rules.scopes_of("web"));
-        let consent = json!({"tenant_id": "acme", "user_id": id, "client_id": "web", "scopes": scopes});
-        let response = self.world.ask("POST", "/v1/admin/consents/upsert", &self.world.root(), consent).await;
-        assert_eq!(response.status, 200, "{}", response.text());
-    }
-
-    async fn turn(&mut self, switch: Switch, is_on: bool) {
-        if is_on {
-            self.rules.switches.insert(switch);
-        } else {
-            self.rules.switches.remove(&switch);
-        }
-        match switch {
-            Switch::PrivilegedScopes | Switch::ShortLifetime | Switch::EndsWithSession => {
-                Box::pin(self.write_client("web")).await;
-            }
-            Switch::ProdApi | Switch::WriteScope | Switch::InNetwork => Box::pin(self.write_apis()).await,
-            Switch::Staff => {
-                self.rules.staff_until = None;
-                Box::pin(self.set_role("staff", is_on)).await;
-            }
-            Switch::GrantException => {
-                Box::pin(self.write_client("script")).await;
-                self.revoke(|held| !is_on && held.client == "script");
-            }
-            Switch::SsoOnly => {
-                self.world.set(json!({"socialProviders": {"corp": {"ssoOnly": is_on}}})).await;
-                self.revoke(|held| is_on && held.user == ADA && held.terms.amr != "corp");
-            }
-        }
-    }
-
-    pub(super) async fn change(&mut self, change: Change) {
-        let world = self.world;
         match change {
-            Change::Wait(seconds) => self.wait(seconds),
-            Change::On(switch) => Box::pin(self.turn(switch, true)).await,
-            Change::Off(switch) => Box::pin(self.turn(switch, false)).await,
-            Change::StaffFor(seconds) => {
-                Box::pin(self.set_role("staff", false)).await;
-                let end = self.rules.now + seconds;
-                let grant = json!({"add": ["staff"], "until": Timestamp::from_secs(end)});
-                let response = world.change_role(&world.root(), &world.id_of(ADA).await, grant).await;
-                assert_eq!(response.status, 200, "{}", response.text());
-                self.rules.switches.insert(Switch::Staff);
-                self.rules.staff_until = Some(end);
+            Change::Wait => {}
+            Change::Turn(switch) => {
+                let mut rules = self.rules.clone();
+                turn(&mut rules.switches, switch, step.is_on);
+                Box::pin(self.write_switch(&rules, switch)).await;
             }
-            Change::ReplaceClient(name) => {
-                Box::pin(world.delete_client("acme", name)).await;
-                self.revoke(|held| held.client == name);
-                Box::pin(self.check_all(true)).await;
-                Box::pin(self.write_client(name)).await;
-                if name == "robot" {
-                    self.robot_secret = world.secret("acme", name).await;
+            Change::ReplaceClient(client) => Box::pin(world.delete_client("acme", client)).await,
+            Change::ReplaceProvider => set_provider(name, Value::Null).await,
+            Change::ReplaceSource => Box::pin(self.sources[&step.company].0.set(Value::Null)).await,
+            Change::EnableProvider => set_provider(name, json!({"enabled": step.is_on})).await,
+            Change::SsoOnly if self.rules.sso_only.is_some_and(|other| other != step.company) => {
+                return false;
+            }
+            Change::SsoOnly => set_provider(name, json!({"ssoOnly": step.is_on})).await,
+            Change::EnableOrganization => {
+                let status = json!({"status": if step.is_on { "active" } else { "disabled" }});
+                return world
+                    .at_organizations("PATCH", &format!("/{slug}"), status)
+                    .await
+                    .status
+                    .is_success();
+            }
+            Change::CreateUser => {
+                let (email, password) = (step.email_of(step.user()), self.new_password());
+                let user = json!({"tenant_id": "acme", "email": email, "password": password, "email_verified": step.is_on});
+                return world.ask("POST", "/v1/admin/users", &world.root(), user).await.status.is_success();
+            }
+            Change::Invite => {
+                let invitation =
+                    json!({"email": self.address_of(step.user(), step), "roles": [step.member_role()]});
+                return world
+                    .at_organizations("POST", &format!("/{slug}/invitations"), invitation)
+                    .await
+                    .status
+                    .is_success();
+            }
+            _ => {
+                let Some(id) = account else { return false };
+                return Box::pin(self.change_account(step, change, id)).await;
+            }
+        }
+        true
+    }
+
+    async fn change_account(&self, step: &Step, change: Change, id: &str) -> bool {
+        let (world, root) = (self.world, self.world.root());
+        let (user, member) = (
+            format!("/v1/admin/users/{id}?tenant_id=acme"),
+            format!("/{}/members/{id}", step.owned_organization()),
+        );
+        let response = match change {
+            Change::EnableUser => {
+                world.on_user("POST", id, if step.is_on { "/enable" } else { "/disable" }).await
+            }
+            Change::Role(role) => {
+                world.change_role(&root, id, json!({if step.is_on { "add" } else { "remove" }: [role]})).await
+            }
+            Change::BriefStaff => {
+                world.change_role(&root, id, json!({"remove": ["staff"]})).await;
+                let until = Timestamp::from_secs(self.rules.now + 300);
+                world.change_role(&root, id, json!({"add": ["staff"], "until": until})).await
+            }
+            Change::SetPassword => {
+                world.ask("PATCH", &user, &root, json!({"password": self.new_password()})).await
+            }
+            Change::SetEmail => {
+                world
+                    .ask(
+                        "PATCH",
+                        &user,
+                        &root,
+                        json!({"email": step.email_of(step.actor), "email_verified": true}),
+                    )
+                    .await
+            }
+            Change::RemoveFactors => world.on_user("DELETE", id, "/mfa").await,
+            Change::EndSessions => world.on_user("DELETE", id, "/sessions").await,
+            Change::AddMember => {
+                world.at_organizations("PUT", &member, json!({"roles": [step.member_role()]})).await
+            }
+            Change::RemoveMember => world.at_organizations("DELETE", &member, Value::Null).await,
+            _ => {
+                world.remove_links(id, "provider").await;
+                return true;
+            }
+        };
+        response.status.is_success()
+    }
+
+    /// Brings the model up to date after a change that the product has made.
+    pub(super) async fn follow_change(&mut self, step: &Step, change: Change, account: Option<&str>) {
+        let (invited, before) = (self.address_of(step.user(), step), self.rules.accounts.clone());
+        Box::pin(self.follow_configuration(step, change)).await;
+        // An administrator tells a new password to the user.
+        let actor =
+            if matches!(change, Change::CreateUser | Change::SetPassword) { step.user() } else { step.actor };
+        self.settle(actor, &Author::Administrator).await;
+        if change == Change::Invite {
+            self.note_invitation(step, invited, None);
+        }
+        let Some((id, before)) = account.and_then(|id| Some((id, before.get(id)?))) else { return };
+        let (rules, slug) = (&mut self.rules, step.owned_organization());
+        let standing = rules.standing(id);
+        match change {
+            Change::EnableUser => turn(&mut standing.blocks, None, !step.is_on),
+            Change::Role(role) => {
+                turn(standing.by_hand.entry(TENANT.to_owned()).or_default(), role.to_owned(), step.is_on);
+            }
+            Change::BriefStaff => {
+                turn(standing.by_hand.entry(TENANT.to_owned()).or_default(), "staff".to_owned(), true);
+            }
+            Change::AddMember => drop(standing.by_hand.insert(slug.to_owned(), names(step.member_role()))),
+            Change::EndSessions => rules.revoke_of(id, |_| true),
+            Change::RemoveLinks => {
+                standing.groups.retain(|(_, source)| *source != RoleSource::Provider);
+                let has_link = |company| {
+                    Actor::ALL.iter().any(|actor| before.links.contains(&rules.subject(company, *actor)))
+                };
+                if Company::ALL.map(Some).into_iter().chain([None]).any(has_link) {
+                    rules.revoke_of(id, |_| true);
+                }
+            }
+            _ => {}
+        }
+        if matches!(change, Change::SetPassword | Change::SetEmail)
+            || change == Change::Role(AUDITOR) && step.is_on
+        {
+            rules.standing(id).accept_strangers();
+        }
+    }
+
+    async fn follow_configuration(&mut self, step: &Step, change: Change) {
+        let (rules, company, is_on) = (&mut self.rules, step.company, step.is_on);
+        match change {
+            Change::Turn(switch) => {
+                turn(&mut rules.switches, switch, is_on);
+                rules.revoke(move |held| {
+                    switch == Switch::GrantException && !is_on && held.is_by_password_grant()
+                });
+            }
+            Change::ReplaceClient(client) => {
+                rules.revoke(move |held| held.client == client);
+                Box::pin(self.check_credentials(true)).await;
+                Box::pin(self.write_client(&self.rules, client)).await;
+                if client == "robot" {
+                    self.robot_secret = self.world.secret("acme", client).await;
                 }
             }
             Change::ReplaceProvider => {
-                world.set(json!({"socialProviders": {"corp": null}})).await;
-                self.rules.switches.remove(&Switch::SsoOnly);
-                self.revoke(|held| held.terms.amr == "corp");
-                Box::pin(self.check_all(true)).await;
-                world.set(json!({"socialProviders": {"corp": self.company.settings()}})).await;
-                Box::pin(self.link_provider()).await;
+                rules.revoke(move |held| held.began_at(company));
+                rules.sso_only = rules.sso_only.filter(|other| *other != company);
+                rules.disabled_providers.remove(&company);
+                rules.replaced_providers.push(company);
+                for standing in rules.standings.values_mut() {
+                    standing.groups.remove(&(company, RoleSource::Provider));
+                }
+                Box::pin(self.add_provider(company)).await;
             }
+            Change::ReplaceSource => {
+                rules.standings.values_mut().for_each(|standing| standing.forget_source(company));
+                Box::pin(self.add_source(company)).await;
+            }
+            Change::EnableProvider => {
+                turn(&mut rules.disabled_providers, company, !is_on);
+                rules.revoke(move |held| !is_on && held.began_at(company));
+            }
+            Change::SsoOnly => {
+                rules.sso_only = is_on.then_some(company);
+                for (id, account) in rules.accounts.clone() {
+                    if rules.enforced_provider(&account).is_some() {
+                        rules.revoke_of(&id, move |held| !held.began_at(company));
+                    }
+                }
+            }
+            Change::EnableOrganization => {
+                let slug = step.owned_organization();
+                turn(&mut rules.disabled_organizations, slug, !is_on);
+                rules.revoke(move |held| {
+                    !is_on && (held.is_token_of(slug) || held.confinement() == Some(slug))
+                });
+            }
+            _ => {}
         }
-        Box::pin(self.check_all(!matches!(change, Change::On(_) | Change::StaffFor(_) | Change::Wait(_))))
-            .await;
+    }
+}
+
+fn turn<T: Ord>(set: &mut BTreeSet<T>, item: T, is_in: bool) {
+    if is_in {
+        set.insert(item);
+    } else {
+        set.remove(&item);
     }
 }

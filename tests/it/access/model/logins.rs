@@ -1,48 +1,60 @@
-//! The steps that give a credential without a parent.
+//! The steps in which an actor logs in with what they hold.
 
+use hellojohn_domain::clock::Clock as _;
 use serde_json::{Value, json};
 
+use super::accounts::Author;
+use super::cast::{Actor, Company, RoleSource};
+use super::credentials::{Attempt, Issued};
 use super::derivations::request_params;
-use super::rights::{AuthRequest, Credential, Kind, Widening};
-use super::walk::{SESSION_COOKIE, Walk};
-use crate::access::ADA;
+use super::grants::Proof;
+use super::rights::{AuthRequest, Kind, Rules, names};
+use super::stage::{SESSION_COOKIE, Stage, code_in_mail, pick};
+use super::step::Step;
+use crate::access::company::IN_FINANCE;
 use crate::access::password_grant::password_grant;
+use crate::harness::totp::totp;
 use crate::login::LOGIN;
 use crate::login::authenticator::SoftPasskey;
-use crate::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, sent, value, with};
+use crate::oauth::{CALLBACK, CHALLENGE, VERIFIER, basic, sent, value, with};
+use crate::world::TestAnswer;
 use crate::world::page_browser::{PageBrowser, VisitedPage};
-use crate::world::{PASSWORD, TestAnswer};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Login {
-    PasswordPage,
+    /// On the page, or at the API of the step's client.
+    Password,
     SessionApi,
-    ProviderPage,
-    SocialExchange,
-    /// At this client, and perhaps for an API.
-    PasswordApi(&'static str, Option<&'static str>),
-    PasswordGrant(AuthRequest),
-    ClientCredentials(&'static [&'static str]),
-}
-
-/// Each of these creates a user of its own, and so runs once.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum FirstLogin {
-    RegisterApi,
-    RegisterPage,
-    Reset,
-    TotpApi,
-    TotpPage,
-    RecoveryLink,
-    DemandedPasswordApi,
-    DemandedPasswordPage,
-    TermsApi,
-    TermsPage,
+    PasswordGrant,
+    ClientCredentials,
     MailCode,
     Passkey,
-    InvitationPasskey,
-    MfaSetup,
-    Staying,
+    /// The company says that the actor has the user's email address. `is_on` puts the actor into its group.
+    Provider,
+    /// The same for the client `web`, without a browser session.
+    SocialExchange,
+    /// That provider verifies an email address only for the actor who reads it.
+    PublicProvider,
+    /// With the user's email address, which can be another actor's.
+    Register,
+    /// Uses a link for a password reset. With `is_on`, the actor requests a new one first.
+    Reset,
+}
+
+impl Login {
+    pub(super) const ALL: [Self; 11] = [
+        Self::Password,
+        Self::SessionApi,
+        Self::PasswordGrant,
+        Self::ClientCredentials,
+        Self::MailCode,
+        Self::Passkey,
+        Self::Provider,
+        Self::SocialExchange,
+        Self::PublicProvider,
+        Self::Register,
+        Self::Reset,
+    ];
 }
 
 /// The code, if the response sends one to the client.
@@ -51,227 +63,345 @@ pub(super) fn code_in(response: &TestAnswer) -> Option<String> {
     value(&sent(response), "code").map(str::to_owned)
 }
 
-impl Walk<'_> {
-    pub(super) async fn visit_provider(&self, browser: &mut PageBrowser<'_>, query: &str) -> VisitedPage {
-        let begun = browser.open(&format!("/v1/auth/social/corp/start?tenant_id=acme{query}")).await;
-        Box::pin(self.company.answer(self.world, browser, begun, ADA, &[])).await
-    }
+/// The proof of an actor who has typed this password.
+fn by_password(rules: &Rules, step: &Step, id: &str, typed: &str) -> Option<Proof> {
+    rules.standings.get(id)?.password.as_ref().filter(|(_, password)| password == typed)?;
+    rules.with_second_factor(step, id, "pwd")
+}
 
-    async fn keep_browser_login(&mut self, proof: (&'static str, &str), browser: &PageBrowser<'_>) {
-        let expected = self.rules.log_in(Kind::Browser, proof, "", &[]);
-        Box::pin(self.keep_browser(expected, browser.jar.get(SESSION_COOKIE).cloned(), None)).await;
-    }
+/// The proof of an actor who has read a mailbox.
+fn by_mailbox(rules: &Rules, step: &Step, email: &str, method: &str) -> Option<Proof> {
+    let (id, _) =
+        rules.accounts.iter().find(|(_, account)| account.email == email && step.actor.reads(email))?;
+    rules.with_second_factor(step, id, method)
+}
 
-    async fn keep_web_login(&mut self, proof: (&'static str, &str), response: &Value) {
-        let expected = self.rules.log_in(Kind::Refresh, proof, "web", &[]);
-        Box::pin(self.keep_tokens(expected, response, None, None)).await;
-    }
-
-    pub(super) async fn log_in(&mut self, login: Login) {
-        let (world, mut browser, password) = (self.world, self.blank.clone(), self.password.clone());
-        let body_for = |client: &str| json!({"tenant_id": "acme", "client_id": client, "email": ADA, "password": password});
+impl Stage<'_> {
+    pub(super) async fn log_in(&mut self, step: &Step, login: Login) {
         match login {
-            Login::PasswordPage => {
-                browser.use_page(LOGIN, &[("email", ADA), ("password", password.as_str())]).await;
-                self.keep_browser_login((ADA, "pwd"), &browser).await;
+            Login::Password | Login::SessionApi | Login::PasswordGrant => {
+                Box::pin(self.log_in_by_password(step, login)).await;
             }
-            Login::SessionApi => {
-                let response = world.log_in_browser_with(&body_for("app"), "").await;
-                for cookie in response.headers.get_all("set-cookie") {
-                    let (name, rest) = cookie.to_str().unwrap().split_once('=').unwrap();
-                    browser.jar.insert(name.to_owned(), rest.split(';').next().unwrap().to_owned());
-                }
-                self.keep_browser_login((ADA, "pwd"), &browser).await;
+            Login::ClientCredentials => Box::pin(self.log_in_as_service(step)).await,
+            Login::MailCode => {
+                Box::pin(self.log_in_by_mail_code(step, &self.address_of(step.actor, step))).await;
             }
-            Login::ProviderPage => {
-                Box::pin(self.visit_provider(&mut browser, "")).await;
-                self.keep_browser_login((ADA, "corp"), &browser).await;
-            }
-            Login::SocialExchange => {
-                Box::pin(self.consent_to_web(ADA)).await;
-                let query = format!(
-                    "&client_id=web&redirect_uri={CALLBACK}&code_challenge_method=S256&code_challenge={CHALLENGE}"
-                );
-                let back = Box::pin(self.visit_provider(&mut browser, &query)).await;
-                let body =
-                    json!({"code": code_in(&back.answer).unwrap_or_default(), "code_verifier": VERIFIER});
-                let response = world.post("/v1/auth/social/exchange", &body).await.json();
-                self.keep_web_login((ADA, "corp"), &response).await;
-            }
-            Login::PasswordApi(client, resource) => {
-                let mut body = body_for(client);
-                if let Some(resource) = resource {
-                    body["resource"] = json!(resource);
-                }
-                let response = world.post("/v1/auth/login", &body).await.json();
-                let expected = self.rules.log_in(Kind::Refresh, (ADA, "pwd"), client, resource.as_slice());
-                Box::pin(self.keep_tokens(expected, &response, None, None)).await;
-            }
-            Login::PasswordGrant(request) => {
-                let params = with(&request_params(request), &[("password", password.as_str())]);
-                let response = Box::pin(password_grant(world, &params)).await.json();
-                let expected = self.rules.grant_for_password(request);
-                Box::pin(self.keep_tokens(expected, &response, None, None)).await;
-            }
-            Login::ClientCredentials(resources) => {
-                let robot = basic("robot", &self.robot_secret);
-                let mut params = vec![("grant_type", "client_credentials")];
-                params.extend(resources.iter().map(|url| ("resource", *url)));
-                let response = world
-                    .form("/t/acme/oauth2/token", &[("authorization", robot.as_str())], &params)
-                    .await
-                    .json();
-                let expected = self.rules.log_in(Kind::Service, ("", ""), "robot", resources);
-                Box::pin(self.keep_tokens(expected, &response, None, None)).await;
-            }
+            Login::Passkey => Box::pin(self.log_in_by_passkey(step)).await,
+            Login::Provider | Login::SocialExchange => Box::pin(self.log_in_at_company(step, login)).await,
+            Login::PublicProvider => Box::pin(self.log_in_at_public_provider(step)).await,
+            Login::Register => Box::pin(self.register(step)).await,
+            Login::Reset => Box::pin(self.reset_password(step)).await,
         }
     }
 
-    /// Creates a user with TOTP, and returns an unused code.
-    async fn enrol(&mut self, user: &str) -> String {
-        let world = self.world;
-        world.make_user(user, true).await;
-        let secret = world.enrol_totp(&world.login("acme", user).await.access).await;
-        let code = world.next_code(&secret);
-        // Each code has moved the product's clock.
-        self.wait(0);
-        code
+    pub(super) fn totp_codes(&self, actor: Actor) -> Vec<String> {
+        let secrets = self.totp_secrets.values().filter(|(holder, _)| *holder == actor);
+        secrets.map(|(_, secret)| totp(secret, self.world.clock.now())).collect()
     }
 
-    /// What a login by password gives now, after this widening.
-    fn widened_login(&self, user: &'static str, widening: Widening) -> Option<Credential> {
-        let login = self.rules.log_in(Kind::Browser, (user, "pwd"), "", &[])?;
-        Some(self.rules.widen(&login, widening))
-    }
-
-    async fn set_up_mfa(&mut self, user: &'static str) {
-        let (world, mut browser) = (self.world, self.blank.clone());
-        world.make_user(user, true).await;
-        world.set(json!({"logins": {"requireMfa": true}})).await;
-        let expected = self.widened_login(user, Widening::FactorSetUp);
-        browser.sit(user).await;
-        let page = browser.open_login(&with(&ASK, &[("scope", "openid")])).await;
-        Box::pin(browser.set_up_required_totp(world, &page)).await;
-        world.set(json!({"logins": {"requireMfa": false}})).await;
-        // The code has moved the product's clock.
-        self.wait(0);
-        Box::pin(self.keep_browser(expected, browser.jar.remove(SESSION_COOKIE), None)).await;
-    }
-
-    async fn replace_password_after_totp(&mut self, user: &'static str) {
-        let (world, mut browser) = (self.world, self.blank.clone());
-        let code = Box::pin(self.enrol(user)).await;
-        world.demand_password(user).await;
-        let mut sent = browser.use_page(LOGIN, &[("email", user), ("password", PASSWORD)]).await;
-        for field in [("code", code.as_str()), ("new_password", "quartz lantern meadow")] {
-            let page = browser.follow(&sent).await;
-            sent = browser.submit(&page, &[field]).await;
-        }
-        self.keep_browser_login((user, "pwd otp mfa"), &browser).await;
-    }
-
-    async fn accept_terms_after_totp(&mut self, user: &'static str) {
-        let (world, mut browser) = (self.world, self.blank.clone());
-        let code = Box::pin(self.enrol(user)).await;
-        world.set_terms(Some("1")).await;
-        let mut sent = browser.use_page(LOGIN, &[("email", user), ("password", PASSWORD)]).await;
-        for field in [("code", code.as_str()), ("version", "1")] {
-            let page = browser.follow(&sent).await;
-            sent = browser.submit(&page, &[field]).await;
-        }
-        world.set_terms(None).await;
-        self.keep_browser_login((user, "pwd otp mfa"), &browser).await;
-    }
-
-    async fn log_in_with_recovery_link(&mut self, user: &'static str) {
-        let mut browser = self.blank.clone();
-        Box::pin(self.enrol(user)).await;
-        let link = Box::pin(self.world.recovery_link_for(user)).await;
-        browser.open(&link).await;
-        let pending = browser.use_page(LOGIN, &[("email", user), ("password", PASSWORD)]).await;
-        let page = browser.follow(&pending).await;
-        browser.submit(&page, &[("do", "recovery_link")]).await;
-        self.keep_browser_login((user, "pwd mca mfa"), &browser).await;
-    }
-
-    pub(super) async fn log_in_first(&mut self, login: FirstLogin) {
-        let (world, mailing, mut browser) = (self.world, self.mailing, self.blank.clone());
-        let user: &'static str = format!("{login:?}@example.com").to_lowercase().leak();
-        let typed = [("email", user), ("password", PASSWORD)];
-        match login {
-            FirstLogin::RegisterApi => {
-                let response = world.try_register("acme", user).await.json();
-                self.keep_web_login((user, "pwd"), &response).await;
-            }
-            FirstLogin::RegisterPage => {
-                browser.use_page("/register?tenant_id=acme&client_id=app", &typed).await;
-                self.keep_browser_login((user, "pwd"), &browser).await;
-            }
-            FirstLogin::Reset => {
-                world.make_user(user, true).await;
-                let mail = Box::pin(mailing.mail_after(mailing.forgot(user))).await.1.unwrap();
-                let response = mailing.reset(&mail.token(), "quartz lantern meadow").await.json();
-                self.keep_web_login((user, "pwd"), &response).await;
-            }
-            FirstLogin::TotpApi => {
-                let code = Box::pin(self.enrol(user)).await;
-                let pending = world.try_login("acme", user, PASSWORD).await.json();
-                let body = json!({"mfa_token": pending["mfa_token"], "code": code});
-                let response = world.post("/v1/mfa/totp/challenge", &body).await.json();
-                self.keep_web_login((user, "pwd otp mfa"), &response).await;
-            }
-            FirstLogin::TotpPage => {
-                let code = Box::pin(self.enrol(user)).await;
-                let pending = browser.use_page(LOGIN, &typed).await;
-                let page = browser.follow(&pending).await;
-                browser.submit(&page, &[("code", code.as_str())]).await;
-                self.keep_browser_login((user, "pwd otp mfa"), &browser).await;
-            }
-            FirstLogin::RecoveryLink => Box::pin(self.log_in_with_recovery_link(user)).await,
-            FirstLogin::DemandedPasswordApi => {
-                world.make_user(user, true).await;
-                world.demand_password(user).await;
-                let token = world.password_token(user).await;
-                let response = world.set_new_password(&token, "quartz lantern meadow").await.json();
-                self.keep_web_login((user, "pwd"), &response).await;
-            }
-            FirstLogin::DemandedPasswordPage => Box::pin(self.replace_password_after_totp(user)).await,
-            FirstLogin::TermsApi => {
-                world.make_user(user, true).await;
-                world.set_terms(Some("1")).await;
-                let response = world.answer_terms(&world.terms_token(user).await, "1").await.json();
-                world.set_terms(None).await;
-                self.keep_web_login((user, "pwd"), &response).await;
-            }
-            FirstLogin::TermsPage => Box::pin(self.accept_terms_after_totp(user)).await,
-            FirstLogin::MailCode => {
-                world.make_user(user, true).await;
-                let fields = [("email", user), ("do", "mail_code")];
-                let (pending, mail) = Box::pin(mailing.mail_after(browser.use_page(LOGIN, &fields))).await;
-                let (code, page) = (mail.unwrap().code(), browser.follow(&pending).await);
-                browser.submit(&page, &[("code", code.as_str())]).await;
-                self.keep_browser_login((user, "otp"), &browser).await;
-            }
-            FirstLogin::Passkey => {
-                world.make_user(user, true).await;
-                let (passkey, mut other) = (SoftPasskey::new(1), world.visitor());
-                other.sit(user).await;
-                other.add_passkey(&passkey).await;
-                browser.show_passkey(&passkey).await;
-                self.keep_browser_login((user, "pop mfa"), &browser).await;
-            }
-            FirstLogin::InvitationPasskey => {
-                let token = Box::pin(world.shown_invitation_token(user)).await;
-                Box::pin(browser.join_with_passkey(&token, &SoftPasskey::new(2))).await;
-                self.keep_browser_login((user, "pop mfa"), &browser).await;
-            }
-            FirstLogin::MfaSetup => Box::pin(self.set_up_mfa(user)).await,
-            FirstLogin::Staying => {
-                world.make_user(user, true).await;
-                browser.use_page(LOGIN, &with(&typed, &[("stay", "1")])).await;
-                let expected = self.widened_login(user, Widening::StayLoggedIn);
-                Box::pin(self.keep_browser(expected, browser.jar.remove(SESSION_COOKIE), None)).await;
+    /// Tries the actor's second factors if the login waits for one.
+    pub(super) async fn finish_in_browser(
+        &self,
+        actor: Actor,
+        mut browser: PageBrowser<'_>,
+    ) -> Option<Issued> {
+        for code in self.totp_codes(actor) {
+            if browser.jar.contains_key("__Host-hj_half") {
+                browser.try_page("/mfa?tenant_id=acme", &[("code", &code)]).await;
             }
         }
+        browser.jar.remove(SESSION_COOKIE).map(Issued::BrowserSession)
+    }
+
+    async fn finish_at_api(&self, actor: Actor, response: &TestAnswer) -> Option<Issued> {
+        let first: Value = serde_json::from_slice(&response.body).unwrap_or_default();
+        for code in self.totp_codes(actor).into_iter().filter(|_| first["mfa_token"].is_string()) {
+            let body = json!({"mfa_token": first["mfa_token"], "code": code});
+            let response = self.world.post("/v1/mfa/totp/challenge", &body).await;
+            if response.status == 200 {
+                return Issued::tokens(&response.json(), None);
+            }
+        }
+        Issued::tokens(&first, None)
+    }
+
+    async fn send_password(&self, step: &Step, login: Login, email: &str, password: &str) -> Option<Issued> {
+        let (world, mut browser, AuthRequest(client, _, resources)) =
+            (self.world, self.blank.clone(), step.request);
+        let mut body = json!({"tenant_id": "acme", "client_id": "app", "email": email, "password": password});
+        if login == Login::PasswordGrant {
+            let params = with(&request_params(step), &[("username", email), ("password", password)]);
+            return Issued::tokens(&Box::pin(password_grant(world, &params)).await.json(), None);
+        } else if login == Login::SessionApi {
+            let response = world.log_in_browser_with(&body, "").await;
+            for cookie in response.headers.get_all("set-cookie") {
+                let (name, rest) = cookie.to_str().unwrap().split_once('=').unwrap();
+                browser.jar.insert(name.to_owned(), rest.split(';').next().unwrap().to_owned());
+            }
+            browser.jar.retain(|_, value| !value.is_empty());
+        } else if step.is_by_page {
+            browser.try_page(LOGIN, &[("email", email), ("password", password)]).await;
+        } else {
+            (body["client_id"], body["organization"]) = (json!(client), json!(step.company.organization()));
+            if let Some(resource) = resources.first() {
+                body["resource"] = json!(resource);
+            }
+            return self.finish_at_api(step.actor, &world.post("/v1/auth/login", &body).await).await;
+        }
+        self.finish_in_browser(step.actor, browser).await
+    }
+
+    async fn log_in_by_password(&mut self, step: &Step, login: Login) {
+        let known = self
+            .passwords
+            .iter()
+            .rev()
+            .filter(|(actor, id, _)| *actor == step.actor && self.rules.accounts.contains_key(id));
+        let Some((_, id, password)) = pick(known.collect(), step.skipped).cloned() else { return };
+        let AuthRequest(client, scope, resources) = step.request;
+        // Only `script` has the password grant.
+        let request =
+            AuthRequest(if login == Login::PasswordGrant { "script" } else { client }, scope, resources);
+        let (step, email) = (&Step { request, ..*step }, &self.rules.accounts[&id].email);
+        let attempt = self.attempt(step, Box::pin(self.send_password(step, login, email, &password))).await;
+        self.settle_attempt(step, &attempt, &Author::Visitor).await;
+        let predict = |rules: &Rules, chosen: Option<&str>| {
+            let proof = by_password(rules, step, &id, &password)?;
+            if login == Login::PasswordGrant {
+                rules.grant_for_password(step, proof)
+            } else if login == Login::SessionApi || step.is_by_page {
+                rules.log_in_browser(step, proof)
+            } else {
+                let target = (client, resources.get(..1).unwrap_or_default());
+                rules
+                    .log_in(step, Kind::Refresh, proof, target, chosen)
+                    .filter(|_| matches!(client, "web" | "app"))
+            }
+        };
+        Box::pin(self.keep_issued(attempt, predict)).await;
+    }
+
+    async fn log_in_as_service(&mut self, step: &Step) {
+        let (robot, resources) = (basic("robot", &self.robot_secret), step.request.2);
+        let mut params = vec![("grant_type", "client_credentials")];
+        params.extend(resources.iter().map(|url| ("resource", *url)));
+        let requests = async {
+            let response =
+                self.world.form("/t/acme/oauth2/token", &[("authorization", &robot)], &params).await;
+            Issued::tokens(&response.json(), None)
+        };
+        let attempt = self.attempt(step, Box::pin(requests)).await;
+        self.settle_attempt(step, &attempt, &Author::Visitor).await;
+        let predict = |rules: &Rules, _: Option<&str>| {
+            rules.log_in(step, Kind::Service, Proof::default(), ("robot", resources), None)
+        };
+        Box::pin(self.keep_issued(attempt, predict)).await;
+    }
+
+    pub(super) async fn log_in_by_mail_code(&mut self, step: &Step, email: &str) {
+        let requests = async {
+            let (mut browser, earlier) = (self.blank.clone(), self.mails_sent());
+            let asked = browser.try_page(LOGIN, &[("email", email), ("do", "mail_code")]).await?;
+            self.deliver_mail().await;
+            let mails = self.mails_of(step.actor, earlier);
+            let code = mails.iter().find_map(|(_, text)| code_in_mail(text))?;
+            let page = browser.follow(&asked).await;
+            browser.try_submit(&page, &[("code", code)]).await;
+            self.finish_in_browser(step.actor, browser).await
+        };
+        let attempt = self.attempt(step, Box::pin(requests)).await;
+        self.settle_attempt(step, &attempt, &Author::Visitor).await;
+        let predict = |rules: &Rules, _: Option<&str>| {
+            rules.log_in_browser(step, by_mailbox(rules, step, email, "otp")?)
+        };
+        Box::pin(self.keep_issued(attempt, predict)).await;
+    }
+
+    async fn log_in_by_passkey(&mut self, step: &Step) {
+        let own = (0_u8..).zip(&self.passkeys).filter(|(_, holder)| **holder == step.actor);
+        let Some((number, _)) = pick(own.collect(), step.skipped) else { return };
+        let requests = async {
+            let mut browser = self.blank.clone();
+            let page = Some(browser.open(LOGIN).await).filter(|page| page.text().contains("data-passkey"))?;
+            browser.try_submit(&page, &[("passkey", &SoftPasskey::new(number).get(&page))]).await;
+            browser.jar.remove(SESSION_COOKIE).map(Issued::BrowserSession)
+        };
+        let attempt = self.attempt(step, Box::pin(requests)).await;
+        self.settle_attempt(step, &attempt, &Author::Visitor).await;
+        let predict = |rules: &Rules, _: Option<&str>| {
+            let (id, _) =
+                rules.accounts.iter().find(|(_, account)| account.passkeys.contains(&number.to_string()))?;
+            rules.log_in_browser(step, (id.clone(), names("pop mfa")))
+        };
+        Box::pin(self.keep_issued(attempt, predict)).await;
+    }
+
+    /// A first party needs a consent only for the privileged scopes.
+    pub(super) async fn consent_to_web(&self, account: &str) {
+        let scopes = self.rules.scopes_of("web");
+        let consent = json!({"tenant_id": "acme", "user_id": account, "client_id": "web", "scopes": scopes});
+        self.world.ask("POST", "/v1/admin/consents/upsert", &self.world.root(), consent).await;
+    }
+
+    async fn visit_company(&self, step: &Step, login: Login, email: &str) -> Option<Issued> {
+        let (mut browser, subject) = (self.blank.clone(), self.rules.subject(Some(step.company), step.actor));
+        let mut start = format!("/v1/auth/social/{}/start?tenant_id=acme", step.company.name());
+        if login == Login::SocialExchange {
+            start += &format!(
+                "&client_id=web&redirect_uri={CALLBACK}&code_challenge_method=S256&code_challenge={CHALLENGE}"
+            );
+        }
+        let attributes: Vec<_> =
+            [("email", email)].into_iter().chain(step.is_on.then_some(IN_FINANCE)).collect();
+        let begun = browser.open(&start).await;
+        let back =
+            Box::pin(self.servers.saml.answer(self.world, &mut browser, begun, &subject, &attributes)).await;
+        if login == Login::Provider {
+            return self.finish_in_browser(step.actor, browser).await;
+        }
+        let body = json!({"code": code_in(&back.answer)?, "code_verifier": VERIFIER, "organization": step.company.organization()});
+        self.finish_at_api(step.actor, &self.world.post("/v1/auth/social/exchange", &body).await).await
+    }
+
+    async fn log_in_at_company(&mut self, step: &Step, login: Login) {
+        let (company, email) = (step.company, step.email_of(step.user()));
+        let linked = self.rules.linked_account(Some(company), step.actor);
+        if let Some(id) = linked.as_ref().filter(|_| login == Login::SocialExchange) {
+            Box::pin(self.consent_to_web(id)).await;
+        }
+        let attempt = self.attempt(step, Box::pin(self.visit_company(step, login, &email))).await;
+        self.settle_attempt(step, &attempt, &Author::Company(company)).await;
+        let id = self.rules.linked_account(Some(company), step.actor).or(linked);
+        if let Some(id) = &id {
+            let is_claimed = self.rules.accounts.get(id).is_some_and(|account| account.email == email);
+            let standing = self.rules.standing(id);
+            if company.has_address(&email) {
+                standing.vouch_for(step.actor, company.organization());
+                standing.is_taken_over |= is_claimed && attempt.issued.is_some();
+            } else {
+                standing.strangers.insert(step.actor);
+            }
+            if step.is_on {
+                standing.groups.insert((company, RoleSource::Provider));
+            } else if attempt.issued.is_some() {
+                standing.groups.remove(&(company, RoleSource::Provider));
+            }
+        }
+        let predict = |rules: &Rules, chosen: Option<&str>| {
+            let proof = rules.with_second_factor(step, id.as_ref()?, company.name())?;
+            match login {
+                Login::Provider => rules.log_in_browser(step, proof),
+                _ => rules.log_in(step, Kind::Refresh, proof, ("web", &[]), chosen),
+            }
+        };
+        Box::pin(self.keep_issued(attempt, predict)).await;
+    }
+
+    /// Logs in at the public provider, to which `location` leads, and returns from there.
+    pub(super) async fn visit_public_provider(
+        &self,
+        browser: &mut PageBrowser<'_>,
+        location: &str,
+        (actor, email): (Actor, &str),
+    ) -> Option<VisitedPage> {
+        let provider =
+            Some(&self.servers.public).filter(|provider| location.starts_with(&provider.issuer))?;
+        let user = json!({"sub": self.rules.subject(None, actor), "email": email, "email_verified": actor.reads(email)});
+        provider.set(|behaviour| behaviour.person = user);
+        Some(browser.open(provider.visit(location).await.as_str()).await)
+    }
+
+    async fn log_in_at_public_provider(&mut self, step: &Step) {
+        let (email, linked) =
+            (self.address_of(step.user(), step), self.rules.linked_account(None, step.actor));
+        let requests = async {
+            let mut browser = self.blank.clone();
+            let begun = browser.open("/v1/auth/social/public/start?tenant_id=acme").await;
+            self.visit_public_provider(&mut browser, begun.answer.header("location")?, (step.actor, &email))
+                .await;
+            self.finish_in_browser(step.actor, browser).await
+        };
+        let attempt = self.attempt(step, Box::pin(requests)).await;
+        // A new email address at this provider is the user's own change.
+        let login = self.rules.step;
+        let author = linked.clone().map_or(Author::Visitor, |account| Author::User {
+            account,
+            login,
+            is_recent: true,
+        });
+        self.settle_attempt(step, &attempt, &author).await;
+        let id = self.rules.linked_account(None, step.actor).or(linked);
+        if let Some(id) = &id {
+            self.rules.standing(id).strangers.insert(step.actor);
+        }
+        let predict = |rules: &Rules, _: Option<&str>| {
+            rules.log_in_browser(step, rules.with_second_factor(step, id.as_ref()?, "public")?)
+        };
+        Box::pin(self.keep_issued(attempt, predict)).await;
+    }
+
+    /// Keeps the login that follows a new password.
+    async fn keep_login_with_new_password(&mut self, step: &Step, issued: Option<Issued>) {
+        self.settle(step.actor, &Author::Visitor).await;
+        let password = self.new_password();
+        let id =
+            self.passwords.last().filter(|(.., newest)| *newest == password).map(|(_, id, _)| id.clone());
+        let unnamed = Step { company: Company::Corp, ..*step };
+        let predict = |rules: &Rules, chosen: Option<&str>| {
+            let proof = by_password(rules, step, id.as_ref()?, &password)?;
+            if step.is_by_page {
+                rules.log_in_browser(step, proof)
+            } else {
+                rules.log_in(&unnamed, Kind::Refresh, proof, ("web", &[]), chosen)
+            }
+        };
+        Box::pin(self.keep_issued(Attempt::alone(issued), predict)).await;
+    }
+
+    async fn register(&mut self, step: &Step) {
+        let (email, password, mut browser) =
+            (step.email_of(step.user()), self.new_password(), self.blank.clone());
+        let issued = if step.is_by_page {
+            browser
+                .try_page(
+                    "/register?tenant_id=acme&client_id=app",
+                    &[("email", &email), ("password", &password)],
+                )
+                .await;
+            self.finish_in_browser(step.actor, browser).await
+        } else {
+            let body = json!({"tenant_id": "acme", "client_id": "web", "email": email, "password": password});
+            self.finish_at_api(step.actor, &self.world.post("/v1/auth/register", &body).await).await
+        };
+        Box::pin(self.keep_login_with_new_password(step, issued)).await;
+    }
+
+    async fn reset_password(&mut self, step: &Step) {
+        let (email, mut browser) = (self.address_of(step.actor, step), self.blank.clone());
+        if step.is_on && step.is_by_page {
+            browser.try_page("/forgot?tenant_id=acme", &[("email", &email)]).await;
+        } else if step.is_on {
+            let body = json!({"tenant_id": "acme", "client_id": "web", "email": email});
+            self.world.post("/v1/auth/forgot", &body).await;
+        }
+        self.deliver_mail().await;
+        if let Some((_, token)) =
+            self.mailed_link(step.actor, "reset", if step.is_on { 0 } else { step.skipped })
+        {
+            let issued = Box::pin(self.send_new_password(step, &token)).await;
+            Box::pin(self.keep_login_with_new_password(step, issued)).await;
+        }
+    }
+
+    /// Chooses a password with the link of a reset or an invitation.
+    pub(super) async fn send_new_password(&self, step: &Step, token: &str) -> Option<Issued> {
+        let (password, mut browser) = (self.new_password(), self.blank.clone());
+        if !step.is_by_page {
+            return self.finish_at_api(step.actor, &self.servers.mailing.reset(token, &password).await).await;
+        }
+        browser
+            .try_page(&format!("/reset?token={token}"), &[("token", token), ("new_password", &password)])
+            .await;
+        self.finish_in_browser(step.actor, browser).await
     }
 }

@@ -1,0 +1,159 @@
+//! The logins that have a further step, such as a demanded password. Each creates an account of its own.
+
+use serde_json::json;
+
+use super::accounts::{Author, TENANT};
+use super::cast::{Company, Network};
+use super::credentials::{Attempt, Issued};
+use super::grants::Widening;
+use super::rights::{Kind, Rules, names};
+use super::stage::{SESSION_COOKIE, Stage};
+use super::step::Step;
+use crate::api::tenant_roles::SUPPORT;
+use crate::login::LOGIN;
+use crate::login::authenticator::SoftPasskey;
+use crate::oauth::{ASK, with};
+use crate::world::PASSWORD;
+use crate::world::page_browser::PageBrowser;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum FirstLogin {
+    RecoveryLink,
+    DemandedPasswordApi,
+    DemandedPasswordPage,
+    TermsApi,
+    TermsPage,
+    InvitationPasskey,
+    MfaSetup,
+    Staying,
+}
+
+impl FirstLogin {
+    pub(super) const ALL: [Self; 8] = [
+        Self::RecoveryLink,
+        Self::DemandedPasswordApi,
+        Self::DemandedPasswordPage,
+        Self::TermsApi,
+        Self::TermsPage,
+        Self::InvitationPasskey,
+        Self::MfaSetup,
+        Self::Staying,
+    ];
+
+    /// Its methods, and what it gains after the login.
+    fn outcome(self) -> (&'static str, Option<Widening<'static>>) {
+        match self {
+            Self::RecoveryLink => ("pwd mca mfa", None),
+            Self::DemandedPasswordApi | Self::TermsApi => ("pwd", None),
+            Self::DemandedPasswordPage | Self::TermsPage => ("pwd otp mfa", None),
+            Self::InvitationPasskey => ("pop mfa", None),
+            Self::MfaSetup => ("pwd", Some(Widening::FactorSetUp)),
+            Self::Staying => ("pwd", Some(Widening::StayLoggedIn)),
+        }
+    }
+}
+
+impl Stage<'_> {
+    /// Sets up TOTP, and returns an unused code.
+    async fn enrol_newcomer(&self, email: &str) -> String {
+        let world = self.world;
+        world.next_code(&world.enrol_totp(&world.login("acme", email).await.access).await)
+    }
+
+    async fn send_first_login_to_api(&self, login: FirstLogin, email: &str) -> Option<Issued> {
+        let world = self.world;
+        let response = if login == FirstLogin::TermsApi {
+            world.set_terms(Some("1")).await;
+            let response = world.answer_terms(&world.terms_token(email).await, "1").await;
+            world.set_terms(None).await;
+            response
+        } else {
+            world.demand_password(email).await;
+            world.set_new_password(&world.password_token(email).await, &self.new_password()).await
+        };
+        Issued::tokens(&response.json(), None)
+    }
+
+    /// Logs in with the password, and sends one field on each page that follows.
+    async fn pass_pages(&self, browser: &mut PageBrowser<'_>, email: &str, fields: &[(&str, &str)]) {
+        let mut sent = browser.use_page(LOGIN, &[("email", email), ("password", PASSWORD)]).await;
+        for field in fields {
+            let page = browser.follow(&sent).await;
+            sent = browser.submit(&page, &[*field]).await;
+        }
+    }
+
+    async fn send_first_login(&self, login: FirstLogin, email: &str) -> Option<Issued> {
+        let (world, mut browser) = (self.world, self.blank.clone());
+        match login {
+            FirstLogin::DemandedPasswordApi | FirstLogin::TermsApi => {
+                return Box::pin(self.send_first_login_to_api(login, email)).await;
+            }
+            FirstLogin::RecoveryLink => {
+                Box::pin(self.enrol_newcomer(email)).await;
+                browser.open(&Box::pin(world.recovery_link_for(email)).await).await;
+                Box::pin(self.pass_pages(&mut browser, email, &[("do", "recovery_link")])).await;
+            }
+            FirstLogin::DemandedPasswordPage => {
+                let (code, new) = (Box::pin(self.enrol_newcomer(email)).await, self.new_password());
+                world.demand_password(email).await;
+                Box::pin(self.pass_pages(&mut browser, email, &[("code", &code), ("new_password", &new)]))
+                    .await;
+            }
+            FirstLogin::TermsPage => {
+                let code = Box::pin(self.enrol_newcomer(email)).await;
+                world.set_terms(Some("1")).await;
+                Box::pin(self.pass_pages(&mut browser, email, &[("code", &code), ("version", "1")])).await;
+                world.set_terms(None).await;
+            }
+            FirstLogin::InvitationPasskey => {
+                let token = Box::pin(world.shown_invitation_token(email)).await;
+                let passkey = SoftPasskey::new(u8::try_from(self.passkeys.len() - 1).unwrap());
+                Box::pin(browser.join_with_passkey(&token, &passkey)).await;
+            }
+            FirstLogin::MfaSetup => {
+                world.set(json!({"logins": {"requireMfa": true}})).await;
+                browser.sit(email).await;
+                let page = browser.open_login(&with(&ASK, &[("scope", "openid")])).await;
+                Box::pin(browser.set_up_required_totp(world, &page)).await;
+                world.set(json!({"logins": {"requireMfa": false}})).await;
+            }
+            FirstLogin::Staying => {
+                browser.use_page(LOGIN, &[("email", email), ("password", PASSWORD), ("stay", "1")]).await;
+            }
+        }
+        browser.jar.remove(SESSION_COOKIE).map(Issued::BrowserSession)
+    }
+
+    pub(super) async fn log_in_first(&mut self, step: &Step, login: FirstLogin) {
+        // These helpers fail the test at a refusal, so they stay in a network that every rule allows.
+        let step = &Step { company: Company::Corp, network: Network::Office, ..*step };
+        self.servers.traffic.come_from(step.network);
+        let (email, began) = (format!("newcomer-{}@example.com", self.rules.step), self.rules.now);
+        if login == FirstLogin::InvitationPasskey {
+            self.passkeys.push(step.actor);
+        } else {
+            self.world.make_user(&email, true).await;
+        }
+        let issued = Box::pin(self.send_first_login(login, &email)).await;
+        // Each TOTP code has moved the product's clock.
+        self.wait(0);
+        self.settle(step.actor, &Author::Administrator).await;
+        let ((amr, widening), id) = (login.outcome(), self.account_with(&email).unwrap());
+        // The helper for a recovery link has made a user of the help desk.
+        if let Some(support) = self.account_with(&format!("support.{email}")) {
+            self.rules.standing(&support).by_hand.insert(TENANT.to_owned(), names(SUPPORT));
+        }
+        self.passwords.retain(|(_, account, _)| *account != id);
+        let predict = |rules: &Rules, _: Option<&str>| {
+            let proof = (id.clone(), names(amr));
+            if matches!(login, FirstLogin::DemandedPasswordApi | FirstLogin::TermsApi) {
+                return rules.log_in(step, Kind::Refresh, proof, ("web", &[]), None);
+            }
+            let Some(widening) = widening else { return rules.log_in_browser(step, proof) };
+            let at_login = Rules { now: began, ..rules.clone() };
+            Some(at_login.widen(&at_login.log_in_browser(step, proof)?, widening))
+        };
+        Box::pin(self.keep_issued(Attempt::alone(issued), predict)).await;
+    }
+}

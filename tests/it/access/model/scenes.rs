@@ -1,0 +1,400 @@
+//! Fixed stories. In these the product must give exactly what the model does, so the model cannot allow everything.
+
+use super::cast::Actor::{self, Ada, Bob, Cy, Dan};
+use super::cast::Company::{self, Globex, Initech};
+use super::cast::Network;
+use super::changes::Change::{
+    self, AddMember, BriefStaff, CreateUser, EnableOrganization, EnableProvider, EnableUser, EndSessions,
+    RemoveFactors, RemoveLinks, ReplaceClient, ReplaceProvider, ReplaceSource, Role, SetEmail, SetPassword,
+    SsoOnly, Turn, Wait,
+};
+use super::derivations::Derivation::{
+    self, ApiKey, Code, CodeByBearer, ConsoleCookie, Device, Exchange, NewPassword, RefreshApi, RefreshGrant,
+    SamlAssertion, SetupPage, SiteCookie,
+};
+use super::logins::Login::{
+    self, ClientCredentials, MailCode, Passkey, Password, PasswordGrant, Provider, PublicProvider, Register,
+    Reset, SessionApi, SocialExchange,
+};
+use super::newcomers::FirstLogin;
+use super::rights::Switch::{
+    EndsWithSession, GlobexMfa, GrantException, PrivilegedScopes, ProdApi, ProdInOffice, ShortLifetime,
+    TenantInOffice, WriteScope,
+};
+use super::rights::{AuthRequest, PROD, TEST};
+use super::sources::ScimStep;
+use super::step::{Action, Step};
+use super::users::UserStep::{
+    self, AddPasskey, ChangeEmail, Confirm, CreateOrganization, DeleteAccount, Disconnect, Invite, Join,
+    Leave, Link, LogOut, LogOutEverywhere, RemoveMember, SetRole, Totp, WithdrawInvitation,
+};
+use crate::api::tenant_roles::AUDITOR;
+
+const PRIVILEGED: AuthRequest = AuthRequest("web", "openid account sys:admin", &[]);
+const OFFLINE: AuthRequest = AuthRequest("web", "sys:admin offline_access", &[]);
+const ONE_API: AuthRequest = AuthRequest("web", "read", &[PROD]);
+const TWO_APIS: AuthRequest = AuthRequest("web", "read write", &[PROD, TEST]);
+const READ_AND_WRITE: AuthRequest = AuthRequest("web", "read write", &[TEST]);
+const OF_AGENT: AuthRequest = AuthRequest("agent", "openid read", &[TEST]);
+const OF_PROXY: AuthRequest = AuthRequest("app", "openid", &[]);
+const OF_PARTNER: AuthRequest = AuthRequest("partner", "openid account", &[]);
+const STAFF: Change = Role("staff");
+
+fn login(login: Login) -> Step {
+    Step::plain(Action::LogIn(login))
+}
+
+fn derive(derivation: Derivation) -> Step {
+    Step::plain(Action::Derive(derivation))
+}
+
+fn user(action: UserStep) -> Step {
+    Step::plain(Action::User(action))
+}
+
+fn scim(action: ScimStep) -> Step {
+    Step::plain(Action::Scim(action))
+}
+
+fn admin(change: Change) -> Step {
+    Step::plain(Action::Admin(change))
+}
+
+impl Step {
+    fn by(self, actor: Actor) -> Self {
+        Self { actor, ..self }
+    }
+
+    fn about(self, other: Actor) -> Self {
+        Self { other: Some(other), ..self }
+    }
+
+    fn at(self, company: Company) -> Self {
+        Self { company, ..self }
+    }
+
+    fn asking(self, request: AuthRequest) -> Self {
+        Self { request, ..self }
+    }
+
+    fn after(self, pause: u64) -> Self {
+        Self { pause, ..self }
+    }
+
+    fn off(self) -> Self {
+        Self { is_on: false, ..self }
+    }
+
+    fn by_page(self) -> Self {
+        Self { is_by_page: true, ..self }
+    }
+
+    fn at_home(self) -> Self {
+        Self { network: Network::Home, ..self }
+    }
+
+    fn privately(self) -> Self {
+        Self { is_private: true, ..self }
+    }
+}
+
+/// Every story begins so. Ada works for the tenant and administers it. Bob owns Globex. Cy has an email address there, and owns
+/// both organizations. Dan has no account.
+pub(super) fn opening() -> Vec<Step> {
+    vec![
+        admin(CreateUser),
+        admin(STAFF),
+        login(Provider).off(),
+        admin(Role(AUDITOR)),
+        admin(CreateUser).by(Bob).at(Globex),
+        admin(AddMember).by(Bob).at(Globex),
+        admin(CreateUser).by(Cy).at(Globex),
+        admin(AddMember).by(Cy).at(Globex),
+        admin(AddMember).by(Cy).at(Initech),
+    ]
+}
+
+/// Situations of Ada's credentials that chance would rarely reach. Each scene restores the switches.
+pub(super) fn scenes_of_grants() -> Vec<Vec<Step>> {
+    let (page, provider) = (login(Password).by_page(), login(Provider).off());
+    let code = |request| derive(Code).asking(request);
+    let key = |request| derive(ApiKey).by_page().asking(request);
+    let service = |request| login(ClientCredentials).asking(request);
+    vec![
+        [FirstLogin::ALL.map(|login| Step::plain(Action::First(login))).as_slice(), &[code(PRIVILEGED)]]
+            .concat(),
+        // A password does not renew the session of a provider.
+        vec![
+            login(SocialExchange).off(),
+            derive(NewPassword),
+            provider,
+            derive(NewPassword).by_page(),
+            admin(SsoOnly),
+            derive(NewPassword).by_page(),
+            page,
+            admin(SsoOnly).off(),
+        ],
+        // It renews the user's own login by password, and not an application's tokens.
+        vec![
+            login(SessionApi),
+            derive(NewPassword).by_page(),
+            code(PRIVILEGED),
+            derive(NewPassword),
+            login(Password),
+            derive(NewPassword),
+            derive(CodeByBearer).asking(PRIVILEGED),
+            derive(CodeByBearer).asking(PRIVILEGED),
+            login(Password).asking(OF_PROXY),
+            derive(NewPassword),
+        ],
+        // A token has no scope of another API.
+        vec![
+            page,
+            service(TWO_APIS),
+            derive(Device).asking(TWO_APIS),
+            code(TWO_APIS),
+            derive(RefreshApi),
+            derive(RefreshGrant),
+            admin(Turn(WriteScope)).off(),
+            derive(RefreshGrant),
+            admin(Turn(WriteScope)),
+        ],
+        // An API refuses a user, and is then deleted.
+        vec![
+            provider,
+            service(ONE_API),
+            login(Password).asking(ONE_API),
+            code(TWO_APIS),
+            code(ONE_API),
+            admin(STAFF).off(),
+            admin(Turn(ProdApi)).off(),
+            derive(RefreshGrant),
+            admin(Turn(ProdApi)),
+            admin(STAFF),
+        ],
+        // A login rule of an API refuses the IP address, and allows it again.
+        vec![
+            page,
+            service(ONE_API).at_home(),
+            code(ONE_API).at_home(),
+            admin(Turn(ProdInOffice)),
+            derive(RefreshGrant),
+            code(ONE_API).at_home(),
+            service(ONE_API).at_home(),
+            login(Password).asking(ONE_API).at_home(),
+            admin(Turn(ProdInOffice)).off(),
+        ],
+        // So does the tenant's.
+        vec![
+            login(Password).at_home(),
+            admin(Turn(TenantInOffice)),
+            page.at_home(),
+            page,
+            derive(Code).at_home(),
+            derive(Code),
+            admin(Turn(TenantInOffice)).off(),
+        ],
+        // The password grant gives no rights over the account, and its sessions end with its exception.
+        vec![
+            login(PasswordGrant).asking(ONE_API),
+            login(PasswordGrant),
+            derive(NewPassword),
+            derive(CodeByBearer).asking(PRIVILEGED),
+            derive(RefreshGrant).at(Globex),
+            admin(Turn(GrantException)).off(),
+            login(PasswordGrant),
+            admin(Turn(GrantException)),
+            derive(RefreshApi),
+        ],
+        // A default audience refuses a user, and allows her again.
+        vec![
+            page,
+            derive(Code),
+            admin(STAFF).off(),
+            derive(RefreshGrant),
+            login(PasswordGrant),
+            admin(STAFF),
+            derive(RefreshGrant),
+        ],
+        // A membership expires. Only the access tokens that depend on it are shorter.
+        vec![
+            page,
+            admin(BriefStaff),
+            code(OF_AGENT),
+            derive(Code),
+            code(ONE_API),
+            derive(RefreshGrant),
+            admin(Wait).after(300),
+            derive(RefreshGrant),
+            code(ONE_API),
+            derive(Code),
+            admin(STAFF),
+        ],
+        // An API calls another one, which decides for itself.
+        vec![
+            page,
+            code(OF_AGENT).at_home(),
+            admin(STAFF).off(),
+            derive(Exchange),
+            admin(STAFF),
+            derive(Exchange),
+            derive(Exchange),
+            derive(NewPassword),
+            admin(Turn(ProdInOffice)),
+            admin(Turn(ProdInOffice)).off(),
+        ],
+        // API keys follow their user's rights, outlive the browser session, and end with the password.
+        vec![
+            page,
+            key(ONE_API),
+            login(Password),
+            derive(ApiKey).asking(READ_AND_WRITE),
+            admin(STAFF).off(),
+            admin(Turn(WriteScope)).off(),
+            key(ONE_API),
+            admin(Turn(WriteScope)),
+            admin(STAFF),
+            key(ONE_API).after(600),
+            page.after(3000),
+            derive(NewPassword).by_page(),
+        ],
+        // A client loses its privileged scopes.
+        vec![
+            page,
+            code(PRIVILEGED),
+            admin(Turn(PrivilegedScopes)).off(),
+            derive(NewPassword),
+            derive(RefreshGrant),
+            admin(Turn(PrivilegedScopes)),
+        ],
+        // A session is shorter than the lifetime of an access token.
+        vec![
+            admin(Turn(ShortLifetime)),
+            login(Password),
+            derive(RefreshApi),
+            derive(RefreshApi).after(120),
+            admin(Turn(ShortLifetime)).off(),
+        ],
+        // A browser session grows old and expires.
+        vec![
+            page,
+            derive(SiteCookie),
+            derive(ConsoleCookie),
+            derive(SamlAssertion),
+            admin(Turn(EndsWithSession)),
+            derive(Code),
+            admin(Turn(EndsWithSession)).off(),
+            derive(Code),
+            code(OFFLINE),
+            code(OF_AGENT),
+            derive(Device).asking(PRIVILEGED),
+            code(PRIVILEGED).after(600),
+            derive(Code).after(3000),
+        ],
+        // A provider and clients are deleted, and others get their names. An email address links no administrator.
+        vec![
+            page,
+            derive(Code),
+            provider,
+            code(OFFLINE),
+            derive(SiteCookie),
+            admin(SsoOnly),
+            admin(ReplaceProvider),
+            provider,
+            admin(Role(AUDITOR)).off(),
+            provider,
+            derive(Code),
+            login(ClientCredentials),
+            admin(ReplaceClient("web")),
+            admin(ReplaceClient("robot")),
+        ],
+    ]
+}
+
+/// The lives of accounts and organizations. Each scene goes on from the one before.
+pub(super) fn scenes_of_accounts() -> Vec<Vec<Step>> {
+    let (page, api) = (login(Password).by_page(), login(Password));
+    let dan = |steps: &[Step]| steps.iter().map(|step| step.by(Dan)).collect::<Vec<_>>();
+    vec![
+        // A user registers, and manages the account.
+        dan(&[
+            login(Register).privately(),
+            user(Confirm),
+            login(Reset).after(61),
+            login(Reset).by_page().after(61),
+            user(ChangeEmail).at(Initech),
+            user(Link).privately(),
+            login(PublicProvider).privately(),
+            user(Link).off(),
+        ]),
+        dan(&[api, user(Totp)]),
+        dan(&[api, page, login(MailCode).after(61)]),
+        dan(&[api, user(Totp).off()]),
+        dan(&[page, user(AddPasskey), login(Passkey), admin(RemoveFactors), login(Passkey)]),
+        dan(&[
+            page,
+            derive(Code),
+            derive(Code).asking(OF_PARTNER),
+            user(Disconnect).asking(OF_PARTNER),
+            user(LogOut).by_page(),
+        ]),
+        dan(&[page, user(Disconnect).by_page(), api, user(LogOut), api, user(LogOutEverywhere)]),
+        dan(&[
+            api,
+            page,
+            user(LogOutEverywhere).by_page(),
+            admin(SetPassword),
+            api,
+            user(CreateOrganization),
+        ]),
+        dan(&[page, user(DeleteAccount).by_page(), login(Register).by_page(), api, user(DeleteAccount)]),
+        // An owner invites a user, and manages the member.
+        vec![
+            api.by(Bob).at(Globex),
+            user(Invite).by(Bob).about(Dan).at(Initech),
+            user(Invite).by(Bob).about(Dan).at(Globex),
+            user(WithdrawInvitation).by(Bob).about(Dan).at(Globex),
+            user(Join).by(Dan),
+            user(Invite).by(Bob).about(Dan).at(Globex).off(),
+            user(Join).by(Dan),
+            api.by(Dan).at(Globex),
+            user(SetRole).by(Bob).about(Dan).at(Globex),
+            user(RemoveMember).by(Bob).about(Dan).at(Globex),
+            admin(Change::Invite).about(Dan).at(Initech),
+            user(Join).by(Dan),
+            user(Leave).by(Dan).at(Initech).by_page(),
+        ],
+        // A first party switches between organizations. A third party stays in one, and needs a consent for each.
+        vec![
+            page.by(Cy),
+            derive(SetupPage).by(Cy).at(Globex),
+            derive(Code).by(Cy).at(Globex).asking(OF_PARTNER),
+            derive(Code).by(Cy).at(Initech).asking(OF_PARTNER).off(),
+            api.by(Cy).at(Globex),
+            derive(RefreshApi).by(Cy).at(Initech),
+            admin(Turn(GlobexMfa)),
+            admin(Turn(GlobexMfa)).off(),
+            admin(EnableOrganization).at(Globex).off(),
+            admin(EnableOrganization).at(Globex),
+            admin(EndSessions).by(Cy),
+        ],
+        // The sources of an organization create, change and remove a member.
+        vec![
+            scim(ScimStep::Create).by(Dan).at(Globex),
+            scim(ScimStep::Group).at(Globex),
+            login(Provider).by(Dan).at(Globex),
+            derive(Code).by(Dan).at(Globex),
+            api.by(Dan).at(Globex),
+            admin(RemoveLinks).by(Dan),
+            login(Provider).by(Dan).at(Globex),
+            admin(EnableProvider).at(Globex).off(),
+            scim(ScimStep::Rename).by(Dan).at(Globex).by_page(),
+            scim(ScimStep::Switch).at(Globex).off(),
+            admin(EnableUser).by(Dan),
+            scim(ScimStep::Switch).at(Globex),
+            admin(SetEmail).by(Ada).about(Dan).at(Globex),
+            scim(ScimStep::Delete).at(Globex),
+            admin(ReplaceSource).at(Globex),
+        ],
+    ]
+}
