@@ -14,7 +14,7 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::ProviderLink;
 
 use super::{AccountLinker, unlink_provider};
-use crate::accounts::{FactorChange, FactorChanger, PasswordUpdate};
+use crate::accounts::{FactorChange, FactorChanger, LogoutCause, PasswordUpdate, end_logins};
 use crate::audit::Requester;
 use crate::declared_attributes::{WritableAttributes, exclude_provisioned, maps};
 use crate::second_factors::both_factors::has_both_factors;
@@ -140,14 +140,21 @@ impl AccountLinker {
         if user.email_verified && first == Some(FirstFactor::Passkey) {
             return Ok(());
         }
+        // The password of the registration rules a stranger out. One from a reset does not: a stranger's link outlasts that.
+        let is_by_password = first == Some(FirstFactor::Password);
+        let is_registrant = is_by_password && work.mail_tokens().last_reset(&user.email).await?.is_none();
         // Only a verified address lets the reader of the mailbox log in beside a stranger.
-        if user.email_verified && first != Some(FirstFactor::Password) {
+        if user.email_verified && !is_registrant {
             if has_own_factor(work, user.id).await? && !has_both_factors(&session.amr) {
                 return Err(Code::ReauthenticationRequired.into());
             }
-            let update =
-                PasswordUpdate::Dropped { requester: Some(requester), own_session: Some(session.id) };
-            self.accounts.set_password(work, tenant, user, update).await?;
+            if is_by_password {
+                end_logins(work, user.id, LogoutCause::LinkEnded(session.id), now).await?;
+            } else {
+                let update =
+                    PasswordUpdate::Dropped { requester: Some(requester), own_session: Some(session.id) };
+                self.accounts.set_password(work, tenant, user, update).await?;
+            }
             self.shut_out_strangers(work, tenant, user).await?;
             let own = match &first {
                 Some(FirstFactor::Provider(name)) => Some(tenant.source_id(SourceKind::Provider, name)),

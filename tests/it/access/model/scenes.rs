@@ -348,6 +348,16 @@ pub(super) fn scenes_of_accounts() -> Vec<Vec<Step>> {
             user(CreateOrganization),
         ]),
         dan(&[page, user(DeleteAccount).by_page(), login(Register).by_page(), api, user(DeleteAccount)]),
+        // A stranger registers Dan's email address and links a provider. That link outlasts Dan's reset, but not his joining.
+        vec![
+            login(Register).by(Bob).about(Dan).privately(),
+            user(Confirm).by(Dan),
+            page.by(Bob),
+            user(Link).by(Bob).privately(),
+            login(Reset).by(Dan).after(61),
+            admin(Change::Invite).about(Dan).at(Globex).off(),
+        ],
+        dan(&[page, user(Join), user(DeleteAccount).by_page()]),
         // An owner invites a user, and manages the member.
         vec![
             api.by(Bob).at(Globex),
