@@ -18,8 +18,8 @@ use super::logins::Login::{
 };
 use super::newcomers::FirstLogin;
 use super::rights::Switch::{
-    EndsWithSession, GlobexMfa, GrantException, PrivilegedScopes, ProdApi, ProdInOffice, ShortLifetime,
-    TenantInOffice, WriteScope,
+    EndsWithSession, GlobexMfa, GrantException, PrivilegedScopes, ProdApi, ProdInOffice, SelfEmailChange,
+    ShortLifetime, TenantInOffice, WriteScope,
 };
 use super::rights::{AuthRequest, PROD, TEST};
 use super::sources::ScimStep;
@@ -324,7 +324,11 @@ pub(super) fn scenes_of_accounts() -> Vec<Vec<Step>> {
             login(Reset).by_page().after(61),
             user(ChangeEmail).at(Initech),
             user(Link).privately(),
-            login(PublicProvider).privately(),
+            login(PublicProvider),
+            // The account keeps its email address, although the provider tells a new one.
+            admin(Turn(SelfEmailChange)).off(),
+            Step { skipped: 1, ..login(PublicProvider).privately() },
+            admin(Turn(SelfEmailChange)),
             user(Link).off(),
         ]),
         dan(&[api, user(Totp)]),

@@ -163,8 +163,16 @@ fn chance(in_ten: usize) -> impl Strategy<Value = bool> {
     weighted(&[(in_ten, true), (10 - in_ten, false)])
 }
 
-fn requests() -> impl Strategy<Value = AuthRequest> {
-    let clients = weighted(&[(5, "web"), (4, "partner"), (1, "agent"), (1, "script"), (1, "app")]);
+/// Some of the choices, and at least one. The heavier a choice is, the likelier it stays.
+fn some_of<T: Clone + fmt::Debug>(choices: Vec<(usize, T)>) -> impl Strategy<Value = Vec<(usize, T)>> {
+    let stays: Vec<_> = choices.iter().map(|(weight, _)| chance(weight + 1)).collect();
+    let kept = stays.prop_map(move |stays| -> Vec<_> {
+        choices.iter().zip(stays).filter(|(_, stays)| *stays).map(|(choice, _)| choice.clone()).collect()
+    });
+    kept.prop_filter("nothing is left", |kept| !kept.is_empty())
+}
+
+fn requests(clients: &[(usize, &'static str)]) -> impl Strategy<Value = AuthRequest> + use<> {
     let wishes = weighted::<(&str, &[&str])>(&[
         (2, ("openid", &[])),
         (4, ("openid account", &[])),
@@ -174,17 +182,22 @@ fn requests() -> impl Strategy<Value = AuthRequest> {
         (1, ("read write", &[TEST])),
         (1, ("read write", &[PROD, TEST])),
     ]);
-    (clients, wishes).prop_map(|(client, (scope, resources))| AuthRequest(client, scope, resources))
+    (weighted(clients), wishes).prop_map(|(client, (scope, resources))| AuthRequest(client, scope, resources))
 }
 
-fn steps(actions: Vec<Action>, actors: Vec<Actor>, companies: Vec<Company>) -> impl Strategy<Value = Step> {
+fn steps(
+    actions: &[(usize, Action)],
+    clients: &[(usize, &'static str)],
+    actors: Vec<Actor>,
+    companies: Vec<Company>,
+) -> impl Strategy<Value = Step> + use<> {
     let others = proptest::option::of(select(actors.clone()));
-    let who = (select(actions), select(actors), others, select(companies), chance(2));
+    let who = (weighted(actions), select(actors), others, select(companies), chance(2));
     let networks = weighted(&[(2, Network::Office), (1, Network::Home)]);
     let pauses = weighted(&[(160, 1), (34, 61), (3, 300), (2, 601), (1, 3600)]);
-    let skipped = weighted(&[(7, 0), (1, 1), (2, 9)]);
+    let skipped = weighted(&[(6, 0), (1, 1), (3, 9)]);
     let overlap = proptest::option::weighted(0.15, (select(Change::ALL.to_vec()), 0..3_u32));
-    let how = (requests(), networks, pauses, chance(6), chance(5), skipped, chance(8), overlap);
+    let how = (requests(clients), networks, pauses, chance(6), chance(5), skipped, chance(8), overlap);
     (who, how).prop_map(|(who, how)| {
         let (action, actor, other, company, is_private) = who;
         let (request, network, pause, is_on, is_by_page, skipped, is_fitted, overlap) = how;
@@ -206,13 +219,13 @@ fn steps(actions: Vec<Action>, actors: Vec<Actor>, companies: Vec<Company>) -> i
     })
 }
 
-/// Each story has only some of the actions, actors and companies. Its steps then meet each other often enough to form chains.
+/// Each story has only some of the actions, clients, actors and companies. Its steps then meet each other often enough to form
+/// chains.
 pub(super) fn stories(length: usize) -> impl Strategy<Value = Vec<Step>> {
-    let all = Action::all();
-    let actions = subsequence(all.clone(), all.len() / 3..all.len() * 3 / 4);
-    let cast = (subsequence(Actor::ALL.to_vec(), 2..=3), subsequence(Company::ALL.to_vec(), 1..=3));
-    (actions, cast).prop_flat_map(move |(actions, (actors, companies))| {
-        let actions = actions.into_iter().flat_map(|action| vec![action; action.weight()]).collect();
-        proptest::collection::vec(steps(actions, actors, companies), length)
+    let actions = some_of(Action::all().into_iter().map(|action| (action.weight(), action)).collect());
+    let clients = some_of(vec![(5, "web"), (7, "partner"), (1, "agent"), (1, "script"), (1, "app")]);
+    let cast = (subsequence(Actor::ALL.to_vec(), 2..=3), subsequence(Company::ALL.to_vec(), 2..=3));
+    (actions, clients, cast).prop_flat_map(move |(actions, clients, (actors, companies))| {
+        proptest::collection::vec(steps(&actions, &clients, actors, companies), length)
     })
 }
