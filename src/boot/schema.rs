@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_service::health::Schema;
-use hellojohn_store::{Database, MigrationError, MigrationState, Outage, StoreError};
+use hellojohn_store::{Database, MigrationError, MigrationState, Outage, StoreError, jittered};
 use tokio_util::sync::CancellationToken;
 
 /// Pause after a failed check; doubled up to [`LONGEST_PAUSE`].
@@ -74,7 +74,7 @@ pub async fn tend(
         let wait = if awaits_owner(reason) { OWNER_PAUSE } else { pause };
         tokio::select! {
             () = stop.cancelled() => return Ok(()),
-            () = tokio::time::sleep(wait) => {}
+            () = tokio::time::sleep(jittered(wait)) => {}
         }
         pause = (wait * 2).clamp(PAUSE, LONGEST_PAUSE);
     }

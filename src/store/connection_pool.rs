@@ -565,11 +565,24 @@ async fn close_unneeded(pool: Weak<ConnectionPoolParts>, closed: CancellationTok
 }
 
 /// Between half of `pause` and all of it, so that callers who were refused together do not return together.
-pub(super) fn jittered(pause: Duration) -> Duration {
+pub fn jittered(pause: Duration) -> Duration {
     let [random] = bytes::<1>(&OsRng);
     pause / 2 + pause / 2 * u32::from(random) / 255
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn jittered_pauses_differ_and_lie_in_the_upper_half() {
+        let pause = Duration::from_millis(300);
+        let pauses: Vec<_> = (0..100).map(|_| jittered(pause)).collect();
+        assert!(pauses.iter().all(|one| (pause / 2..=pause).contains(one)), "{pauses:?}");
+        assert!(pauses.iter().min() < pauses.iter().max());
+    }
 }

@@ -24,6 +24,7 @@ mod tenant_generation;
 pub mod unit_of_work;
 mod work_connection;
 
+pub use connection_pool::jittered;
 pub use database::Database;
 pub use dsn::Dsn;
 pub use error::{Outage, StoreError};
