@@ -10,6 +10,7 @@ mod resealing;
 mod sealing;
 
 pub use control_plane::{AppliedWrite, ControlPlane, WriteOrigin};
+pub use hellojohn_raft::durable::{WritePace, remove_file_durably, write_file_durably};
 pub use hellojohn_raft::network::RpcFailure;
 pub use hellojohn_raft::status::{FsStatus, PeerStatus, RaftStatus};
 pub use hellojohn_raft::{

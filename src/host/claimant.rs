@@ -1,12 +1,12 @@
 //! The cluster for which a node, or a command on its host, uses the databases.
 
-use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::{fs, io};
 
-use hellojohn_cluster::ControlPlane;
 use hellojohn_cluster::offline::{Archive, stored_cluster_id};
+use hellojohn_cluster::{ControlPlane, WritePace, remove_file_durably, write_file_durably};
 use hellojohn_config::Config;
 use hellojohn_store::Pools;
 use hellojohn_store::ownership::{Claimant, ClusterClaim};
@@ -20,7 +20,7 @@ struct RunningCluster {
     /// For the time in which the node applies its log.
     on_disk: Option<Uuid>,
     /// It exists while the cluster is refused, so that a start without PostgreSQL publishes no keys either.
-    refusal_file: PathBuf,
+    refusal_file: Mutex<PathBuf>,
     is_refused: AtomicBool,
 }
 
@@ -41,7 +41,7 @@ pub fn claim_for_node(pools: &Pools, config: &Config, plane: ControlPlane) {
     pools.claim_for(Arc::new(RunningCluster {
         plane,
         is_refused: AtomicBool::new(refusal_file.exists()),
-        refusal_file,
+        refusal_file: Mutex::new(refusal_file),
         on_disk: cluster_on_disk(&config.control_plane.fs_root),
     }));
 }
@@ -52,6 +52,10 @@ pub(crate) fn claim_for_host(pools: &Pools, config: &Config) {
     if let Some(cluster_id) = cluster_on_disk(&root) {
         pools.claim_for(Arc::new(ClusterOnDisk { cluster_id, identities: IdentityFile::of(config), root }));
     }
+}
+
+fn store_refusal(path: &Path, is_refused: bool) -> io::Result<()> {
+    if is_refused { write_file_durably(path, &[]) } else { remove_file_durably(path, WritePace::AtOnce) }
 }
 
 impl Claimant for RunningCluster {
@@ -67,8 +71,9 @@ impl Claimant for RunningCluster {
         if self.is_refused.swap(is_refused, Ordering::Relaxed) == is_refused {
             return;
         }
-        let path = &self.refusal_file;
-        if let Err(error) = if is_refused { fs::write(path, "") } else { fs::remove_file(path) } {
+        // Changes are rare, so the caller waits for the disk. Of two changes at once, the file keeps the last.
+        let path = self.refusal_file.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Err(error) = store_refusal(&path, self.was_refused()) {
             tracing::warn!(%error, path = %path.display(), "cannot store whether the database refuses this cluster");
         }
     }
@@ -99,5 +104,21 @@ impl ClusterOnDisk {
         let mut claims =
             files.filter_map(|file| ClusterClaim::of_image(Archive::read(&file.path()).ok()?.image()));
         claims.find(|claim| claim.cluster_id == self.cluster_id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_file_exists_while_the_cluster_is_refused() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("refused");
+        for is_refused in [false, true, true, false] {
+            store_refusal(&path, is_refused).unwrap();
+            assert_eq!(path.exists(), is_refused);
+            assert_eq!(fs::read_dir(directory.path()).unwrap().count(), usize::from(is_refused));
+        }
     }
 }
