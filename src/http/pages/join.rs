@@ -5,6 +5,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_service::account_linker::StrangerCleanup;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{JoinRegistration, LoginService};
 use hellojohn_service::oauth::Params;
@@ -113,6 +114,10 @@ async fn offer(
     let login = find_login(login_service, &visit, token).await?;
     let session =
         login.filter(|(_, login)| login.user.email.key() == offer.email.key() && alert != Some(LOG_IN_AGAIN));
+    let cleanup = match &session {
+        Some((_, login)) => Box::pin(login_service.foresee_join_cleanup(token.secret(), login)).await?,
+        None => StrangerCleanup::None,
+    };
     let (visit, here) = (visit.with_hint(Some(offer.email.as_str())), mailed_link::address_of(token));
     let (hosted, back) = (visit.find_tenant()?, format!("/t/{}/join{here}", token.tenant()));
     let page = HtmlPage {
@@ -127,6 +132,8 @@ async fn offer(
         action => visit.link_to("join"),
         token => token.expose(),
         csrf_token => session.map(|(session, _)| visit.oauth.csrf_token(session.secret(), "")),
+        cleans_account => cleanup != StrangerCleanup::None,
+        drops_password => cleanup == StrangerCleanup::DropsPassword,
         can_register => offer.registration == JoinRegistration::Open,
         is_closed => offer.registration == JoinRegistration::Closed,
         login => visit.link_and_return("login", None, back.parse::<ReturnTo>().ok().as_ref()),

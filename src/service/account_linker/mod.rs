@@ -24,6 +24,7 @@ use hellojohn_texts::Language;
 pub(crate) use self::links::{
     find_provider_link, remove_provider_roles, unlink_directory, unlink_provider, unlink_scim,
 };
+pub use self::strangers::StrangerCleanup;
 use self::strangers::has_factor_or_link;
 use crate::access::{AccessPolicy, AccessRefusal, check_status};
 use crate::accounts::AccountChanges;

@@ -21,6 +21,15 @@ use crate::second_factors::both_factors::has_both_factors;
 use crate::second_factors::has_own_factor;
 use crate::{Code, Error, Result};
 
+/// What a logged-in user's account loses when a mailed link proves the mailbox.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StrangerCleanup {
+    None,
+    /// Other sessions, API keys, links and consents go. The user has logged in with the password, or has none.
+    KeepsPassword,
+    DropsPassword,
+}
+
 impl AccountLinker {
     /// Whether nothing shows that the account's user reads its mailbox. A link that was opened outside the account's
     /// session confirms the email address, but a stranger may still have chosen the password.
@@ -120,6 +129,30 @@ impl AccountLinker {
         Ok(())
     }
 
+    /// What [`Self::prove_mailbox`] removes in this session.
+    pub(crate) async fn foresee_cleanup(
+        &self,
+        work: &mut UnitOfWork,
+        user: &User,
+        session: &BrowserSession,
+    ) -> Result<StrangerCleanup> {
+        let first = FirstFactor::from_amr(&session.amr);
+        let is_by_password = first == Some(FirstFactor::Password);
+        // Only a verified address lets the reader of the mailbox log in beside a stranger.
+        if !user.email_verified
+            || first == Some(FirstFactor::Passkey)
+            || !self.is_email_unproven(work, user).await?
+        {
+            return Ok(StrangerCleanup::None);
+        }
+        // The password of the registration rules a stranger out. One from a reset does not: a stranger's link outlasts that.
+        if is_by_password && work.mail_tokens().last_reset(&user.email).await?.is_none() {
+            return Ok(StrangerCleanup::None);
+        }
+        let keeps_password = is_by_password || user.password_hash.is_none();
+        Ok(if keeps_password { StrangerCleanup::KeepsPassword } else { StrangerCleanup::DropsPassword })
+    }
+
     /// For a logged-in user who has opened a link that was mailed to the account. A stranger keeps no way into it.
     ///
     /// # Errors
@@ -140,15 +173,11 @@ impl AccountLinker {
         if user.email_verified && first == Some(FirstFactor::Passkey) {
             return Ok(());
         }
-        // The password of the registration rules a stranger out. One from a reset does not: a stranger's link outlasts that.
-        let is_by_password = first == Some(FirstFactor::Password);
-        let is_registrant = is_by_password && work.mail_tokens().last_reset(&user.email).await?.is_none();
-        // Only a verified address lets the reader of the mailbox log in beside a stranger.
-        if user.email_verified && !is_registrant {
+        if self.foresee_cleanup(work, user, session).await? != StrangerCleanup::None {
             if has_own_factor(work, user.id).await? && !has_both_factors(&session.amr) {
                 return Err(Code::ReauthenticationRequired.into());
             }
-            if is_by_password {
+            if first == Some(FirstFactor::Password) {
                 end_logins(work, user.id, LogoutCause::LinkEnded(session.id), now).await?;
             } else {
                 let update =

@@ -19,6 +19,7 @@ use super::LoginService;
 use super::directory::is_of_directory;
 use super::mailed_token::MailedToken;
 use crate::access::is_in_sso_only_domain;
+use crate::account_linker::StrangerCleanup;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::default_groups::could_register;
 use crate::delivery::mail::Recipient;
@@ -69,6 +70,20 @@ impl LoginService {
             JoinRegistration::Open
         };
         Ok(Some(JoinOffer { organization, email: invitation.email, registration }))
+    }
+
+    /// What the account loses if the user joins in this session.
+    ///
+    /// # Errors
+    /// `invalid_mail_token`, `tenant_suspended`, `storage_unavailable`.
+    pub async fn foresee_join_cleanup(
+        &self,
+        token: &SecretString,
+        login: &BrowserUser,
+    ) -> Result<StrangerCleanup> {
+        let presented = self.parse_mailed_token(token)?;
+        let mut work = self.0.stores.read(&presented.entry.tenant).await?;
+        self.0.linker.foresee_cleanup(&mut work, &login.user, &login.session).await
     }
 
     /// Uses the invitation up, and makes the user of this session a member. Returns the application in which it ends.

@@ -8,6 +8,8 @@ use crate::mail::delivery::accepting;
 use crate::world::PASSWORD;
 use crate::world::mailing::Mailing;
 
+const DROPS_PASSWORD: &str = "Joining also removes your password";
+
 /// Registers, and confirms without a session. Returns the token of the link.
 async fn register_and_confirm(mailing: &Mailing, email: &str) -> String {
     let token = mailing.mail_after(mailing.world.register("acme", email)).await.1.unwrap().token();
@@ -126,12 +128,37 @@ async fn a_strangers_password_neither_creates_an_organization_nor_opens_the_invi
     let token = mailing.sink.mails().pop().unwrap().token();
     let (page, mail) = Box::pin(mailing.mail_after(owner.ask_for_code(ADA))).await;
     owner.submit(&page, &[("code", &mail.unwrap().code())]).await;
+    owner.open(&format!("/join?token={token}")).await.shows(200, DROPS_PASSWORD);
     let joined = owner.use_page(&format!("/join?token={token}"), &[("token", &token), ("do", "join")]).await;
     let page = owner.follow(&joined).await;
     assert_eq!(world.try_login("acme", ADA, PASSWORD).await.status, 401);
     assert_eq!(world.refresh(&stranger.refresh).await.status, 401);
     assert_eq!(owner.submit(&page, &[("do", "create"), ("name", "Own")]).await.answer.status, 200);
     assert_eq!(world.stored_member_roles().await, ["owner", "owner"]);
+    drop(owner);
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn the_join_page_warns_of_the_cleaning_after_a_reset() {
+    let mailing = Mailing::with_ways(json!({"organizations": {}})).await;
+    let (world, mut owner) = (&mailing.world, mailing.world.visitor());
+    register_and_confirm(&mailing, ADA).await;
+    world.add_organization_named("globex").await;
+    let invited = world.at_organizations("POST", "/globex/invitations", json!({"email": ADA})).await;
+    assert_eq!(invited.status, 201);
+    let link = format!("/join?token={}", mailing.sink.mails().pop().unwrap().token());
+    owner.sit(ADA).await;
+    for is_reset in [false, true] {
+        if is_reset {
+            // A link or a second factor keeps the doubt alive through a real reset.
+            world.sql("UPDATE users SET password_reset_at = created_at").await;
+        }
+        let page = owner.open(&link).await;
+        page.shows(200, "Join the organization");
+        assert_eq!(page.text().contains("other linked accounts"), is_reset);
+        assert!(!page.text().contains(DROPS_PASSWORD));
+    }
     drop(owner);
     mailing.end().await;
 }
