@@ -31,7 +31,7 @@ use crate::accounts::AccountChanges;
 use crate::accounts::{LogoutCause, end_logins};
 use crate::delivery::MailWriter;
 use crate::delivery::mail::Recipient;
-use crate::organizations::BoundSource;
+use crate::organizations::{BoundSource, lock_organizations_first};
 use crate::social_logins::SocialLogins;
 use crate::{Code, Error, Result};
 
@@ -136,6 +136,9 @@ impl AccountLinker {
         if let Some(refusal) = self.refusal(work, claim, user).await? {
             return Ok(Err(refusal));
         }
+        let source = BoundSource::find(&claim.entry.tenant, claim.kind, claim.name);
+        let joined = source.and_then(|source| source.organization_id()).map(|(id, _)| id);
+        lock_organizations_first(work, &claim.entry.tenant, user.id, joined).await?;
         // A company's source brings rights that are meant for the owner of the mailbox. Other providers bring none, and most
         // who confirm on another device have registered themselves, so they keep their password.
         let is_unproven = if claim.is_of_company {

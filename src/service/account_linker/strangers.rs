@@ -17,6 +17,7 @@ use super::{AccountLinker, unlink_provider};
 use crate::accounts::{FactorChange, FactorChanger, LogoutCause, PasswordUpdate, end_logins};
 use crate::audit::Requester;
 use crate::declared_attributes::{WritableAttributes, exclude_provisioned, maps};
+use crate::organizations::lock_organizations_first;
 use crate::second_factors::both_factors::has_both_factors;
 use crate::second_factors::has_own_factor;
 use crate::{Code, Error, Result};
@@ -118,6 +119,7 @@ impl AccountLinker {
         user: &mut User,
         requester: Option<&Requester>,
     ) -> Result<()> {
+        lock_organizations_first(work, tenant, user.id, None).await?;
         let was_verified = std::mem::replace(&mut user.email_verified, true);
         self.accounts
             .set_password(work, tenant, user, PasswordUpdate::Dropped { requester, own_session: None })
@@ -154,6 +156,7 @@ impl AccountLinker {
     }
 
     /// For a logged-in user who has opened a link that was mailed to the account. A stranger keeps no way into it.
+    /// The caller must have called [`lock_organizations_first`].
     ///
     /// # Errors
     /// `reauthentication_required` if the account has a second factor that this session has not shown.

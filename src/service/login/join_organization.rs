@@ -24,7 +24,9 @@ use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::default_groups::could_register;
 use crate::delivery::mail::Recipient;
 use crate::new_accounts::{AccountOrigin, create_account};
-use crate::organizations::{LastOwner, LockedOrganization, checked_member_roles, organization_settings};
+use crate::organizations::{
+    LastOwner, LockedOrganization, checked_member_roles, lock_organizations_first, organization_settings,
+};
 use crate::sessions::BrowserUser;
 use crate::{Code, Result};
 
@@ -160,6 +162,7 @@ impl LoginService {
     ) -> Result<OrganizationInvitation> {
         let tenant = &presented.entry.tenant;
         let (found, _) = self.find_organization_invitation(work, presented).await?;
+        lock_organizations_first(work, tenant, user.id, Some(found.id)).await?;
         let locked = LockedOrganization::lock(work, tenant, &found.id.into(), self.0.clock.now()).await?;
         // It may have been used or withdrawn during the wait for the lock.
         let (_, invitation) = self.find_organization_invitation(work, presented).await?;

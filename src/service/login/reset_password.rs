@@ -18,6 +18,7 @@ use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::limits::LimitedAction;
 use crate::login_target::{LoginTarget, RequestedTokens, TenantClient};
 use crate::oauth::PresentedClient;
+use crate::organizations::lock_organizations_first;
 use crate::sessions::start::needs_no_consent_page;
 use crate::{Code, Error, Result};
 
@@ -168,6 +169,7 @@ impl LoginService {
         requester: &Requester,
     ) -> Result<User> {
         let (tenant, now, mut user) = (&presented.entry.tenant, self.0.clock.now(), account.clone());
+        lock_organizations_first(work, tenant, user.id, None).await?;
         let update = PasswordUpdate::ByLink { token: &presented.hash, new, requester };
         self.0.accounts.set_password(work, tenant, &mut user, update).await?;
         self.0.linker.shut_out_strangers(work, tenant, &mut account).await?;

@@ -8,7 +8,7 @@ use hellojohn_control::documents::{OrganizationSettings, Tenant};
 use hellojohn_domain::organization::OrganizationRef;
 pub use locked::{LastOwner, LockedOrganization};
 pub(crate) use member_login::MemberLogin;
-pub(crate) use sources::{BoundSource, take_mapped_roles};
+pub(crate) use sources::{BoundSource, lock_organizations_first, take_mapped_roles};
 
 use crate::{Code, Error, Result};
 

@@ -211,6 +211,20 @@ impl<'a> BoundSource<'a> {
     }
 }
 
+/// Call it before ending the logins of a locked account that then loses links, or joins `joined`. Disabling an organization
+/// locks it and then its sessions, so the opposite order could deadlock.
+pub(crate) async fn lock_organizations_first(
+    work: &mut UnitOfWork,
+    tenant: &Tenant,
+    user: UserId,
+    joined: Option<OrganizationId>,
+) -> Result<()> {
+    if tenant.settings.organizations.is_some() {
+        work.organizations().lock_mapped(user, joined).await?;
+    }
+    Ok(())
+}
+
 /// Takes the roles that a source has mapped, in the tenant and in organizations. `source` is its kind and id.
 pub(crate) async fn take_mapped_roles(
     work: &mut UnitOfWork,

@@ -15,6 +15,7 @@ use crate::account_linker::unlink_directory;
 use crate::accounts::{EmailChanger, PasswordUpdate};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::declared_attributes::convert_attribute_patch;
+use crate::organizations::lock_organizations_first;
 use crate::own_account::{check_profile, update_account};
 use crate::usernames::reserve_preferred_username;
 use crate::{Code, Result};
@@ -91,6 +92,9 @@ impl UserService {
             .await?;
         let mut user = user.ok_or(Code::UserNotFound)?;
         let locked = lock_user(&mut work, event.by, id).await?;
+        if hash.is_some() {
+            lock_organizations_first(&mut work, &entry.tenant, id, None).await?;
+        }
         let mut events = vec![*event];
         user.must_change_password = locked.must_change_password;
         patch.must_change_password.apply_or_default(&mut user.must_change_password);

@@ -117,6 +117,10 @@ const PUT: &str = "INSERT INTO organization_members (tenant, organization_id, us
     DO UPDATE SET roles = excluded.roles, source = excluded.source, role_sources = excluded.role_sources";
 const HOLDERS: &str = "SELECT user_id FROM organization_members m WHERE tenant = $1 AND organization_id = $2 \
     AND EXISTS (SELECT FROM jsonb_each(m.role_sources) AS mapped WHERE mapped.value ? $3) ORDER BY user_id LIMIT 200";
+const LOCK_MAPPED: &str = "SELECT id FROM organizations WHERE tenant = $1 AND id = ANY(array_append(ARRAY( \
+    SELECT organization_id FROM organization_members m WHERE m.tenant = $1 AND m.user_id = $2 \
+    AND EXISTS (SELECT FROM jsonb_each(m.role_sources) AS mapped WHERE mapped.value <> '[]'::jsonb)), $3::uuid)) \
+    ORDER BY slug FOR NO KEY UPDATE";
 const DELETE: &str =
     "DELETE FROM organization_members WHERE tenant = $1 AND organization_id = $2 AND user_id = $3";
 
@@ -258,6 +262,17 @@ impl OrganizationRows<'_> {
             fetch_all
         )?;
         Ok(ids.into_iter().map(UserId).collect())
+    }
+
+    /// Locks the organizations in which the user has a mapped role, and `also`.
+    pub async fn lock_mapped(
+        &mut self,
+        user: UserId,
+        also: Option<OrganizationId>,
+    ) -> Result<(), StoreError> {
+        let also = also.map(|id| id.0);
+        statement!(self.0, "organization_members.lock_mapped", query(LOCK_MAPPED), [user.0, also], execute)
+            .map(drop)
     }
 
     /// Deletes a membership.

@@ -1,6 +1,6 @@
 //! The organizations of a tenant.
 //!
-//! Order of locks: account, then organization, then token families.
+//! Order of locks: account, then organization, then token families. Several organizations by slug.
 
 use std::collections::BTreeMap;
 

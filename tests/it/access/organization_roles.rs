@@ -5,8 +5,9 @@ use serde_json::{Value, json};
 use super::ADA;
 use super::company::IN_FINANCE;
 use crate::api::scim::Source;
+use crate::harness::node::until;
 use crate::world::mailing::Mailing;
-use crate::world::{World, payload};
+use crate::world::{PASSWORD, World, payload};
 
 const BOB: &str = "bob@company.example";
 
@@ -75,5 +76,53 @@ async fn a_role_from_scim_counts_in_every_session_and_ends_with_link_and_source(
     world.set(json!({"scimSources": {"hr": null}})).await;
     assert_eq!(world.stored_member_roles().await, ["member", "member"]);
     assert_eq!(roles_by_password(&world, ADA).await, json!(["member"]));
+    world.end().await;
+}
+
+/// Locks the organizations and then the sessions, as disabling does. The request runs in between.
+async fn race_with_disabling<T>(world: &World, request: impl Future<Output = T>) -> T {
+    const WAITING: &str = "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()";
+    let mut holder = world.db.connection().await;
+    sqlx::raw_sql("BEGIN; SELECT FROM organizations FOR NO KEY UPDATE").execute(&mut holder).await.unwrap();
+    let disable = async {
+        until("the request to wait", || async { world.count(WAITING).await > 0 }).await;
+        let end_sessions = "SELECT FROM token_families FOR UPDATE NOWAIT; COMMIT";
+        sqlx::raw_sql(end_sessions).execute(&mut holder).await.unwrap();
+    };
+    let (response, ()) = tokio::join!(request, disable);
+    response
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_password_that_removes_a_link_locks_the_organization_before_the_sessions() {
+    let (mailing, company) = Box::pin(Mailing::with_company(&[])).await;
+    let world = &mailing.world;
+    let globex = world.add_globex_for_sources().await;
+    let own = json!({"organization": globex, "saml": {"groupRoles": {"Finance": "billing"}}});
+    world.set(json!({"socialProviders": {"corp": own}})).await;
+    let (_, bob) = (world.make_user(ADA, true).await, world.make_user(BOB, true).await);
+    for email in [ADA, BOB] {
+        Box::pin(company.log_in(world, email, &[IN_FINANCE])).await;
+        world.login("acme", email).await;
+    }
+    world.sql("UPDATE identities SET address_verified = false").await;
+    assert!(race_with_disabling(world, Box::pin(mailing.reset_by_mail(ADA))).await);
+    let (path, root) = (format!("/v1/admin/users/{bob}?tenant_id=acme"), world.root());
+    let edit = Box::pin(world.ask("PATCH", &path, &root, json!({"password": PASSWORD})));
+    assert_eq!(race_with_disabling(world, edit).await.status, 200);
+    assert_eq!(world.stored_member_roles().await, ["member", "member"]);
+    mailing.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_takeover_locks_the_organization_before_the_sessions() {
+    let world = World::new().await;
+    let (globex, source) = (world.add_globex_for_sources().await, Source::new(&world, "acme", "hr").await);
+    source.set(json!({"organization": globex, "domains": ["company.example"], "linkByEmail": true})).await;
+    let ada = world.make_user(ADA, true).await;
+    world.login("acme", ADA).await;
+    world.sql("UPDATE users SET email_verified = false WHERE email = 'ada@company.example'").await;
+    let takeover = Box::pin(source.create("Users", json!({"userName": ADA})));
+    assert_eq!(race_with_disabling(&world, takeover).await, ada);
     world.end().await;
 }
