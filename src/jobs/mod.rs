@@ -132,6 +132,8 @@ pub const JOBS: &[Job] = jobs! {
     // Revokes tokens of tenants and clients that were deleted or disabled while the database was down, and takes away the
     // roles of removed sources. It also stops the events of tenants that have switched them off. The leader's duty.
     "cleanup", secs(30), minutes(10), None, |node| node.control_plane.revoke_orphans(&node.stores);
+    // Takes away the roles of removed sources in organizations. It reads all members, so it is rare. The leader's duty.
+    "member roles", minutes(60), minutes(10), None, |node| node.control_plane.drop_orphaned_member_roles(&node.stores);
     // Revokes the tokens that a change of `access` or of a group has left over. The leader's duty.
     "access", secs(30), minutes(10), None, |node| node.control_plane.revoke_lost_access(&node.stores);
     // Removes the members that the deletion of a group has left over. The leader's duty.

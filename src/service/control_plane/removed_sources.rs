@@ -2,19 +2,31 @@
 //!
 //! No token has them from the removal on, because only the roles of present sources count. This removes their rows.
 
+use std::collections::BTreeSet;
+
 use hellojohn_control::documents::{SourceKind, Tenant};
-use hellojohn_control::{OrganizationId, Slug};
+use hellojohn_control::{OrganizationId, Slug, View};
 use hellojohn_store::Database;
 
 use super::ControlPlaneService;
+use super::sweep::own_databases;
 use super::token_revocation::CATCH_UP;
+use crate::database_visits::run_on_each;
 use crate::organizations::{BoundSource, take_mapped_roles};
 use crate::user_store::UserStores;
 use crate::{Error, Result};
 
-/// Whether the tenant has the source that `mapped_roles` names.
-fn is_present(tenant: &Tenant, source: &str) -> bool {
-    SourceKind::split(source).is_some_and(|(kind, id)| tenant.has_source(kind, id))
+/// The tenant of a stored role, if it has removed the role's source. `only` is the tenant whose own database has the role.
+fn find_tenant_without<'a>(
+    view: &'a View,
+    slug: &str,
+    source: &str,
+    only: Option<&Slug>,
+) -> Option<&'a Tenant> {
+    let tenant: &Tenant = &view.tenant(&Slug::parse(slug).ok()?)?.tenant;
+    let is_stored_here = tenant.settings.user_store.as_ref().map(|_| &tenant.slug) == only;
+    let is_present = SourceKind::split(source).is_some_and(|(kind, id)| tenant.has_source(kind, id));
+    (is_stored_here && !is_present).then_some(tenant)
 }
 
 impl ControlPlaneService {
@@ -58,16 +70,60 @@ impl ControlPlaneService {
                 .await
                 .ok_or_else(|| Error::no_leader(self.defaults.retry_after))?;
             for (slug, source) in &pairs {
-                let Some(entry) = Slug::parse(slug).ok().and_then(|slug| view.tenant(&slug)) else {
-                    continue;
-                };
-                let tenant = &entry.tenant;
-                let is_stored_here = tenant.settings.user_store.as_ref().map(|_| &tenant.slug) == only;
-                if is_stored_here && !is_present(tenant, source) {
+                if let Some(tenant) = find_tenant_without(&view, slug, source, only) {
                     self.drop_mapped_roles(stores, tenant, source, None).await?;
                 }
             }
         }
+    }
+
+    /// Takes away the roles in organizations that the removal of their source has left over. Does nothing on a follower.
+    ///
+    /// # Errors
+    /// The first error, after every database was tried. The next run continues.
+    pub async fn drop_orphaned_member_roles(&self, stores: &UserStores) -> Result<()> {
+        if self.plane.node().check_writable().is_err() {
+            return Ok(());
+        }
+        let global = match stores.pools().global() {
+            Some(global) => Box::pin(self.drop_orphaned_member_roles_in(stores, global, None)).await,
+            None => Ok(()),
+        };
+        let own = run_on_each(own_databases(self), |entry| async move {
+            self.drop_orphaned_member_roles_in(
+                stores,
+                &stores.database(&entry.tenant)?,
+                Some(&entry.tenant.slug),
+            )
+            .await
+        });
+        global.and(own.await)
+    }
+
+    async fn drop_orphaned_member_roles_in(
+        &self,
+        stores: &UserStores,
+        database: &Database,
+        only: Option<&Slug>,
+    ) -> Result<()> {
+        let mut members = database.member_role_sources(None).await?;
+        while !members.is_empty() {
+            let view = self.plane.leading_view(CATCH_UP).await;
+            let view = view.ok_or_else(|| Error::no_leader(self.defaults.retry_after))?;
+            let mut seen = BTreeSet::new();
+            for member in &members {
+                for source in &member.sources {
+                    if seen.insert((member.tenant.clone(), member.organization.0, source.clone()))
+                        && let Some(tenant) = find_tenant_without(&view, &member.tenant, source, only)
+                    {
+                        Box::pin(self.drop_mapped_roles(stores, tenant, source, Some(member.organization)))
+                            .await?;
+                    }
+                }
+            }
+            members = database.member_role_sources(members.last()).await?;
+        }
+        Ok(())
     }
 
     async fn drop_mapped_roles(

@@ -79,6 +79,23 @@ async fn a_role_from_scim_counts_in_every_session_and_ends_with_link_and_source(
     world.end().await;
 }
 
+#[tokio::test]
+async fn a_job_takes_the_roles_that_an_interrupted_removal_has_left() {
+    const LEAVE_OVER: &str = r#"UPDATE organization_members SET roles = '{billing,member,owner}',
+        role_sources = role_sources || '{"owner": ["scim:removed"]}'"#;
+    let world = World::new().await;
+    let (globex, source) = (world.add_globex_for_sources().await, Source::new(&world, "acme", "hr").await);
+    let own =
+        json!({"organization": globex, "domains": ["company.example"], "groupRoles": {"Finance": "billing"}});
+    source.set(own).await;
+    let ada = source.create("Users", json!({"userName": ADA})).await;
+    source.create("Groups", json!({"displayName": "Finance", "members": [{"value": ada}]})).await;
+    assert_eq!(world.sql(LEAVE_OVER).await, 1);
+    Box::pin(world.state.control_plane.drop_orphaned_member_roles(&world.state.stores)).await.unwrap();
+    assert_eq!(world.stored_member_roles().await, ["billing member"]);
+    world.end().await;
+}
+
 /// Locks the organizations and then the sessions, as disabling does. The request runs in between.
 async fn race_with_disabling<T>(world: &World, request: impl Future<Output = T>) -> T {
     const WAITING: &str = "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()";
