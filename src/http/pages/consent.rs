@@ -133,6 +133,7 @@ impl ConsentPage {
             scopes,
             apis => ask.apis.clone(),
             organization => ask.organization.as_deref().map(|name| fill(language, "consent_organization", &[("organization", name)])),
+            manages_all_organizations => ask.manages_all_organizations,
             receiver => ask.redirect_uri.as_deref().map(|uri| describe_receiver(language, uri)),
             csrf_token => oauth.csrf_token(session.secret(), self.matter()),
             client => ask.client_name.as_str(),

@@ -13,6 +13,7 @@ use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::authorization_code::{AuthorizationCode, CODE_TTL};
+use hellojohn_domain::consent::ACCOUNT_SCOPE;
 use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_domain::return_to::{CHOICE_PARAM, MAX_RETURN_TO, ReturnTo, chosen_organization};
@@ -519,7 +520,14 @@ impl OAuthService {
             let mut memberships = facts.memberships.into_iter().map(|membership| membership.organization);
             let organization = memberships.find(|own| Some(own.id) == row.organization).map(|own| own.name);
             let prompt = self.consent_prompt(asked, proven, request, &user, begun.unwrap_or(now))?;
-            return Ok(AuthorizeOutcome::Consent(Box::new(ConsentPrompt { organization, ..prompt })));
+            let manages_all_organizations = entry.tenant.settings.organizations.is_some()
+                && request.scope.iter().any(|scope| scope.as_str() == ACCOUNT_SCOPE)
+                && (client.first_party || row.organization.is_none());
+            return Ok(AuthorizeOutcome::Consent(Box::new(ConsentPrompt {
+                organization,
+                manages_all_organizations,
+                ..prompt
+            })));
         }
         if !covered && !request.scope.is_empty() {
             let document = (client.id, &client.client_id);
@@ -591,6 +599,7 @@ impl OAuthService {
                 .filter(|uri| client.is_agent() && client.allows_redirect_uri(uri))
                 .cloned(),
             organization: None,
+            manages_all_organizations: false,
             email: user.label().to_owned(),
             locale: user.locale.clone(),
             below_tenant: asked.path.is_some(),

@@ -90,6 +90,8 @@ pub struct ConsentPrompt {
     pub redirect_uri: Option<String>,
     /// The name of the organization for which the consent counts.
     pub organization: Option<String>,
+    /// Whether the client could manage every organization of the user, also those that the user joins later.
+    pub manages_all_organizations: bool,
     /// The user's e-mail address.
     pub email: String,
     /// The language of their profile.

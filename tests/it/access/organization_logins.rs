@@ -12,6 +12,7 @@ use crate::world::page_browser::{PageBrowser, VisitedPage};
 use crate::world::{PASSWORD, TestAnswer, TokenPair, World, payload, text_of};
 
 const CLAIMS: [&str; 4] = ["org_id", "org_name", "org_roles", "org_permissions"];
+const ALL_ORGANIZATIONS: &str = "See all your organizations";
 const ALLOWED_USERS: &str = "/v1/admin/tenants/acme/clients/web/users";
 
 impl World {
@@ -250,6 +251,7 @@ async fn the_token_of_a_third_party_manages_only_its_own_organization() {
     browser.sit(ADA).await;
     let (page, tokens) = Box::pin(consent_in_globex(&mut browser, "openid account")).await;
     assert_eq!(page.url.path(), "/consent");
+    assert!(!page.text().contains(ALL_ORGANIZATIONS));
     let get = async |below: &str| world.get(&format!("/v1/me/organizations{below}"), &tokens.access).await;
     let listed = get("").await.text();
     assert!(listed.contains("globex") && !listed.contains("initech"), "{listed}");
@@ -261,6 +263,25 @@ async fn the_token_of_a_third_party_manages_only_its_own_organization() {
     }
     world.put_client("acme", "app", json!({"first_party": true})).await;
     assert_eq!(get("/initech/members").await.status, 200);
+    drop(browser);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_consent_page_says_that_a_token_without_an_organization_manages_all() {
+    let (world, _, _) = Box::pin(world_with_consultant()).await;
+    world.add_scopes("acme", json!([{"name": "account"}])).await;
+    let third_party = json!({"first_party": false, "require_consent": true, "organizations": "off",
+        "scopes": ["openid", "account"]});
+    world.put_client("acme", "app", third_party).await;
+    let mut browser = world.visitor();
+    browser.sit(ADA).await;
+    for (scope, is_said) in [("openid", false), ("openid account", true)] {
+        let asked = authorize_with(&mut browser, &[("scope", scope)]).await;
+        let page = browser.follow(&asked).await;
+        assert_eq!(page.url.path(), "/consent");
+        assert_eq!(page.text().contains(ALL_ORGANIZATIONS), is_said, "{scope}");
+    }
     drop(browser);
     world.end().await;
 }
