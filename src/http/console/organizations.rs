@@ -22,6 +22,7 @@ use super::editor::Editor;
 use super::fields::ORGANIZATION_RULE;
 use super::groups::find_user;
 use super::list_total::list_total;
+use super::offered_names::OfferedNames;
 use super::organization_connections::OrganizationConnections;
 use super::visit::{Visit, go_to};
 use super::{Shown, company};
@@ -106,6 +107,8 @@ pub(super) async fn show(visit: Visit) -> Shown {
         "q": visit.value("q"),
         // From the form only: a link must not choose who becomes a member.
         "email": if visit.is_post() { visit.value("email") } else { "" },
+        "client_id": if visit.is_post() { visit.value("client_id") } else { "" },
+        "known": OfferedNames::of(&visit, &entry),
         "role_names": roles,
         "default_role": settings.role_of_new_members(),
     });
@@ -133,8 +136,8 @@ async fn change(visit: &Visit, editor: &Editor<'_>) -> Result<ApiReply, ApiProbl
         }
         "invite" => {
             let roles = visit.values("member_roles").map(str::to_owned).collect();
-            let new =
-                NewOrganizationInvitation { email: visit.value("email").to_owned(), roles, client_id: None };
+            let client_id = visit.parse_field("client_id", &json!(visit.given("client_id")))?;
+            let new = NewOrganizationInvitation { email: visit.value("email").to_owned(), roles, client_id };
             return visit.send(InviteToOrganization::call(id).tenant(slug).body(&new)).await;
         }
         "withdraw" => {

@@ -64,6 +64,9 @@ async fn an_invitation_to_an_organization_is_listed_and_withdrawn_in_the_console
     let form = root.visit(GLOBEX).await;
     form.says(200, "new@example.org");
     root.send_to(GLOBEX, &form, &[("do", "invite"), ("email", "nobody")]).await.says(422, "value=\"nobody\"");
+    form.says(200, "<select id=\"client_id\"");
+    let to_absent = [("do", "invite"), ("email", "ann@example.org"), ("client_id", "absent")];
+    root.send_to(GLOBEX, &form, &to_absent).await.says(422, "is no client of the tenant");
     let id = form.after("name=\"invitation\" value=\"");
     root.send_to(GLOBEX, &form, &[("do", "withdraw"), ("invitation", id.as_str())])
         .await
