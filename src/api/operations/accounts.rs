@@ -49,7 +49,7 @@ operations! {
         ],
         codes: [
             UnauthorizedClient, TenantNotFound, ClientNotFound, TenantSuspended, ClientDisabled, ProviderNotAllowed,
-            RegistrationClosed, EmailTaken, TenantDbMissing, TenantDbError,
+            RegistrationClosed, EmailTaken, TenantDbMissing, TenantDbError, SigningKeyPending,
         ],
     }
 
@@ -78,6 +78,7 @@ operations! {
             ProviderFailed, EmailTaken, UnmetAuthenticationRequirements, AccessDenied, CsrfRefused, InvalidClient,
             NetworkNotAllowed, OrganizationRequired, LoginRequired,
             InvalidTarget, UpgradePending, PasswordChangeRequired, TermsRequired, TenantDbMissing, TenantDbError,
+            SigningKeyPending,
         ],
     }
 
@@ -101,7 +102,7 @@ operations! {
             AccessDenied, ConsentRequired, InvalidMfaToken, CsrfRefused, AccountDisabled, AccountLocked, EmailUnverified,
             TenantSuspended, ClientDisabled, ProviderNotAllowed, UnmetAuthenticationRequirements, TenantDbMissing,
             NetworkNotAllowed, OrganizationRequired, LoginRequired,
-            TermsRequired, TenantDbError,
+            TermsRequired, TenantDbError, SigningKeyPending,
         ],
     }
 
@@ -122,7 +123,7 @@ operations! {
             AccessDenied, ConsentRequired, InvalidMfaToken, CsrfRefused, AccountDisabled, AccountLocked, EmailUnverified,
             TenantSuspended, ClientDisabled, ProviderNotAllowed, UnmetAuthenticationRequirements, TenantDbMissing,
             NetworkNotAllowed, OrganizationRequired, LoginRequired,
-            TermsRequired, TenantDbError,
+            TermsRequired, TenantDbError, SigningKeyPending,
         ],
     }
 
@@ -140,7 +141,7 @@ operations! {
         codes: [
             InvalidRefreshToken, CsrfRefused, TenantNotFound, ClientNotFound, TenantSuspended, ClientDisabled,
             ProviderNotAllowed, AccountDisabled, TenantDbMissing, TenantDbError, UnauthorizedClient, AccessDenied,
-            LoginRequired, NetworkNotAllowed, UnmetAuthenticationRequirements,
+            LoginRequired, NetworkNotAllowed, UnmetAuthenticationRequirements, SigningKeyPending,
         ],
     }
 

@@ -85,7 +85,7 @@ operations! {
         statuses: [200: LOGGED_IN, 204: DONE],
         codes: [
             UnauthorizedClient, InvalidMailToken, TenantSuspended, ClientNotFound, ClientDisabled, ProviderNotAllowed,
-            TenantDbMissing, TenantDbError,
+            TenantDbMissing, TenantDbError, SigningKeyPending,
         ],
     }
 }

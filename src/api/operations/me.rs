@@ -77,7 +77,7 @@ operations! {
         codes: [
             UnauthorizedClient, InsufficientScope, InvalidCredentials, AccountLocked, AccountDisabled, MfaRequired,
             InvalidMfaCode, ClientNotFound, TenantNotFound, TenantSuspended, ClientDisabled, ProviderNotAllowed,
-            TenantDbMissing, TenantDbError,
+            TenantDbMissing, TenantDbError, SigningKeyPending,
         ],
     }
 

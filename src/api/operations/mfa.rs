@@ -77,7 +77,7 @@ operations! {
             AccessDenied, ConsentRequired, InvalidMfaToken, InvalidMfaCode, CsrfRefused, AccountDisabled, AccountLocked,
             EmailUnverified, TenantSuspended, ClientDisabled, ProviderNotAllowed, UnmetAuthenticationRequirements,
             NetworkNotAllowed, OrganizationRequired, LoginRequired,
-            PasswordChangeRequired, TermsRequired, TenantDbMissing, TenantDbError,
+            PasswordChangeRequired, TermsRequired, TenantDbMissing, TenantDbError, SigningKeyPending,
         ],
     }
 

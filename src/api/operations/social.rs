@@ -163,7 +163,7 @@ operations! {
         codes: [
             ConsentRequired, InvalidLoginCode, TenantSuspended, ClientDisabled, ProviderNotAllowed, AccountDisabled,
             AccountLocked, EmailUnverified, TenantDbMissing, UnmetAuthenticationRequirements, AccessDenied,
-            NetworkNotAllowed, LoginRequired, OrganizationRequired, TermsRequired, TenantDbError,
+            NetworkNotAllowed, LoginRequired, OrganizationRequired, TermsRequired, TenantDbError, SigningKeyPending,
         ],
     }
 }

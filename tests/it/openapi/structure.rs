@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hellojohn::boot::surface;
+use hellojohn_api::{Credential, operations};
 use hellojohn_control::{ClientId, Kid, ScopeName, Slug};
 use hellojohn_http::{Auth, RouteSpec};
 use hellojohn_service::Code;
@@ -189,6 +190,18 @@ fn operations_have_their_own_names_their_parameters_and_real_codes() {
         for code in operation.codes() {
             assert!(Code::ALL.iter().any(|known| known.as_str() == code), "{operation}: {code} is no code");
         }
+    }
+}
+
+#[test]
+fn operations_that_give_access_tokens_list_signing_key_pending() {
+    for spec in operations::all() {
+        let gives = [spec.gives, spec.guard.credentials().gives].concat();
+        let described = &DESCRIBED.document["paths"][spec.path][spec.verb.method().as_str().to_lowercase()];
+        let is_listed = described["x-codes"]
+            .as_array()
+            .is_some_and(|codes| codes.contains(&json!("signing_key_pending")));
+        assert_eq!(is_listed, gives.contains(&Credential::AccessToken), "{}", spec.path);
     }
 }
 
