@@ -33,9 +33,9 @@ use crate::node::{node_config, node_name};
 const CONNECT: Duration = Duration::from_secs(3);
 /// Pause between two looks for a running peer.
 const PAUSE: Duration = Duration::from_secs(1);
-const NOTHING_MISSING: &str = "Nothing was restored, because --missing-only keeps what exists. Nodes that start with empty \
-    disks form a new, empty cluster. To replace it, stop all nodes, move their CONTROL_PLANE_FS_ROOT aside, and run this \
-    command again.";
+const NOTHING_MISSING: &str = "Nothing was restored, because --missing-only keeps what exists. That alone is no error, and \
+    gives exit code 0. If the nodes have started with empty disks, they have formed a new, empty cluster. To replace that, \
+    stop all nodes, move their CONTROL_PLANE_FS_ROOT aside, and run this command again.";
 
 /// Restore a whole cluster or one tenant from a backup
 ///
@@ -58,6 +58,8 @@ pub struct RestoreBackup {
     #[command(flatten)]
     pub(super) source: BackupSource,
     /// Keep a disk that is in use and databases that have tables, and restore the rest
+    ///
+    /// If nothing is missing, the command restores nothing and exits with code 0.
     #[arg(long)]
     pub(super) missing_only: bool,
     /// For a step before every start of every node, such as an init container

@@ -86,7 +86,9 @@ async fn after_the_loss_of_all_disks_the_empty_cluster_waits_for_the_restore() {
     assert!(second["kept"][0].as_str().unwrap().starts_with(&good), "{second}");
     assert_eq!(production.archives(), 2);
     let too_early = command(&production.cluster, &["restore", "--missing-only"], &[]);
-    assert!(String::from_utf8_lossy(&too_early.stderr).contains("stop all nodes"), "{too_early:?}");
+    let note = String::from_utf8_lossy(&too_early.stderr);
+    assert!(note.contains("exit code 0") && note.contains("stop all nodes"), "{too_early:?}");
+    assert_eq!((too_early.status.code(), &json_output(&too_early)["restored"]), (Some(0), &json!([])));
     assert!(
         json_output(&too_early)["kept"].to_string().contains("the control plane, because a node has used")
     );
