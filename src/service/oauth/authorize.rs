@@ -18,6 +18,7 @@ use hellojohn_domain::first_factor::FirstFactor;
 use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_domain::return_to::{CHOICE_PARAM, MAX_RETURN_TO, ReturnTo, chosen_organization};
 use hellojohn_domain::user::User;
+use hellojohn_store::pg::consents::ConsentReach;
 use url::form_urlencoded;
 
 use super::agents::explain_refused_redirect;
@@ -537,8 +538,9 @@ impl OAuthService {
                 .ok_or(Code::LoginRequired)?;
         }
         // Also if it is covered, so that a consent of version 0.3 outlasts the session that has covered it.
-        if row.organization.is_some() {
-            work.consents().extend_to(user.id, client.id, row.organization, &request.scope, now).await?;
+        if row.organization.is_some() || !covered {
+            let reach = ConsentReach::Logins(row.organization);
+            work.consents().extend_to(user.id, client.id, reach, &request.scope, now).await?;
         }
         if let Some(user_code) = device_user_code(asked.params) {
             Box::pin(allow_device(&mut work, user_code, row)).await?;

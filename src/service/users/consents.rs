@@ -5,7 +5,7 @@ use hellojohn_domain::consent::Consent;
 use hellojohn_domain::refresh_token::RevocationReason;
 use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::consents::ConsentsOf;
+use hellojohn_store::pg::consents::{ConsentReach, ConsentsOf};
 use uuid::Uuid;
 
 use super::{UserService, find_user, lock_user};
@@ -92,7 +92,9 @@ impl UserService {
             .upsert(pair.user, document, &unique, self.0.clock.now())
             .await?
             .ok_or(Code::UserNotFound)?;
-        work.consents().extend_to(pair.user, client.id, None, &unique, self.0.clock.now()).await?;
+        work.consents()
+            .extend_to(pair.user, client.id, ConsentReach::Everywhere, &unique, self.0.clock.now())
+            .await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(consent)
     }

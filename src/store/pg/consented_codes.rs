@@ -47,8 +47,9 @@ const INSERT: &str = concat!(
             ORDER BY u.id LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED) AS u \
         CROSS JOIN LATERAL (SELECT FROM consents c WHERE c.tenant = asked.tenant AND c.user_id = u.id AND c.client_uuid = asked.client_uuid \
             AND (c.revoked_at IS NULL AND c.scopes @> string_to_array(asked.scope, ' ') \
-                AND (asked.organization IS NULL \
-                    OR c.organization_scopes -> asked.organization::text ?& string_to_array(asked.scope, ' '))) IS TRUE \
+                AND (asked.organization IS NULL AND COALESCE(c.organization_scopes - '*' - 'none', '{}') = '{}' \
+                    OR c.organization_scopes -> COALESCE(asked.organization::text, 'none') \
+                        ?& string_to_array(asked.scope, ' '))) IS TRUE \
             FOR SHARE SKIP LOCKED) AS consent), \
     made AS (",
     insert_code!(),

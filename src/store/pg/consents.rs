@@ -28,6 +28,26 @@ pub enum ConsentsOf {
     Client(Uuid),
 }
 
+/// Where the scopes of a consent count.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ConsentReach {
+    /// In the logins to this organization, or in those to none.
+    Logins(Option<OrganizationId>),
+    /// In all logins.
+    Everywhere,
+}
+
+impl ConsentReach {
+    /// Its key in the column `organization_scopes`.
+    fn key(self) -> String {
+        match self {
+            Self::Logins(Some(organization)) => organization.0.to_string(),
+            Self::Logins(None) => "none".to_owned(),
+            Self::Everywhere => "*".to_owned(),
+        }
+    }
+}
+
 macro_rules! columns {
     () => {
         "user_id, client_uuid, client_id, scopes, granted_at, updated_at, revoked_at"
@@ -68,6 +88,12 @@ const EXTEND: &str = concat!(
     organization_scopes!("$6"),
     " AS held) AS present) WHERE tenant = $1 AND user_id = $2 AND client_uuid = $3"
 );
+
+// A consent that names no organization counts without one, also if version 0.3 has stored its scopes.
+const FIND_WITHOUT_ORGANIZATION: &str = "SELECT user_id, client_uuid, client_id, granted_at, updated_at, revoked_at, \
+        ARRAY(SELECT s FROM unnest(scopes) AS s WHERE COALESCE(organization_scopes - '*' - 'none', '{}') = '{}' \
+            OR organization_scopes -> 'none' ? s OR organization_scopes -> '*' ? s) AS scopes \
+     FROM consents WHERE tenant = $1 AND user_id = $2 AND client_uuid = $3";
 
 const FIND_IN_ORGANIZATION: &str = concat!(
     "SELECT user_id, client_uuid, client_id, granted_at, updated_at, revoked_at, \
@@ -175,7 +201,7 @@ impl Consents<'_> {
         call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
-    /// As [`Self::find`], with only the scopes that count in this organization. Without one, all count.
+    /// As [`Self::find`], with only the scopes that count in this organization, or without one.
     pub async fn find_in(
         &mut self,
         user: UserId,
@@ -183,28 +209,32 @@ impl Consents<'_> {
         organization: Option<OrganizationId>,
         now: Timestamp,
     ) -> Result<Option<Consent>, StoreError> {
-        let Some(organization) = organization else { return self.find(user, client).await };
+        let Some(organization) = organization else {
+            let (connection, tenant, call) = self.0.call("consents.find")?;
+            let query =
+                sqlx::query(FIND_WITHOUT_ORGANIZATION).bind(tenant.as_str()).bind(user.0).bind(client);
+            return call.run(query.try_map(read_row).fetch_optional(connection)).await;
+        };
         let (connection, tenant, call) = self.0.call("consents.find_in_organization")?;
         let query = sqlx::query(FIND_IN_ORGANIZATION).bind(tenant.as_str()).bind(user.0).bind(client);
         let query = query.bind(organization.0.to_string()).bind(to_db(now));
         call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
-    /// Lets scopes of a consent count in an organization. Without one, they count in all.
+    /// Lets scopes of a consent count in more logins.
     pub async fn extend_to(
         &mut self,
         user: UserId,
         client: Uuid,
-        organization: Option<OrganizationId>,
+        reach: ConsentReach,
         scopes: &[ScopeName],
         now: Timestamp,
     ) -> Result<(), StoreError> {
-        let key = organization.map_or_else(|| "*".to_owned(), |id| id.0.to_string());
         statement!(
             self.0,
             "consents.extend",
             sqlx::query(EXTEND),
-            [user.0, client, key, names(scopes), to_db(now)],
+            [user.0, client, reach.key(), names(scopes), to_db(now)],
             execute
         )
         .map(drop)

@@ -327,3 +327,25 @@ async fn a_consent_counts_in_its_own_organization_and_an_administrators_in_all()
     drop(browser);
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_consent_in_an_organization_gives_no_token_without_one() {
+    let (world, ada, _) = Box::pin(world_with_consultant()).await;
+    world.put_client("acme", "app", json!({"first_party": false, "require_consent": true})).await;
+    let mut browser = world.visitor();
+    browser.sit(ADA).await;
+    Box::pin(consent_in_globex(&mut browser, "openid profile")).await;
+    for slug in ["globex", "initech"] {
+        let removed = world.at_organizations("DELETE", &format!("/{slug}/members/{ada}"), Value::Null).await;
+        assert!(removed.status.is_success());
+    }
+    let silent = authorize_with(&mut browser, &[("prompt", "none")]).await;
+    assert_eq!(silent.sent("error").as_deref(), Some("consent_required"));
+
+    let asked = authorize_with(&mut browser, &[]).await;
+    let page = browser.follow(&asked).await;
+    browser.submit(&page, &[("answer", "allow")]).await;
+    assert!(authorize_with(&mut browser, &[("prompt", "none")]).await.sent("code").is_some());
+    drop(browser);
+    world.end().await;
+}
