@@ -159,8 +159,9 @@ impl Findings {
             tested.owner.filter(|owner| Some(*owner) != cluster_on_disk(&config.control_plane.fs_root))
         {
             self.warnings.push(format!(
-                "STORAGE_DSN: the database belongs to cluster {owner}, and this node's disk does not; the node can use it \
-                 only if it joins that cluster, or is restored from it with `hellojohn restore --missing-only`"
+                "STORAGE_DSN: the database belongs to cluster {owner}, and this node's disk does not; check the DSN, \
+                 unless this node will join that cluster or was restored from it; if that cluster has lost all its disks, \
+                 run `hellojohn restore --missing-only`"
             ));
         }
         if tested.servers.as_ref().is_some_and(DatabaseServers::lacks_synchronous_standby) {

@@ -57,6 +57,13 @@ pub async fn tend(
         // Every start passes through the time without a cluster.
         if problem != told && reason != Some(Outage::NoCluster) {
             match &problem {
+                Some(problem) if database.is_of_other_cluster() => {
+                    tracing::warn!(
+                        problem,
+                        "the global database has refused this cluster; the node serves no accounts, keys or \
+                         discovery"
+                    );
+                }
                 Some(problem) => {
                     tracing::warn!(
                         problem,

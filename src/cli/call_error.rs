@@ -107,7 +107,9 @@ fn remedy(code: &str) -> Option<&'static str> {
         "outcome_unknown" => Some(
             "the write may have taken effect: look with 'get' or 'list'; repeating a put or delete is safe",
         ),
-        "storage_unavailable" => Some("start PostgreSQL, or check STORAGE_DSN on the nodes"),
+        "storage_unavailable" => Some(
+            "'hellojohn cluster status --all' shows why a node cannot use PostgreSQL; for a tenant's own database, read the log",
+        ),
         _ => None,
     }
 }
@@ -140,6 +142,7 @@ mod tests {
             assert_eq!((failure.what.as_str(), failure.request_id.as_deref()), ("why", Some("r1")));
         }
         assert!(remedy("outcome_unknown").unwrap().contains("may have taken effect"));
+        assert!(remedy("storage_unavailable").unwrap().contains("cluster status"));
     }
 
     #[test]

@@ -215,14 +215,18 @@ impl HealthService {
         // Unlike an outage, this takes all nodes out of traffic.
         let is_refused = self.0.pools.global().is_some_and(Database::is_of_other_cluster);
         let db_code = if is_refused { DB_OF_OTHER_CLUSTER } else { DB_UNAVAILABLE };
-        let checks = [("keystore_failed", "keystore", &keystore), (db_code, "db", &database)];
-        for (code, name, check) in checks {
+        // The refusal outlasts an outage and a change of the DSN, whose errors do not explain the code.
+        let is_earlier = is_refused && !database_reason.is_some_and(Outage::is_of_other_cluster);
+        let db_note =
+            if is_earlier { "; the last database that answered has refused this cluster" } else { "" };
+        let checks = [("keystore_failed", "keystore", &keystore, ""), (db_code, "db", &database, db_note)];
+        for (code, name, check, note) in checks {
             // Without keys there is nothing to open, and `no_signing_keys` is reported already.
             let named = name == "keystore" && view.global_keys().is_empty();
             if let Check::Failed(why) = check
                 && !named
             {
-                failing.push(ReadinessFailure { code, detail: format!("{name}: {why}") });
+                failing.push(ReadinessFailure { code, detail: format!("{name}: {why}{note}") });
             }
         }
         if wanted == RequiredRole::Leader && !takes_writes(cluster.role) {

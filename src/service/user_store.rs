@@ -316,6 +316,10 @@ pub(crate) async fn may_delete_rows(view: &View, database: &Database, tenant: &s
 impl From<&store::StoreError> for Error {
     fn from(error: &store::StoreError) -> Self {
         match error {
+            store::StoreError::Unavailable { reason, context } if reason.is_of_other_cluster() => {
+                Error::storage_unavailable(format_args!("{error}: {context:?}"))
+                    .detail("the user database belongs to another cluster than this node")
+            }
             store::StoreError::Unavailable { context, .. } | store::StoreError::Conflict(context) => {
                 Error::storage_unavailable(format_args!("{error}: {context:?}"))
             }

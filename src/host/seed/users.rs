@@ -207,7 +207,10 @@ fn unavailable(error: &store::StoreError) -> CommandError {
         store::StoreError::EmailTaken | store::StoreError::Conflict(_) => ExitKind::Conflict,
         store::StoreError::Internal(_) => ExitKind::Failed,
     };
-    CommandError::new(exit, error.to_string()).remedy("start PostgreSQL, or check STORAGE_DSN")
+    let failure = CommandError::new(exit, error.to_string());
+    // The text of a refusal has its own remedies.
+    let is_refused = error.reason().is_some_and(store::Outage::is_of_other_cluster);
+    if is_refused { failure } else { failure.remedy("start PostgreSQL, or check STORAGE_DSN") }
 }
 
 #[cfg(test)]

@@ -28,9 +28,8 @@ impl LeaderGate for ControlPlaneService {
 
     fn check_may_publish(&self) -> Result<()> {
         if self.pools.global().is_some_and(Database::is_of_other_cluster) {
-            let detail =
-                "the global database belongs to another cluster than this node; /readyz has the remedy";
-            return Err(Error::new(Code::ClusterNotFormed).detail(detail));
+            let detail = "the global database belongs to another cluster than this node; see /readyz";
+            return Err(Error::storage_unavailable("a refused cluster publishes no keys").detail(detail));
         }
         self.check_knows()
     }

@@ -20,7 +20,8 @@ async fn is_refused(cluster: &ProcessCluster, node: &str, reason: &str) {
         .await;
     assert!(ready["checks"]["db"].to_string().contains("hellojohn databases accept"), "{ready}");
     for path in ["/readyz?for=lb", "/.well-known/jwks.json", "/.well-known/openid-configuration"] {
-        cluster.api(node).get(path).await.expect(503);
+        let answer = cluster.api(node).get(path).await.expect(503);
+        assert!(!String::from_utf8_lossy(&answer.body).contains("cluster_not_formed"), "{path}");
     }
 }
 
@@ -61,7 +62,9 @@ async fn a_stray_node_with_the_production_dsn_changes_nothing() {
     stray.stop("node1");
     stray.set("STORAGE_DSN", "postgres://nobody@localhost/none?host=/nonexistent");
     stray.start_node("node1");
-    stray.until("node1", "refused", |answer| answer.json()["code"] == "db_of_other_cluster").await;
+    let ready =
+        stray.until("node1", "refused", |answer| answer.json()["code"] == "db_of_other_cluster").await;
+    assert!(ready["failing"].to_string().contains("has refused this cluster"), "{ready}");
     stray.api("node1").get("/.well-known/jwks.json").await.expect(503);
 
     production.has_lost_nothing_at("node2").await;
@@ -129,7 +132,8 @@ async fn old_voters_that_return_after_a_recovery_are_refused() {
     cluster.leader().await;
     for name in ["node2", "node3"] {
         is_refused(cluster, name, "has taken it over").await;
-        cluster.api(name).post("/v1/auth/login", person(ANN)).await.expect(503);
+        let refused = cluster.api(name).post("/v1/auth/login", person(ANN)).await.expect(503).json();
+        assert!(refused["detail"].to_string().contains("belongs to another cluster"), "{refused}");
     }
     for name in ["node2", "node3"] {
         cluster.kill9(name);
