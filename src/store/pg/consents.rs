@@ -128,7 +128,7 @@ const FIND: &str =
     concat!("SELECT ", columns!(), " FROM consents WHERE tenant = $1 AND user_id = $2 AND client_uuid = $3");
 
 // By the client's name, so that a consent to a deleted client can be revoked.
-const REVOKE: &str = "UPDATE consents SET revoked_at = $4, updated_at = $4, organization_scopes = '{}' \
+const REVOKE: &str = "UPDATE consents SET revoked_at = $4, updated_at = $4 \
     WHERE tenant = $1 AND user_id = $2 AND client_id = $3 AND revoked_at IS NULL";
 
 const DELETE: &str = "DELETE FROM consents WHERE tenant = $1 AND user_id = $2 AND client_id = $3";

@@ -324,6 +324,11 @@ async fn a_consent_counts_in_its_own_organization_and_an_administrators_in_all()
         json!({"tenant_id": "acme", "user_id": ada, "client_id": "app", "scopes": ["openid", "profile"]});
     assert!(world.ask("POST", "/v1/admin/consents/upsert", &world.root(), consent).await.status.is_success());
     assert_eq!(consented_organizations(&mut browser).await, ["globex", "initech"]);
+
+    // Version 0.3 revokes and renews a consent so.
+    world.sql("UPDATE consents SET revoked_at = updated_at").await;
+    world.sql("UPDATE consents SET revoked_at = NULL").await;
+    assert!(consented_organizations(&mut browser).await.is_empty());
     drop(browser);
     world.end().await;
 }
