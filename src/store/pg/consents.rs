@@ -124,9 +124,6 @@ const OF_CLIENT: &str = concat!(
       AND (revoked_at IS NULL OR NOT $5) ORDER BY user_id, client_uuid LIMIT $4"
 );
 
-const FIND: &str =
-    concat!("SELECT ", columns!(), " FROM consents WHERE tenant = $1 AND user_id = $2 AND client_uuid = $3");
-
 // By the client's name, so that a consent to a deleted client can be revoked.
 const REVOKE: &str = "UPDATE consents SET revoked_at = $4, updated_at = $4 \
     WHERE tenant = $1 AND user_id = $2 AND client_id = $3 AND revoked_at IS NULL";
@@ -194,14 +191,8 @@ impl Consents<'_> {
         call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
-    /// The consent of the user to this client document, even if revoked.
-    pub async fn find(&mut self, user: UserId, client: Uuid) -> Result<Option<Consent>, StoreError> {
-        let (connection, tenant, call) = self.0.call("consents.find")?;
-        let query = sqlx::query(FIND).bind(tenant.as_str()).bind(user.0).bind(client);
-        call.run(query.try_map(read_row).fetch_optional(connection)).await
-    }
-
-    /// As [`Self::find`], with only the scopes that count in this organization, or without one.
+    /// The consent of the user to this client document, even if revoked. It has only the scopes that count in this organization,
+    /// or without one.
     pub async fn find_in(
         &mut self,
         user: UserId,
