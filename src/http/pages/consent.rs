@@ -1,15 +1,17 @@
 //! `/consent`: shows what a client asks for and takes the user's answer. `return_to` holds the whole
-//! authorization request, so the answer is for exactly what the page showed. The choice of an organization comes first.
+//! authorization request, and the form's URL names the organization, so the answer is for exactly what the page showed.
+//! The choice of an organization comes first.
 
 use axum::http::{StatusCode, Uri};
 use axum::response::Response;
 use hellojohn_control::documents::ResponseMode;
 use hellojohn_control::{ScopeName, Slug};
+use hellojohn_domain::organization::OrganizationId;
 use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::{
-    AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentPrompt, Params, TenantHint,
-    device_user_code,
+    AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentAnswer, ConsentPrompt, Params,
+    TenantHint, device_user_code,
 };
 use hellojohn_service::{Code, Error, Result};
 use hellojohn_texts::{Language, fill, text};
@@ -26,6 +28,9 @@ use super::site_fragment::with_site_fragment;
 use crate::ApiResult;
 use crate::api::oauth2;
 use crate::server::extract::Extracted;
+
+/// The parameter of the form's URL with the id of the organization that the page named.
+const SHOWN_ORGANIZATION: &str = "shown_organization";
 
 pub(super) async fn show(
     Extracted(requester): Extracted<Requester>,
@@ -48,16 +53,18 @@ pub(super) async fn submit(
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let question = ConsentPage::of(visit)?;
-    let allowed = match params.get("answer") {
-        Some("allow") => true,
-        Some("deny") => false,
+    let query = oauth2::parse_query(uri.query())?;
+    let shown = query.get(SHOWN_ORGANIZATION).and_then(|id| OrganizationId::parse(id).ok());
+    let answer = match params.get("answer") {
+        Some("allow") => ConsentAnswer::Allow(shown),
+        Some("deny") => ConsentAnswer::Deny,
         Some(_) | None => {
             let detail = "the form needs an answer: allow or deny";
             return Err(Error::bad_input(Code::InvalidParameter, detail).into());
         }
     };
     let refused = check_answer_form(&question.visit, &params, question.matter()).err();
-    let answer = if refused.is_some() { None } else { Some(allowed) };
+    let answer = refused.is_none().then_some(answer);
     let outcome = match question.authorize(&requester, answer).await {
         Err(error) if is_outage(&error) => return Ok(outage_page(&uri, &question.visit.headers, error)),
         decided => decided?,
@@ -96,7 +103,11 @@ impl ConsentPage {
     }
 
     /// Repeats the authorization request, with the user's answer if there is one.
-    async fn authorize(&self, requester: &Requester, answered: Option<bool>) -> Result<AuthorizeOutcome> {
+    async fn authorize(
+        &self,
+        requester: &Requester,
+        answered: Option<ConsentAnswer>,
+    ) -> Result<AuthorizeOutcome> {
         let (path, params) = (self.path.clone(), &self.params);
         let (sessions, browser) = (&self.visit.sessions(), self.visit.form_cookie.cookie());
         let asked = AuthorizeInput {
@@ -118,6 +129,7 @@ impl ConsentPage {
         let hosted = oauth.find_page_tenant(&whereabouts, Some(&ask.client_id))?;
         let title = fill(language, "consent_title", &[("client", &ask.client_name)]);
         let here = self.visit.link_to("consent");
+        let shown = ask.organization_id.map(|id| format!("&{SHOWN_ORGANIZATION}={id}")).unwrap_or_default();
         let page = HtmlPage {
             here: Some(&here),
             status: if refused.is_some() { StatusCode::FORBIDDEN } else { StatusCode::OK },
@@ -137,7 +149,7 @@ impl ConsentPage {
             receiver => ask.redirect_uri.as_deref().map(|uri| describe_receiver(language, uri)),
             csrf_token => oauth.csrf_token(session.secret(), self.matter()),
             client => ask.client_name.as_str(),
-            action => here.as_str(),
+            action => format!("{here}{shown}"),
             user_code => device_user_code(&self.params),
             login => self.visit.link_to("login"),
             policy => client.and_then(|client| client.policy_uri.as_deref()),

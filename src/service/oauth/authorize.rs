@@ -15,6 +15,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::authorization_code::{AuthorizationCode, CODE_TTL};
 use hellojohn_domain::consent::ACCOUNT_SCOPE;
 use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::organization::OrganizationId;
 use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_domain::return_to::{CHOICE_PARAM, MAX_RETURN_TO, ReturnTo, chosen_organization};
 use hellojohn_domain::user::User;
@@ -57,7 +58,15 @@ pub struct AuthorizeInput<'a> {
     /// An access token. Only used if `AUTH_ALLOW_BEARER_SESSION` is on.
     pub bearer: Option<SecretString>,
     /// The answer on the consent page, if this request comes from there.
-    pub consent_answer: Option<bool>,
+    pub consent_answer: Option<ConsentAnswer>,
+}
+
+/// The button that the user pressed on the consent page.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ConsentAnswer {
+    /// Counts only for the organization that the page named, or for a login without one if it named none.
+    Allow(Option<OrganizationId>),
+    Deny,
 }
 
 /// A client and its redirect URI, both checked.
@@ -424,7 +433,7 @@ impl OAuthService {
         work.read_roles_with_lock(client.access.is_some());
         let user = work.users().find_for_update(login.user).await?;
         let user = user.ok_or(Code::LoginRequired)?;
-        if asked.consent_answer == Some(false) {
+        if asked.consent_answer == Some(ConsentAnswer::Deny) {
             if let Some(user_code) = device_user_code(asked.params) {
                 Box::pin(deny_device(&mut work, user_code)).await?;
             }
@@ -509,9 +518,13 @@ impl OAuthService {
         let covered = request.scope.iter().all(|scope| held.is_some_and(|held| held.scopes.contains(scope)));
         let policy = self.0.login_service.consent_policy();
         let given = request.scope.iter().all(|scope| policy.allows(client, known.as_ref(), scope));
-        let answered = asked.consent_answer == Some(true);
-        // A consent is for all APIs and redirect URIs of its client, and any local program can pose as an agent.
-        if !answered && (request.prompt.consent || !given || client.is_agent()) {
+        let must_ask = match asked.consent_answer {
+            // The user's memberships may have changed while the page was open.
+            Some(answer) => answer != ConsentAnswer::Allow(row.organization),
+            // A consent is for all APIs and redirect URIs of its client, and any local program can pose as an agent.
+            None => request.prompt.consent || !given || client.is_agent(),
+        };
+        if must_ask {
             if request.prompt.none {
                 return Err(Error::new(Code::ConsentRequired).detail(
                     "the user must consent: the application asks again without prompt=none, if it wants that",
@@ -526,6 +539,7 @@ impl OAuthService {
                 && (client.first_party || row.organization.is_none());
             return Ok(AuthorizeOutcome::Consent(Box::new(ConsentPrompt {
                 organization,
+                organization_id: row.organization,
                 manages_all_organizations,
                 ..prompt
             })));
@@ -601,6 +615,7 @@ impl OAuthService {
                 .filter(|uri| client.is_agent() && client.allows_redirect_uri(uri))
                 .cloned(),
             organization: None,
+            organization_id: None,
             manages_all_organizations: false,
             email: user.label().to_owned(),
             locale: user.locale.clone(),

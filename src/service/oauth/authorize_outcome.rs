@@ -2,7 +2,7 @@
 
 use hellojohn_control::documents::ResponseMode;
 use hellojohn_control::{ClientId, ScopeName, Slug};
-use hellojohn_domain::organization::OrganizationChoice;
+use hellojohn_domain::organization::{OrganizationChoice, OrganizationId};
 use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_domain::user::UserId;
 use url::form_urlencoded;
@@ -90,6 +90,8 @@ pub struct ConsentPrompt {
     pub redirect_uri: Option<String>,
     /// The name of the organization for which the consent counts.
     pub organization: Option<String>,
+    /// Its id, which the form sends back.
+    pub organization_id: Option<OrganizationId>,
     /// Whether the client could manage every organization of the user, also those that the user joins later.
     pub manages_all_organizations: bool,
     /// The user's e-mail address.

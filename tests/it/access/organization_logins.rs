@@ -354,3 +354,39 @@ async fn a_consent_in_an_organization_gives_no_token_without_one() {
     drop(browser);
     world.end().await;
 }
+
+#[tokio::test]
+async fn allow_counts_only_for_the_organization_that_the_page_named() {
+    let (world, ada, _) = Box::pin(world_with_consultant()).await;
+    let third_party = json!({"first_party": false, "require_consent": true,
+        "grant_types": ["authorization_code", "refresh_token", "device_code"]});
+    world.put_client("acme", "app", third_party).await;
+    let leave = async |slug: &str| {
+        let removed = world.at_organizations("DELETE", &format!("/{slug}/members/{ada}"), Value::Null).await;
+        assert!(removed.status.is_success());
+    };
+    leave("globex").await;
+    leave("initech").await;
+    let mut browser = world.visitor();
+    browser.sit(ADA).await;
+    let asked = authorize_with(&mut browser, &[]).await;
+    let without = browser.follow(&asked).await;
+
+    world.give_membership("globex", &ada, "member").await;
+    let in_globex = browser.submit(&without, &[("answer", "allow")]).await;
+    in_globex.shows(200, "This access is for the organization globex.");
+    let device = TestDevice::start(&world, &[]).await;
+    let question = Box::pin(browser.device_question(&device.user_code)).await.unwrap();
+
+    leave("globex").await;
+    world.give_membership("initech", &ada, "member").await;
+    let in_initech = browser.submit(&in_globex, &[("answer", "allow")]).await;
+    in_initech.shows(200, "This access is for the organization initech.");
+    assert_eq!(world.count("SELECT count(*) FROM consents").await, 0);
+    let code = browser.submit(&in_initech, &[("answer", "allow")]).await.sent("code").unwrap();
+    assert_eq!(slug_in(&world.redeem(&code, &[]).await), "initech");
+    let again = browser.submit(&question, &[("answer", "allow")]).await;
+    again.shows(200, "This access is for the organization initech.");
+    drop(browser);
+    world.end().await;
+}
