@@ -96,12 +96,13 @@ operations! {
 
     /// Get everything that is stored of the caller
     ///
-    /// Secrets and their hashes are left out. A user gets five exports an hour.
+    /// Secrets and their hashes are left out. A user gets five exports an hour. A token that is confined to one
+    /// organization gets `forbidden`.
     ExportMyData() = Get "/v1/me/export" {
         tag: "me", plane: User, guard: Auth::Owner,
         response: UserExport,
         statuses: [200: body("The caller's data.")],
-        codes: [InsufficientScope, TenantDbMissing, TenantDbError],
+        codes: [InsufficientScope, Forbidden, TenantDbMissing, TenantDbError],
     }
 
     /// List the caller's sessions

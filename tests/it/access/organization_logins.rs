@@ -261,8 +261,10 @@ async fn the_token_of_a_third_party_manages_only_its_own_organization() {
     for (method, body) in [("PUT", json!({"roles": ["billing", "owner"]})), ("DELETE", Value::Null)] {
         assert_eq!(world.ask(method, &membership, &tokens.access, body).await.status, 404, "{method}");
     }
+    assert_eq!(world.get("/v1/me/export", &tokens.access).await.refusal(), (403, "forbidden".to_owned()));
     world.put_client("acme", "app", json!({"first_party": true})).await;
     assert_eq!(get("/initech/members").await.status, 200);
+    assert_eq!(world.get("/v1/me/export", &tokens.access).await.status, 200);
     drop(browser);
     world.end().await;
 }
