@@ -24,7 +24,7 @@ pub(crate) enum LogoutCause {
 }
 
 /// Ends sessions, pending logins, sent codes, trusted devices, and a TOTP secret that waits for its first code. The cause
-/// decides about API keys and mailed links. Returns the number of ended sessions.
+/// decides about API keys, mailed links and sent invitations. Returns the number of ended sessions.
 pub(crate) async fn end_logins(
     work: &mut UnitOfWork,
     user: UserId,
@@ -40,6 +40,10 @@ pub(crate) async fn end_logins(
         LogoutCause::FactorAdded(own) => (RevocationReason::MfaChanged, Some(own), Kept),
         LogoutCause::FactorRemoved(own) => (RevocationReason::MfaChanged, own, Revoked),
     };
+    // An intruder's invitations must not work again when the account is enabled.
+    if matches!(cause, LogoutCause::Disabled) {
+        work.organizations().remove_sent_invitations(user, None).await?;
+    }
     // Links, sessions and devices are locked in this order everywhere, to prevent deadlocks.
     if matches!(cause, LogoutCause::NewPassword(_) | LogoutCause::Disabled) {
         work.mail_tokens().drop_all_of_user(user).await?;

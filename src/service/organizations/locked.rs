@@ -217,7 +217,7 @@ impl<'a> LockedOrganization<'a> {
             return Ok(());
         }
         if let Some(before) = before.filter(|_| !after.is_owner()) {
-            self.keep_last_owner(work, before, last_owner).await?;
+            self.end_ownership(work, before, last_owner).await?;
         }
         work.organizations().put_member(after).await?;
         let (event, roles_before) = match before {
@@ -266,7 +266,7 @@ impl<'a> LockedOrganization<'a> {
         last_owner: LastOwner,
     ) -> Result<()> {
         let member = self.existing_member(work, user).await?;
-        self.keep_last_owner(work, &member, last_owner).await?;
+        self.end_ownership(work, &member, last_owner).await?;
         work.organizations().settle_invitations(user, Some(self.organization.id)).await?;
         work.organizations().remove_member(self.organization.id, user).await?;
         work.refresh_tokens().revoke_of_organization(self.organization.id, Some(user), self.now).await?;
@@ -292,22 +292,26 @@ impl<'a> LockedOrganization<'a> {
         })
     }
 
-    /// `member` is about to be no owner. The lock keeps two owners from removing each other.
-    async fn keep_last_owner(
+    /// `member` is about to be no owner, and loses the invitations that they have sent.
+    ///
+    /// The lock keeps two owners from removing each other.
+    async fn end_ownership(
         &self,
         work: &mut UnitOfWork,
         member: &OrganizationMember,
         last_owner: LastOwner,
     ) -> Result<()> {
+        if !member.is_owner() {
+            return Ok(());
+        }
         if last_owner == LastOwner::Stays
-            && member.is_owner()
             && work.organizations().is_last_owner(self.organization.id, member.user_id).await?
         {
             let slug = &self.organization.slug;
             let why = format!("the user is the last owner of {slug}; make another member an owner first");
             return Err(Error::new(Code::LastOwner).detail(why));
         }
-        Ok(())
+        Ok(work.organizations().remove_sent_invitations(member.user_id, Some(self.organization.id)).await?)
     }
 
     fn report(&self, work: &mut UnitOfWork, event: EventType, user: Option<UserId>, mut data: Value) {

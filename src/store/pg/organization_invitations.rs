@@ -74,8 +74,27 @@ const DELETE: &str =
 const SETTLE: &str = "DELETE FROM organization_invitations i USING organization_members m, users u \
     WHERE u.tenant = $1 AND u.id = $2 AND m.tenant = $1 AND m.user_id = $2 AND m.organization_id = COALESCE($3, m.organization_id) \
     AND i.tenant = $1 AND i.organization_id = m.organization_id AND i.email_key = u.email_key";
+const DELETE_SENT: &str = "DELETE FROM organization_invitations i USING organization_members m \
+    WHERE m.tenant = $1 AND m.user_id = $2 AND m.organization_id = COALESCE($3, m.organization_id) \
+    AND i.tenant = $1 AND i.organization_id = m.organization_id AND i.invited_by = $2";
 
 impl OrganizationRows<'_> {
+    /// Deletes the invitations that a member has sent: to one organization, or to all in which the user is a member.
+    pub async fn remove_sent_invitations(
+        &mut self,
+        sender: UserId,
+        only: Option<OrganizationId>,
+    ) -> Result<(), StoreError> {
+        statement!(
+            self.0,
+            "organization_invitations.delete_sent",
+            query(DELETE_SENT),
+            [sender.0, only.map(|id| id.0)],
+            execute
+        )
+        .map(drop)
+    }
+
     /// Deletes the invitations of a member: to one organization, or to all in which the user is a member.
     pub async fn settle_invitations(
         &mut self,

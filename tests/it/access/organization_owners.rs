@@ -172,6 +172,32 @@ async fn an_invitation_ends_with_its_time_its_sender_and_the_mail_budget() {
 }
 
 #[tokio::test]
+async fn an_invitation_stays_withdrawn_when_its_sender_is_an_owner_again() {
+    let (mailing, [ann_id, ada_id]) = Box::pin(with_two_owners()).await;
+    let (world, mut guest) = (&mailing.world, mailing.world.visitor());
+    world.give_membership("globex", &ada_id, "owner").await;
+    let (_, of_ada) = invite(&mailing, &world.login("acme", ADA).await.access, NEW).await;
+    for loss in ["role", "membership", "account"] {
+        let ann = world.login("acme", ANN).await.access;
+        let (_, token) = invite(&mailing, &ann, &format!("{loss}@example.org")).await;
+        let member = format!("/globex/members/{ann_id}");
+        let lost = match loss {
+            "role" => world.at_organizations("PUT", &member, json!({"roles": ["member"]})).await,
+            "membership" => world.at_organizations("DELETE", &member, Value::Null).await,
+            _ => world.on_user("POST", &ann_id, "/disable").await,
+        };
+        assert!(lost.status.is_success(), "{loss}: {}", lost.text());
+        world.on_user("POST", &ann_id, "/enable").await;
+        world.give_membership("globex", &ann_id, "owner").await;
+        assert_eq!(open_link(&mut guest, &token).await.answer.status, 400, "{loss}");
+        assert_eq!(world.count("SELECT count(*) FROM organization_invitations").await, 1, "{loss}");
+    }
+    open_link(&mut guest, &of_ada).await.shows(200, "Create my account");
+    drop(guest);
+    mailing.end().await;
+}
+
+#[tokio::test]
 async fn an_invitation_ends_when_the_account_of_its_sender_expires() {
     let (mailing, [ann_id, _]) = Box::pin(with_two_owners()).await;
     let (world, mut guest) = (&mailing.world, mailing.world.visitor());

@@ -320,6 +320,11 @@ impl Rules {
                 _ => drop(standing.holders.insert(reader)),
             }
         }
+        self.invitations.retain(|open| {
+            let is_owner =
+                after.memberships.get(open.organization).is_some_and(|roles| roles.contains("owner"));
+            open.sender.as_deref() != Some(id) || after.is_active && is_owner
+        });
         for slug in before.memberships.keys().filter(|slug| !after.memberships.contains_key(*slug)).cloned() {
             self.invitations.retain(|open| open.organization != slug || open.email != after.email);
             self.revoke_of(id, move |held| held.is_token_of(&slug));
