@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use hellojohn_api::operations::groups::GroupMemberChange;
-use hellojohn_api::operations::rbac::GetUserRoles;
+use hellojohn_api::operations::rbac::{AccessQuery, GetUserAccess, GetUserRoles};
 use hellojohn_api::operations::users::{CreateUser, Invitation, InviteUser, NewUser, UserBody};
 use hellojohn_api::problem::Problem;
-use hellojohn_control::TenantEntry;
+use hellojohn_control::{ClientId, TenantEntry};
 use hellojohn_domain::email::Email;
 use hellojohn_domain::role::Role;
 use hellojohn_domain::user::UserId;
@@ -138,7 +138,11 @@ async fn invite_user(visit: &Visit, user: &UserBody) -> Result<InvitationResult,
                 change_members(visit, group, &change).await?;
             }
         }
-        return Ok(if is_known { InvitationResult::Known } else { InvitationResult::Created });
+        if !is_known {
+            return Ok(InvitationResult::Created);
+        }
+        Box::pin(check_access_of_known(visit, user)).await?;
+        return Ok(InvitationResult::Known);
     }
     let invitation = Invitation {
         client_id: visit.parse_field("client_id", &json!(visit.given("client_id")))?,
@@ -152,6 +156,20 @@ async fn invite_user(visit: &Visit, user: &UserBody) -> Result<InvitationResult,
     }
     visit.send(call).await?;
     Ok(InvitationResult::Mailed)
+}
+
+/// A user who gets no invitation misses its check of the application.
+async fn check_access_of_known(visit: &Visit, user: &UserBody) -> Result<(), ApiProblem> {
+    let chosen: Option<ClientId> = visit.parse_field("client_id", &json!(visit.given("client_id")))?;
+    let Some(client_id) = chosen else { return Ok(()) };
+    let query = AccessQuery { client_id };
+    let access = visit.read(GetUserAccess::call(&user.id).tenant(&visit.slug).query(&query)).await?;
+    let (field, code) = match access.reason.as_deref() {
+        None => return Ok(()),
+        Some("not_allowed") => ("groups", "no_allowed_group"),
+        Some(_) => ("client_id", "refuses_user"),
+    };
+    Err(Error::invalid_field(field, code, access.detail.unwrap_or_default()).into())
 }
 
 /// The form keeps the addresses that failed, for another attempt.

@@ -49,6 +49,21 @@ async fn several_users_are_invited_and_disabled_at_once() {
 }
 
 #[tokio::test]
+async fn the_application_is_checked_for_a_user_who_can_already_log_in() {
+    let world = World::with_console().await;
+    world.put_tenant("acme", json!({"settings": {"groups": {"staff": {}}}})).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    world.session("acme", "eve@example.com").await;
+    world.sql("UPDATE users SET email_verified = true WHERE tenant = 'acme'").await;
+    world.put_client("acme", "web", json!({"access": {"allow": ["staff"]}})).await;
+    let form = [("emails", "eve@example.com"), ("client_id", "web"), ("delivery", "link")];
+    root.fill_in(INVITE, &form).await.says(200, "The application would refuse this user");
+    let form = [&form[..], &[("chosen", "staff")]].concat();
+    root.fill_in(INVITE, &form).await.says(200, "Can already log in");
+    world.end().await;
+}
+
+#[tokio::test]
 async fn inviting_again_keeps_the_expiry_of_a_membership() {
     let world = World::with_console().await;
     world.put_tenant("acme", json!({"settings": {"groups": {"staff": {}, "dev": {}}}})).await;
