@@ -213,10 +213,14 @@ pub(super) fn no_mail_server() -> Error {
     Error::invalid_field("tenant_id", "no_mail_server", why)
 }
 
+pub(super) fn unknown_client() -> Error {
+    Error::invalid_field("client_id", "unknown_client", "is no client of the tenant")
+}
+
 /// The client, if an invitation can lead into it.
 pub(super) fn invited_client<'a>(entry: &'a TenantEntry, id: &ClientId) -> Result<&'a Client> {
     let Some(client) = entry.clients.get(id) else {
-        return Err(Error::invalid_field("client_id", "unknown_client", "is no client of the tenant"));
+        return Err(unknown_client());
     };
     let client: &Client = client;
     if let Err(refusal) = check_client(entry, client) {

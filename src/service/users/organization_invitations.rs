@@ -17,7 +17,7 @@ use hellojohn_store::pg::organization_invitations::OrganizationInvitation;
 use hellojohn_texts::Language;
 use uuid::Uuid;
 
-use super::invite::{INVITATIONS_AT_ONCE, invited_client, no_mail_server};
+use super::invite::{INVITATIONS_AT_ONCE, invited_client, no_mail_server, unknown_client};
 use super::organizations::find_organization;
 use super::{MemberSession, UserService};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
@@ -95,7 +95,7 @@ impl UserService {
             let inviter = self.name_inviter(event.by, &entry.tenant.slug).await?;
             let (tenant, mut work) = (&entry.tenant, self.0.stores.begin(&entry.tenant).await?);
             let organization = self.lock_managed(&mut work, tenant, manager, named).await?;
-            new.client_id.as_ref().map(|id| invited_client(&entry, id)).transpose()?;
+            check_invited_client(&mut work, &entry, manager, new).await?;
             let (invitation, language) =
                 self.check_new_invitation(&mut work, tenant, manager, &organization, new).await?;
             let token = OpaqueToken::generate_of(TokenKind::Mail, self.0.rng.as_ref(), &tenant.slug);
@@ -234,6 +234,29 @@ impl UserService {
         LockedOrganization::lock(work, tenant, named, self.0.clock.now()).await?;
         self.find_managed(work, tenant, manager, named).await
     }
+}
+
+/// An application that excludes the accounts of organizations is internal. An owner must not learn that it exists.
+async fn check_invited_client(
+    work: &mut UnitOfWork,
+    entry: &TenantEntry,
+    manager: OrganizationManager<'_>,
+    new: &NewOrganizationInvitation,
+) -> Result<()> {
+    let Some(id) = &new.client_id else { return Ok(()) };
+    let is_internal = entry.clients.get(id).is_some_and(|client| client.exclude_organization_accounts);
+    if is_internal && manager.owner().is_some() {
+        return Err(unknown_client());
+    }
+    invited_client(entry, id)?;
+    // A malformed email address gets its own error later.
+    let Some(email) = Email::parse(&new.email).ok().filter(|_| is_internal) else { return Ok(()) };
+    if work.users().find_by_email(&email).await?.is_none() {
+        let why = "has exclude_organization_accounts, and would refuse the account that this invitation creates; \
+            choose another application, or create the user first";
+        return Err(Error::invalid_field("client_id", "refuses_user", why));
+    }
+    Ok(())
 }
 
 fn invitation_body(invitation: OrganizationInvitation) -> OrganizationInvitationBody {

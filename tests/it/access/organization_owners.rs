@@ -387,3 +387,21 @@ async fn an_unverified_user_is_invited_in_their_language_joins_and_ends_in_the_a
     drop(ada);
     mailing.end().await;
 }
+
+#[tokio::test]
+async fn only_an_administrator_invites_to_an_internal_application_and_only_an_existing_user() {
+    let (mailing, _) = Box::pin(with_two_owners()).await;
+    let world = &mailing.world;
+    let app = json!({"redirect_uris": [CALLBACK], "initiate_login_uri": LOGIN_URL, "exclude_organization_accounts": true});
+    world.put_client("acme", "app", app).await;
+    let ann = world.login("acme", ANN).await.access;
+    let body = |email: &str| json!({"email": email, "client_id": "app"});
+    for email in [NEW, ADA] {
+        let of_owner = call_own(world, &ann, "POST", "/globex/invitations", body(email)).await;
+        assert_eq!(of_owner.errors(), ["client_id: unknown_client"], "{email}");
+    }
+    let of_new = world.at_organizations("POST", "/globex/invitations", body(NEW)).await;
+    assert_eq!(of_new.errors(), ["client_id: refuses_user"]);
+    assert_eq!(world.at_organizations("POST", "/globex/invitations", body(ADA)).await.status, 201);
+    mailing.end().await;
+}

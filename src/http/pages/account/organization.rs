@@ -102,10 +102,11 @@ async fn change(
             let new = NewOrganizationInvitation {
                 email: params.get("email").unwrap_or_default().to_owned(),
                 roles,
-                // The owner has come from this application.
+                // The owner has come from this application. An owner cannot invite to an internal one.
                 client_id: page
                     .tenant
                     .client()
+                    .filter(|client| !client.exclude_organization_accounts)
                     .filter(|_| state.oauth.end_of_invitation(&page.tenant).is_some())
                     .map(|client| client.client_id.clone()),
             };
