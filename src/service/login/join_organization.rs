@@ -1,7 +1,7 @@
 //! Accept an invitation to an organization.
 //!
 //! Its link is only ever mailed, so it proves the mailbox. It opens no account that exists: that user must log in.
-//! For a new user it becomes the tenant's own invitation, and stays usable until the user has a login method.
+//! For a new user it becomes the tenant's own invitation, and stays usable until the user has a login method or is removed.
 
 use hellojohn_control::documents::{Client, Tenant};
 use hellojohn_control::{ClientId, TenantEntry};

@@ -255,7 +255,7 @@ impl<'a> LockedOrganization<'a> {
         Ok(after)
     }
 
-    /// Ends a membership, its open invitation, and the user's tokens that name the organization.
+    /// Ends a membership, its open invitation, the link that created the account, and the user's tokens that name the organization.
     ///
     /// # Errors
     /// `organization_member_not_found`, `last_owner`, `storage_unavailable`.
@@ -268,6 +268,7 @@ impl<'a> LockedOrganization<'a> {
         let member = self.existing_member(work, user).await?;
         self.end_ownership(work, &member, last_owner).await?;
         work.organizations().settle_invitations(user, Some(self.organization.id)).await?;
+        work.mail_tokens().drop_join_link(user).await?;
         work.organizations().remove_member(self.organization.id, user).await?;
         work.refresh_tokens().revoke_of_organization(self.organization.id, Some(user), self.now).await?;
         self.report(work, EventType::OrganizationMemberRemoved, Some(user), json!({"roles": member.roles}));

@@ -153,6 +153,10 @@ const DROP_ALL: &str = "WITH dropped AS (DELETE FROM mail_tokens WHERE tenant = 
     UPDATE mail_log l SET state = 'withdrawn' FROM unsent \
     WHERE l.tenant = $1 AND l.id = unsent.id AND l.state IN ('waiting', 'retrying')";
 
+// An administrator's shown link has `invited_until`, and a mailed link has no `shown_roles`.
+const DROP_JOIN_LINK: &str = "DELETE FROM mail_tokens WHERE tenant = $1 AND user_id = $2 AND purpose = 'reset' \
+    AND shown_roles IS NOT NULL AND invited_until IS NULL";
+
 struct ResetRow {
     id: Uuid,
     email: String,
@@ -289,6 +293,13 @@ impl MailTokens<'_> {
         let query = sqlx::query_scalar(LAST_RESET).bind(tenant.as_str()).bind(email.key());
         let at: Option<Option<OffsetDateTime>> = call.run(query.fetch_optional(connection)).await?;
         Ok(at.flatten().map(from_db))
+    }
+
+    /// Invalidates the link of the organization's invitation that created the account. Other links stay.
+    pub async fn drop_join_link(&mut self, user: UserId) -> Result<(), StoreError> {
+        let (connection, tenant, call) = self.0.call("mail_tokens.drop_join_link")?;
+        call.run(sqlx::query(DROP_JOIN_LINK).bind(tenant.as_str()).bind(user.0).execute(connection)).await?;
+        Ok(())
     }
 
     /// Invalidates all links that were mailed to the account, and removes those that wait in the outbox.

@@ -405,3 +405,23 @@ async fn only_an_administrator_invites_to_an_internal_application_and_only_an_ex
     assert_eq!(world.at_organizations("POST", "/globex/invitations", body(ADA)).await.status, 201);
     mailing.end().await;
 }
+
+#[tokio::test]
+async fn a_removal_ends_the_link_that_has_created_the_account() {
+    let (mailing, _) = Box::pin(with_two_owners()).await;
+    let (world, mut guest) = (&mailing.world, mailing.world.visitor());
+    let ann = world.login("acme", ANN).await.access;
+    let (_, token) = invite(&mailing, &ann, NEW).await;
+    let action = open_link(&mut guest, &token).await.action();
+    assert_eq!(guest.post(&action, &[], &[("token", &token), ("do", "register")]).await.answer.status, 303);
+    let id = world.id_of(NEW).await;
+    world.give_membership("globex", &id, "member").await;
+    assert_eq!(open_link(&mut guest, &token).await.answer.status, 303, "a change of roles leaves the link");
+
+    let removed = call_own(world, &ann, "DELETE", &format!("/globex/members/{id}"), Value::Null).await;
+    assert!(removed.status.is_success(), "{}", removed.text());
+    open_link(&mut guest, &token).await.shows(400, "no longer works");
+    assert_eq!(mailing.reset(&token, "quartz lantern meadow").await.refusal().1, "invalid_mail_token");
+    drop(guest);
+    mailing.end().await;
+}
