@@ -96,8 +96,8 @@ operations! {
 
     /// Get everything that is stored of the caller
     ///
-    /// Secrets and their hashes are left out. A user gets five exports an hour. A token that is confined to one
-    /// organization gets `forbidden`.
+    /// Secrets and their hashes are left out. A user gets five exports an hour. A token that reaches only one
+    /// of the user's organizations gets `forbidden`.
     ExportMyData() = Get "/v1/me/export" {
         tag: "me", plane: User, guard: Auth::Owner,
         response: UserExport,

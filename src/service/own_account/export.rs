@@ -6,6 +6,7 @@ use data_encoding::BASE64;
 use hellojohn_domain::user_export::UserExport;
 
 use super::OwnAccountService;
+use crate::access::only_organization;
 use crate::{Code, Error, Principal, RateLimit, Result};
 
 /// Exports of one user within [`WINDOW`], at all nodes together.
@@ -14,14 +15,17 @@ const WINDOW: Duration = Duration::from_secs(60 * 60);
 
 impl OwnAccountService {
     /// # Errors
-    /// `forbidden` for a token that is confined to one organization; `invalid_token`, `too_many_requests`, `storage_unavailable`.
+    /// `forbidden` if the login reaches only one of the user's organizations; `invalid_token`, `too_many_requests`, `storage_unavailable`.
     pub async fn export_own_data(&self, principal: &Principal) -> Result<UserExport> {
         let (token_user, mut work) = self.begin(principal).await?;
         let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
-        let client = principal.client_id.as_deref().and_then(|id| entry.clients.get(id));
-        if principal.grant.get()?.confinement(client.map(AsRef::as_ref)).is_some() {
-            let detail = "the export covers all organizations of the user, and this token reaches only one";
-            return Err(Error::new(Code::Forbidden).detail(detail));
+        if let Some(own) = only_organization(&entry, principal)? {
+            let memberships = work.organizations().of_user(token_user.user, None, 2).await?;
+            if memberships.iter().any(|membership| membership.organization.id != own) {
+                let detail = "the export covers all organizations of the user, and this login reaches only one; \
+                              log in to the account pages in another way";
+                return Err(Error::new(Code::Forbidden).detail(detail));
+            }
         }
         let (counter, now) = (format!("exports:{}", token_user.user), self.0.clock.now());
         let (count, end) = work.count_message(counter.as_bytes(), WINDOW, now).await?;
