@@ -122,7 +122,17 @@ impl Stage<'_> {
         let chosen = self.organization_in(&issued).await;
         let expected = predict(&self.rules, chosen.as_deref());
         if let Some((.., before)) = &attempt.overlap {
-            let orders = [predict(before, chosen.as_deref()), expected];
+            let mut first = predict(before, chosen.as_deref());
+            // No change of an administrator drops a password. So this login has cleaned the account, which ends only older ones.
+            if let Some(first) = &mut first
+                && let [Some(old), Some(new)] =
+                    [before, &self.rules].map(|rules| rules.accounts.get(&first.account))
+                && old.password_hash.is_some()
+                && new.password_hash.is_none()
+            {
+                first.earlier_revocations = self.rules.revocations.len();
+            }
+            let orders = [first, expected];
             return Box::pin(self.check_race(&issued, orders.into_iter().flatten().collect())).await;
         }
         let Some(model) = expected else {
