@@ -165,7 +165,7 @@ impl LoginService {
 
         // The organization may have been disabled while the login waited for its second factor.
         if let Some(source) = BoundSource::of_login(tenant, first) {
-            Box::pin(source.check_open(&mut work)).await?;
+            Box::pin(source.keep_open(&mut work)).await?;
         }
 
         // Account state.

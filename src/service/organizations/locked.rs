@@ -101,8 +101,12 @@ impl<'a> LockedOrganization<'a> {
         }
         check_fields(self.tenant, &changed, is_new_rule)?;
         let after = Organization { updated_at: self.now, ..changed };
+        let is_disabled = before.is_active() && !after.is_active();
+        if is_disabled {
+            work.organizations().await_logins(after.id).await?;
+        }
         work.organizations().update(&after).await?;
-        if before.is_active() && !after.is_active() {
+        if is_disabled {
             self.end_sessions(work).await?;
         }
         let details = json!({"fields": fields, "status": after.status.as_str()});

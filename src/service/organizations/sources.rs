@@ -100,6 +100,14 @@ impl<'a> BoundSource<'a> {
             .detail("the organization of this login method is disabled or deleted"))
     }
 
+    /// As [`Self::check_open`]. Disabling the organization then waits for `work`, and so finds the session that it stores.
+    pub(crate) async fn keep_open(&self, work: &mut UnitOfWork) -> Result<()> {
+        if let Some((id, _)) = self.organization_id() {
+            work.organizations().begin_login(id).await?;
+        }
+        self.check_open(work).await
+    }
+
     /// Each group with the role that it gives. Roles that the tenant has not declared are left out.
     pub(crate) fn mapped_roles(&self) -> Vec<(&'a str, String)> {
         let Some((_, settings)) = self.organization_id() else { return Vec::new() };

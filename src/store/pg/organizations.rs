@@ -76,6 +76,9 @@ const FIND_BY_ID: &str = select!("o.id = $2");
 const FIND_BY_SLUG: &str = select!("o.slug = $2");
 const LOCK_BY_ID: &str = select!("o.id = $2 FOR NO KEY UPDATE");
 const LOCK_BY_SLUG: &str = select!("o.slug = $2 FOR NO KEY UPDATE");
+// These two wait for each other. A login does not wait for other changes of the organization or of its members.
+const BEGIN_LOGIN: &str = "SELECT FROM organizations WHERE tenant = $1 AND id = $2 FOR KEY SHARE";
+const AWAIT_LOGINS: &str = "SELECT FROM organizations WHERE tenant = $1 AND id = $2 FOR UPDATE";
 // `$6` finds the first custom value in the index. `$7` and `$8` compare all of them.
 const PAGE: &str = select!(
     "o.slug > $2 AND (strpos(o.slug, $3) > 0 OR strpos(o.name_key, $3) > 0) AND ($5::text IS NULL OR o.slug = $5) \
@@ -108,6 +111,16 @@ impl OrganizationRows<'_> {
         named: &OrganizationRef,
     ) -> Result<Option<Organization>, StoreError> {
         self.find_by([LOCK_BY_ID, LOCK_BY_SLUG], named).await
+    }
+
+    /// Makes [`Self::await_logins`] wait until the unit of work ends. Read the organization afterwards.
+    pub async fn begin_login(&mut self, id: OrganizationId) -> Result<(), StoreError> {
+        statement!(self.0, "organizations.begin_login", query(BEGIN_LOGIN), [id.0], execute).map(drop)
+    }
+
+    /// Waits for the running logins at the organization's sources. New ones wait until the unit of work ends.
+    pub async fn await_logins(&mut self, id: OrganizationId) -> Result<(), StoreError> {
+        statement!(self.0, "organizations.await_logins", query(AWAIT_LOGINS), [id.0], execute).map(drop)
     }
 
     async fn find_by(

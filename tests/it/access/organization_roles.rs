@@ -10,6 +10,8 @@ use crate::world::mailing::Mailing;
 use crate::world::{PASSWORD, World, payload};
 
 const BOB: &str = "bob@company.example";
+const WAITING: &str =
+    "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()";
 
 async fn roles_by_password(world: &World, email: &str) -> Value {
     payload(&world.login("acme", email).await.access)["org_roles"].clone()
@@ -98,7 +100,6 @@ async fn a_job_takes_the_roles_that_an_interrupted_removal_has_left() {
 
 /// Locks the organizations and then the sessions, as disabling does. The request runs in between.
 async fn race_with_disabling<T>(world: &World, request: impl Future<Output = T>) -> T {
-    const WAITING: &str = "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()";
     let mut holder = world.db.connection().await;
     sqlx::raw_sql("BEGIN; SELECT FROM organizations FOR NO KEY UPDATE").execute(&mut holder).await.unwrap();
     let disable = async {
@@ -142,4 +143,31 @@ async fn a_takeover_locks_the_organization_before_the_sessions() {
     let takeover = Box::pin(source.create("Users", json!({"userName": ADA})));
     assert_eq!(race_with_disabling(&world, takeover).await, ada);
     world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn disabling_an_organization_ends_a_login_that_is_running_at_its_provider() {
+    let (mailing, company) = Box::pin(Mailing::with_company(&[])).await;
+    let world = &mailing.world;
+    let globex = world.add_globex_for_sources().await;
+    world.set(json!({"socialProviders": {"corp": {"organization": globex}}})).await;
+    world.make_user(ADA, true).await;
+    // A new member's login would lock the organization anyway.
+    Box::pin(company.log_in(world, ADA, &[])).await;
+    let mut holder = world.db.connection().await;
+    sqlx::raw_sql("BEGIN; LOCK browser_sessions IN SHARE MODE").execute(&mut holder).await.unwrap();
+    let disable = async {
+        until("the login to wait", || async { world.count(WAITING).await > 0 }).await;
+        world.at_organizations("PATCH", "/globex", json!({"status": "disabled"})).await
+    };
+    let release = async {
+        until("both to wait", || async { world.count(WAITING).await > 1 }).await;
+        sqlx::raw_sql("COMMIT").execute(&mut holder).await.unwrap();
+    };
+    let (mut browser, disabled, ()) =
+        tokio::join!(Box::pin(company.log_in(world, ADA, &[])), Box::pin(disable), release);
+    assert_eq!(disabled.status, 200);
+    assert!(!browser.is_logged_in("acme").await);
+    drop(browser);
+    mailing.end().await;
 }
