@@ -10,7 +10,7 @@ use hellojohn_domain::organization::OrganizationId;
 use hellojohn_domain::return_to::ReturnTo;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::{
-    AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentAnswer, ConsentPrompt, Params,
+    AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentButton, ConsentPrompt, Params,
     TenantHint, device_user_code,
 };
 use hellojohn_service::{Code, Error, Result};
@@ -56,8 +56,8 @@ pub(super) async fn submit(
     let query = oauth2::parse_query(uri.query())?;
     let shown = query.get(SHOWN_ORGANIZATION).and_then(|id| OrganizationId::parse(id).ok());
     let answer = match params.get("answer") {
-        Some("allow") => ConsentAnswer::Allow(shown),
-        Some("deny") => ConsentAnswer::Deny,
+        Some("allow") => ConsentButton::Allow(shown),
+        Some("deny") => ConsentButton::Deny,
         Some(_) | None => {
             let detail = "the form needs an answer: allow or deny";
             return Err(Error::bad_input(Code::InvalidParameter, detail).into());
@@ -106,7 +106,7 @@ impl ConsentPage {
     async fn authorize(
         &self,
         requester: &Requester,
-        answered: Option<ConsentAnswer>,
+        answered: Option<ConsentButton>,
     ) -> Result<AuthorizeOutcome> {
         let (path, params) = (self.path.clone(), &self.params);
         let (sessions, browser) = (&self.visit.sessions(), self.visit.form_cookie.cookie());

@@ -58,12 +58,12 @@ pub struct AuthorizeInput<'a> {
     /// An access token. Only used if `AUTH_ALLOW_BEARER_SESSION` is on.
     pub bearer: Option<SecretString>,
     /// The answer on the consent page, if this request comes from there.
-    pub consent_answer: Option<ConsentAnswer>,
+    pub consent_answer: Option<ConsentButton>,
 }
 
 /// The button that the user pressed on the consent page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ConsentAnswer {
+pub enum ConsentButton {
     /// Counts only for the organization that the page named, or for a login without one if it named none.
     Allow(Option<OrganizationId>),
     Deny,
@@ -433,7 +433,7 @@ impl OAuthService {
         work.read_roles_with_lock(client.access.is_some());
         let user = work.users().find_for_update(login.user).await?;
         let user = user.ok_or(Code::LoginRequired)?;
-        if asked.consent_answer == Some(ConsentAnswer::Deny) {
+        if asked.consent_answer == Some(ConsentButton::Deny) {
             if let Some(user_code) = device_user_code(asked.params) {
                 Box::pin(deny_device(&mut work, user_code)).await?;
             }
@@ -520,7 +520,7 @@ impl OAuthService {
         let given = request.scope.iter().all(|scope| policy.allows(client, known.as_ref(), scope));
         let must_ask = match asked.consent_answer {
             // The user's memberships may have changed while the page was open.
-            Some(answer) => answer != ConsentAnswer::Allow(row.organization),
+            Some(answer) => answer != ConsentButton::Allow(row.organization),
             // A consent is for all APIs and redirect URIs of its client, and any local program can pose as an agent.
             None => request.prompt.consent || !given || client.is_agent(),
         };

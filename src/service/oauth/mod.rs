@@ -41,7 +41,7 @@ mod workload;
 
 use std::sync::Arc;
 
-pub use authorize::{AuthorizeInput, ConsentAnswer};
+pub use authorize::{AuthorizeInput, ConsentButton};
 pub use authorize_outcome::{
     AuthorizationResponse, AuthorizeOutcome, ConsentPrompt, LoginPrompt, OrganizationPrompt, with_query,
 };
