@@ -22,8 +22,11 @@ impl Actor {
         Self::ALL.into_iter().find(|actor| actor.reads(email))
     }
 
+    /// Nobody reads the placeholder that an account gets when it loses its email address.
     pub(super) fn reads(self, email: &str) -> bool {
-        email.split_once('@').is_some_and(|(name, _)| name == self.name())
+        email
+            .split_once('@')
+            .is_some_and(|(name, domain)| name == self.name() && !domain.contains(".invalid"))
     }
 }
 
