@@ -127,16 +127,6 @@ async fn log_in_by_saml(site: &BrowserTestNode, browser: &Browser) {
 async fn connect_company(site: &BrowserTestNode, browser: &Browser, globex: &str) {
     browser.follow("Connect your company").await;
     browser.reach("Connect your company").await;
-    browser.unfold("Single sign-on by SAML").await;
-    browser.tab_to("Or paste the metadata").await;
-    let metadata = json!(start_company_provider().await);
-    browser.run(&format!("document.execCommand('insertText', false, {metadata})")).await;
-    browser.follow("Save").await;
-    browser.follow("Switch on").await;
-    let provider =
-        site.admin.get(&format!("{TENANT}/settings/socialProviders/globex")).await.expect(200).json();
-    assert_eq!((&provider["enabled"], &provider["organization"]), (&json!(true), &json!(globex)));
-
     browser.unfold("Accounts by SCIM").await;
     browser.follow("Make a new token").await;
     let token = browser.run("return [...document.querySelectorAll('.key')].pop().textContent").await;
@@ -147,6 +137,17 @@ async fn connect_company(site: &BrowserTestNode, browser: &Browser, globex: &str
         scim.try_send(Method::POST, "/t/acme/scim/v2/Users", &kind, Some(user.to_string().into_bytes()));
     made.await.unwrap().expect(201);
     assert_eq!(find_member(site, EMPLOYEE).await["roles"], json!(["member"]));
+
+    // SSO comes last, because the owner must then log in at the provider to go on.
+    browser.unfold("Single sign-on by SAML").await;
+    browser.tab_to("Or paste the metadata").await;
+    let metadata = json!(start_company_provider().await);
+    browser.run(&format!("document.execCommand('insertText', false, {metadata})")).await;
+    browser.follow("Save").await;
+    browser.follow("Switch on").await;
+    let provider =
+        site.admin.get(&format!("{TENANT}/settings/socialProviders/globex")).await.expect(200).json();
+    assert_eq!((&provider["enabled"], &provider["organization"]), (&json!(true), &json!(globex)));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
