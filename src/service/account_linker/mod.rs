@@ -26,6 +26,7 @@ pub(crate) use self::links::{
 };
 pub use self::strangers::StrangerCleanup;
 use self::strangers::has_factor_or_link;
+pub(crate) use self::strangers::is_session_of_creator;
 use crate::access::{AccessPolicy, AccessRefusal, check_status};
 use crate::accounts::AccountChanges;
 use crate::accounts::{LogoutCause, end_logins};

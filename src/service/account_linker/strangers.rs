@@ -147,8 +147,7 @@ impl AccountLinker {
         {
             return Ok(StrangerCleanup::None);
         }
-        // The password of the registration rules a stranger out. One from a reset does not: a stranger's link outlasts that.
-        if is_by_password && work.mail_tokens().last_reset(&user.email).await?.is_none() {
+        if is_by_password && has_first_password(work, user).await? {
             return Ok(StrangerCleanup::None);
         }
         let keeps_password = is_by_password || user.password_hash.is_none();
@@ -260,6 +259,30 @@ impl AccountLinker {
         Ok(!(user.directory.is_some()
             || self.access.is_administrator(work, user).await?
             || work.users().owner_is_known(user.id).await?))
+    }
+}
+
+/// The password of the registration rules a stranger out. One from a reset does not: a stranger's link outlasts that.
+async fn has_first_password(work: &mut UnitOfWork, user: &User) -> Result<bool> {
+    Ok(work.mail_tokens().last_reset(&user.email).await?.is_none())
+}
+
+/// Whether the session's login method is from before the email address was confirmed, so that its user has made the account.
+/// Whoever reads the mailbox can get any other session.
+pub(crate) async fn is_session_of_creator(
+    work: &mut UnitOfWork,
+    tenant: &Tenant,
+    user: &User,
+    session: &BrowserSession,
+) -> Result<bool> {
+    match FirstFactor::from_amr(&session.amr) {
+        _ if !user.email_verified => Ok(true),
+        Some(FirstFactor::Password) => has_first_password(work, user).await,
+        Some(FirstFactor::Provider(name)) => {
+            let own = Some(tenant.source_id(SourceKind::Provider, &name));
+            Ok(work.identities().unproven(user.id).await?.iter().any(|link| link.provider == own))
+        }
+        _ => Ok(false),
     }
 }
 

@@ -5,6 +5,7 @@ use hellojohn_crypto::secret::SecretString;
 
 use super::LoginService;
 use super::mailed_token::event;
+use crate::account_linker::is_session_of_creator;
 use crate::audit::{AccountAction, Requester};
 use crate::limits::LimitedAction;
 use crate::{Code, Result};
@@ -15,7 +16,7 @@ impl LoginService {
     ///
     /// Sessions and password stay: the reader of the mail is nearly always the user who registered. If a stranger registered the
     /// address, its owner can reset the password. That also removes second factors and provider links from before the
-    /// verification. The factors stay if `sessions` has a login to the account: then the reader of the mail is who added them.
+    /// verification. The factors stay if `sessions` has a login of the account's creator, who then reads the mailbox.
     /// Without such a login, the account is still cleaned when a company's source takes it over.
     ///
     /// # Errors
@@ -46,7 +47,10 @@ impl LoginService {
         let confirmed = work.mail_tokens().confirm(&presented.hash, self.0.clock.now()).await?;
         let user = confirmed.map(|confirmed| confirmed.user);
         let event = event(requester, &presented, AccountAction::VerifyEmail, user);
-        let is_in_session = login.is_some_and(|login| Some(login.user.id) == user);
+        let is_by_creator = match login.filter(|login| Some(login.user.id) == user) {
+            Some(login) => is_session_of_creator(&mut work, tenant, &login.user, &login.session).await?,
+            None => false,
+        };
         match confirmed {
             None => {
                 work.rollback();
@@ -54,7 +58,7 @@ impl LoginService {
             }
             // The address was verified before, so there is no event.
             Some(confirmed) if !confirmed.is_news => {
-                if is_in_session {
+                if is_by_creator {
                     work.users().note_known_owner(confirmed.user).await?;
                     work.commit().await?;
                 } else {
@@ -63,7 +67,7 @@ impl LoginService {
                 Ok(())
             }
             Some(confirmed) => {
-                if is_in_session {
+                if is_by_creator {
                     work.users().note_known_owner(confirmed.user).await?;
                 } else {
                     work.users().doubt_owner(confirmed.user).await?;

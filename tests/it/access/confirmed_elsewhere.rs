@@ -103,6 +103,24 @@ async fn a_login_with_a_mailed_code_keeps_the_password() {
 }
 
 #[tokio::test]
+async fn confirming_again_after_a_login_by_mailed_code_keeps_the_doubt() {
+    let settings = json!({"logins": {"mailCode": true}, "organizations": {"selfCreation": true}});
+    let mailing = Mailing::with_ways(settings).await;
+    let (world, mut owner) = (&mailing.world, mailing.world.visitor());
+    let token = register_and_confirm(&mailing, ADA).await;
+    let (page, mail) = Box::pin(mailing.mail_after(owner.ask_for_code(ADA))).await;
+    assert_eq!(owner.submit(&page, &[("code", &mail.unwrap().code())]).await.answer.status, 303);
+    let page = owner.open(&format!("/verify-email?token={token}")).await;
+    owner.post(&page.action(), &[], &[("token", &token)]).await;
+
+    let stranger = world.login("acme", ADA).await;
+    let created = world.ask("POST", "/v1/me/organizations", &stranger.access, json!({"name": "Trap"})).await;
+    assert_eq!(created.refusal().1, "email_unverified");
+    drop(owner);
+    mailing.end().await;
+}
+
+#[tokio::test]
 async fn a_companys_provider_removes_a_password_that_may_be_a_strangers() {
     let (mailing, company) = Mailing::with_company(&[]).await;
     let world = &mailing.world;
