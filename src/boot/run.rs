@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use hellojohn_cluster::{ControlPlane, HandoverError};
 use hellojohn_config::Config;
+use hellojohn_console::{with_debug_mails, with_node_report};
 use hellojohn_domain::rng::OsRng;
 use hellojohn_http::api::admin;
 use hellojohn_http::api::health::metrics_surface;
-use hellojohn_http::console;
 use hellojohn_http::grpc;
 use hellojohn_http::server::forward::ForwardedRequests;
 use hellojohn_http::server::response_cache::ListenerService;
@@ -193,8 +193,8 @@ fn start(
     metrics: Option<Listener>,
 ) -> Result<(), BootError> {
     let front = surface().into_service(&assembled.services.edge, assembled.services.state.clone())?;
-    let for_peers = console::with_node_report(front.router().clone(), assembled.services.state.clone());
-    let for_peers = console::with_debug_mails(for_peers, assembled.services.state.clone());
+    let for_peers = with_node_report(front.router().clone(), assembled.services.state.clone());
+    let for_peers = with_debug_mails(for_peers, assembled.services.state.clone());
     let inbound = ForwardedRequests::new(admin::with_refusals(for_peers, assembled.services.state.clone()));
     let answering = Arc::new(Answering { inbound, product: Handle::current() });
     listen(life, "http", public, front);

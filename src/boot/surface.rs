@@ -1,8 +1,8 @@
 //! Every route of the public listener, so that tests can compare them with the OpenAPI description; and the console.
 
+use hellojohn_console::ConsoleState;
+use hellojohn_console::own_admin_ui::{self, OwnAdminUi};
 use hellojohn_http::api::{admin, auth, health, me, mfa, oauth2, openapi, scim, session, social, well_known};
-use hellojohn_http::console::own_admin_ui::{self, OwnAdminUi};
-use hellojohn_http::console::{self, ConsoleState};
 use hellojohn_http::server::response_cache::ListenerService;
 use hellojohn_http::server::router::RouteError;
 use hellojohn_http::server::state::AppState;
@@ -40,5 +40,5 @@ pub fn console_service(
         return own_admin_ui::surface().into_service(console_edge, OwnAdminUi::new(directory, &api_origin));
     }
     let api = surface().into_router(console_edge, state.clone())?;
-    console::surface().into_service(console_edge, ConsoleState::new(state.clone(), api))
+    hellojohn_console::surface().into_service(console_edge, ConsoleState::new(state.clone(), api))
 }

@@ -4,7 +4,6 @@
 #![recursion_limit = "256"]
 
 pub mod api;
-pub mod console;
 pub mod grpc;
 pub mod pages;
 pub mod server;

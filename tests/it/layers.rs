@@ -24,11 +24,11 @@ const HOMES: &[(&str, &[&str])] = &[
     ("serde_yaml", &["src/config/", "raft/src/projection/"]),
     // A private server is asked whether it answers before the store knows of it.
     ("sqlx", &["src/store/", "src/boot/private_postgres"]),
-    ("axum", &["src/http/", "src/boot/"]),
+    ("axum", &["src/http/", "src/console/", "src/boot/"]),
     ("redis", &["src/store/limiter/"]),
     ("object_store", &["src/connectors/outbound/s3/"]),
     ("lettre", &["src/connectors/mail/"]),
-    ("minijinja", &["src/connectors/mail/", "src/http/pages/", "src/http/console/", "src/http/api/openapi/"]),
+    ("minijinja", &["src/connectors/mail/", "src/http/pages/", "src/console/", "src/http/api/openapi/"]),
 ];
 
 /// Names that a part of the tree must not use.
@@ -238,7 +238,7 @@ fn a_limit_in_a_service_has_a_share_for_each_tenant() {
 
 #[test]
 fn commands_and_the_console_take_their_paths_from_the_contract() {
-    let callers = ["src/cli/", "src/client/", "src/commands/", "src/host/", "src/http/console/"];
+    let callers = ["src/cli/", "src/client/", "src/commands/", "src/host/", "src/console/"];
     for source in workspace().iter().filter(|source| callers.iter().any(|root| source.path.starts_with(root)))
     {
         let path = source.literals.iter().find(|text| text.starts_with("/v1/"));

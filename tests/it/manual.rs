@@ -174,7 +174,7 @@ fn every_command_and_option_that_the_manual_names_exists() {
 
 #[test]
 fn every_route_that_the_manual_names_exists() {
-    let (public, console) = (hellojohn::boot::surface(), hellojohn_http::console::surface());
+    let (public, console) = (hellojohn::boot::surface(), hellojohn_console::surface());
     let routes: Vec<_> = public.routes().chain(console.routes()).collect();
     check_code(
         // Alone in its span, or after a host of ours.

@@ -15,11 +15,11 @@ use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 
 /// The hidden field with `NAME:DIGEST` for each editable field. It is one field, because a request has few parameters.
-pub(crate) const SHOWN: &str = "attributes_shown";
+pub const SHOWN: &str = "attributes_shown";
 
 /// The value `attributes` of the template `attribute_fields.html`.
 #[derive(Debug, Serialize)]
-pub(crate) struct AttributeForm<'a> {
+pub struct AttributeForm<'a> {
     fields: Vec<AttributeField<'a>>,
     shown: String,
 }
@@ -65,19 +65,22 @@ impl AttributeControl {
 
 /// How a form offers an attribute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum AttributeOffer {
+pub enum AttributeOffer {
+    /// Without a field.
     LeftOut,
+    /// With a field that cannot be edited.
     ReadOnly,
     /// At registration, where a required attribute must be filled in.
     ToNewUser,
     /// For its user, who cannot empty a required attribute.
     ToUser,
+    /// For an administrator, who may also empty a required attribute.
     ToAdministrator,
 }
 
 impl<'a> AttributeForm<'a> {
     /// The fields with the `stored` values. After a refusal, they show the refused `patch` and its `errors`.
-    pub(crate) fn new(
+    pub fn new(
         tenant: &'a Tenant,
         offer: impl Fn(&str) -> AttributeOffer,
         stored: &Map<String, Value>,
@@ -123,13 +126,13 @@ impl<'a> AttributeForm<'a> {
     }
 
     /// The label of each field, by its name in errors.
-    pub(crate) fn labels(&self) -> BTreeMap<String, &'a str> {
+    pub fn labels(&self) -> BTreeMap<String, &'a str> {
         self.fields.iter().map(|field| (field.name.clone(), field.label)).collect()
     }
 }
 
 /// The merge patch of the attributes that a posted form has changed.
-pub(crate) fn read_attribute_patch<'a>(
+pub fn read_attribute_patch<'a>(
     tenant: &Tenant,
     posted: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> Map<String, Value> {

@@ -224,7 +224,7 @@ impl<'a> HtmlPage<'a> {
 }
 
 /// CSS properties for the tenant's colour, light and dark.
-pub(crate) fn brand_style(color: Color) -> String {
+pub fn brand_style(color: Color) -> String {
     let rule = |ground| {
         let button = color.as_button_on(ground);
         format!("--main:{};--button:{button};--on-button:{}", color.as_text_on(ground), button.text())
@@ -264,7 +264,7 @@ fn policy(brand: Option<&str>, logos: &BTreeSet<&str>, script: Option<&str>, pos
 }
 
 /// How a Content-Security-Policy names a style or a script.
-pub(crate) fn hash(text: &str) -> String {
+pub fn hash(text: &str) -> String {
     format!("sha256-{}", STANDARD.encode(Sha256::digest(text)))
 }
 

@@ -15,7 +15,7 @@ const SWITCH: &str = "language";
 const COOKIE: &str = "hj_language";
 
 /// How a request chooses its [`Language`].
-pub(crate) trait RequestLanguage: Sized {
+pub trait RequestLanguage: Sized {
     /// The language of a request with this `ui_locales`.
     fn of(ui_locales: Option<&str>, headers: &HeaderMap) -> Self;
 
@@ -74,7 +74,7 @@ impl RequestLanguage for Language {
 }
 
 /// The same order of choices among the languages that the console has. `locale` is that of the user's profile.
-pub(crate) fn console_language(uri: &Uri, headers: &HeaderMap, locale: Option<&str>) -> Language {
+pub fn console_language(uri: &Uri, headers: &HeaderMap, locale: Option<&str>) -> Language {
     let parse = |tag: &str| Language::parse(tag).and_then(Language::in_console);
     let asked = Language::asked_at(uri, headers).and_then(Language::in_console);
     asked.or_else(|| locale.and_then(parse)).unwrap_or_else(|| best_accepted(headers, parse))

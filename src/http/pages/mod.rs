@@ -6,7 +6,7 @@
 //! and pass no address with a token on to other sites. Templates escape every value.
 
 mod account;
-pub(crate) mod attribute_fields;
+pub mod attribute_fields;
 mod busy_retry;
 mod consent;
 mod console_login;
@@ -20,7 +20,7 @@ mod home;
 mod html_page;
 mod invitation;
 mod join;
-pub(crate) mod language;
+pub mod language;
 mod last_way;
 mod login;
 mod logout;
@@ -55,10 +55,10 @@ pub(crate) use form_post::post_back;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::{Code, Error, Result};
-pub(crate) use html_page::{brand_style, hash as hash_for_policy};
+pub use html_page::{brand_style, hash as hash_for_policy};
 pub(crate) use language::keep_language;
 pub(crate) use page_request::tenant_in_path;
-pub(crate) use samples::sample_page;
+pub use samples::sample_page;
 pub(crate) use site_fragment::with_site_fragment;
 pub(crate) use social_return::{
     LoginPageQuery, begin_social_login, social_login_failed, social_login_succeeded, test_login_page,

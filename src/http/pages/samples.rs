@@ -13,12 +13,7 @@ use super::html_page::HtmlPage;
 ///
 /// # Errors
 /// `tenant_not_found`; `internal` for another name.
-pub(crate) fn sample_page(
-    oauth: &OAuthService,
-    tenant: Slug,
-    name: &str,
-    language: Language,
-) -> Result<Response> {
+pub fn sample_page(oauth: &OAuthService, tenant: Slug, name: &str, language: Language) -> Result<Response> {
     let hosted = oauth.find_page_tenant(&TenantHint { path: Some(tenant), ..TenantHint::default() }, None)?;
     let settings = &hosted.document().settings;
     let title = if name == "invitation" { "welcome_title".to_owned() } else { format!("{name}_title") };

@@ -127,16 +127,12 @@ async fn pass(
 ///
 /// # Errors
 /// Why there is no answer. Nodes of the first release do not answer.
-pub(crate) async fn ask_readiness(
-    plane: &ControlPlane,
-    node: &str,
-    within: Duration,
-) -> Result<Bytes, Error> {
+pub async fn ask_readiness(plane: &ControlPlane, node: &str, within: Duration) -> Result<Bytes, Error> {
     ask_node(plane, node, READYZ, within).await
 }
 
 /// The body that another node answers at `path`, which must be one for peers.
-pub(crate) async fn ask_node(
+pub async fn ask_node(
     plane: &ControlPlane,
     node: &str,
     path: &str,

@@ -111,9 +111,9 @@ impl<S: Clone + Send + Sync + 'static> Surface<S> {
         Self { missing: self.missing.or(other.missing), ..self }
     }
 
-    /// Answers paths without a route by `handler`, which wraps [`not_found`].
+    /// Answers paths without a route by `handler`, which wraps `not_found`.
     #[must_use]
-    pub(crate) fn or_missing<H: Handler<T, S>, T: 'static>(self, handler: H) -> Self {
+    pub fn or_missing<H: Handler<T, S>, T: 'static>(self, handler: H) -> Self {
         Self { missing: Some(BoxedHandler::new(handler)), ..self }
     }
 

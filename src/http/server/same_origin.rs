@@ -19,7 +19,7 @@ const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
 /// The origins of the pages that log users in: this server's own, and `UI_PUBLIC_ORIGIN`.
 #[derive(Debug)]
-pub(crate) struct OwnOrigins {
+pub struct OwnOrigins {
     origins: BTreeSet<String>,
     /// Whether the public URL is http.
     plain: bool,
@@ -36,7 +36,7 @@ impl OwnOrigins {
     }
 
     /// The origin of the console alone.
-    pub(crate) fn of_console(origin: &str) -> Self {
+    pub fn of_console(origin: &str) -> Self {
         Self { origins: BTreeSet::from([origin.to_owned()]), plain: !origin.starts_with("https:"), ui: None }
     }
 
@@ -55,7 +55,7 @@ impl OwnOrigins {
     ///
     /// # Errors
     /// `csrf_refused`.
-    pub(crate) fn check_form(&self, headers: &HeaderMap) -> Result<()> {
+    pub fn check_form(&self, headers: &HeaderMap) -> Result<()> {
         if self.admits(headers) { Ok(()) } else { Err(Code::CsrfRefused.into()) }
     }
 

@@ -67,7 +67,7 @@ fn is_for_browsers(route: &str) -> bool {
 
 impl AppState {
     /// The base of a tenant's URLs.
-    pub(crate) fn public_url_of(&self, slug: &Slug) -> String {
+    pub fn public_url_of(&self, slug: &Slug) -> String {
         let (view, installation) =
             (self.control_plane.plane().view(), self.settings.server.public_url.as_str());
         view.tenant(slug).map_or(installation, |entry| entry.tenant.public_url(installation)).to_owned()

@@ -36,7 +36,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
     assert_eq!(checked, 32);
 
     let (mut public, mut recent) = (Vec::new(), Vec::new());
-    for route in hellojohn_http::console::surface().routes() {
+    for route in hellojohn_console::surface().routes() {
         let Auth::Console { needs_recent_login } = route.auth else {
             public.push(route.path);
             continue;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_console::surface;
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_domain::clock::Clock as _;
 use hellojohn_domain::rng::OsRng;
-use hellojohn_http::console::surface;
 use hellojohn_service::console::ConsoleTickets;
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::json;

@@ -11,7 +11,8 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_api::operations::health::{GetLiveness, GetMetrics, GetReadiness, Liveness};
 use hellojohn_service::Code;
-pub(crate) use ready::{readiness, readiness_for_balancer};
+pub use ready::readiness;
+pub(crate) use ready::readiness_for_balancer;
 pub use state::HealthState;
 
 use crate::server::state::AppState;

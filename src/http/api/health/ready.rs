@@ -39,7 +39,7 @@ pub(super) async fn ready(
 }
 
 /// The answer to a plain `/readyz`.
-pub(crate) async fn readiness(state: &HealthState) -> Response {
+pub async fn readiness(state: &HealthState) -> Response {
     answer(&state.health().report(RequiredRole::Any).await, &state.leader_redirects(), state.build())
 }
 

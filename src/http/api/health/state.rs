@@ -54,7 +54,8 @@ impl HealthState {
         Self(OpaqueArc::new(parts), Arc::new(OtherNodes::new()))
     }
 
-    pub(crate) fn build(&self) -> &BuildInfo {
+    /// The build of this program.
+    pub fn build(&self) -> &BuildInfo {
         &self.0.build
     }
 
@@ -62,7 +63,8 @@ impl HealthState {
         &self.0.health
     }
 
-    pub(crate) fn lost_time(&self) -> &LostTimeService {
+    /// The service that tracks the time that a database has lost.
+    pub fn lost_time(&self) -> &LostTimeService {
         &self.0.health.watches().lost_time
     }
 
@@ -87,7 +89,8 @@ impl HealthState {
         tokio::task::spawn_blocking(move || (parts.process_metrics)()).await.unwrap_or_default()
     }
 
-    pub(crate) fn render_metrics(&self) -> String {
+    /// The recorder's metrics in the text format of Prometheus.
+    pub fn render_metrics(&self) -> String {
         self.0.metrics.render()
     }
 }

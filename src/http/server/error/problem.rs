@@ -12,7 +12,8 @@ pub fn body(error: &Error, status: u16, request_id: &str, leader_url: Option<&st
     serde_json::to_vec(&problem_of(error, status, request_id, leader_url)).unwrap_or_default()
 }
 
-pub(crate) fn problem_of(error: &Error, status: u16, request_id: &str, leader_url: Option<&str>) -> Problem {
+/// The document that [`body`] serializes.
+pub fn problem_of(error: &Error, status: u16, request_id: &str, leader_url: Option<&str>) -> Problem {
     let mut problem = Problem {
         kind: format!("urn:hellojohn:problem:{}", error.code().as_str()),
         title: error.code().title().to_owned(),

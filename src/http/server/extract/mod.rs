@@ -14,7 +14,7 @@ pub mod query;
 mod query_tenant;
 mod requester;
 pub mod segment;
-pub(crate) mod upload;
+pub mod upload;
 
 pub use body::{JsonBody, OptionalJsonBody};
 pub use caller::Caller;

@@ -17,10 +17,13 @@ const MAX_FIELDS: usize = 1000;
 
 /// A field of a multipart form.
 #[derive(Debug)]
-pub(crate) struct MultipartField {
-    pub(crate) name: String,
-    pub(crate) is_file: bool,
-    pub(crate) content: Bytes,
+pub struct MultipartField {
+    /// Its name in the form.
+    pub name: String,
+    /// Whether it has a file name.
+    pub is_file: bool,
+    /// The text or the file.
+    pub content: Bytes,
 }
 
 /// A body that is a picture.
@@ -44,12 +47,13 @@ fn raise_limits(extensions: &mut Extensions, max_bytes: usize) {
     extensions.insert(BodyLimits { max_bytes, timeout });
 }
 
-pub(crate) fn is_multipart(headers: &HeaderMap) -> bool {
+/// Whether the body is `multipart/form-data`.
+pub fn is_multipart(headers: &HeaderMap) -> bool {
     headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"multipart/form-data"))
 }
 
 /// Splits a body that was read within its limits.
-pub(crate) async fn multipart_fields(parts: Parts, bytes: Bytes) -> Result<Vec<MultipartField>, Error> {
+pub async fn multipart_fields(parts: Parts, bytes: Bytes) -> Result<Vec<MultipartField>, Error> {
     let unreadable = |why: String| {
         Error::bad_input(Code::InvalidParameter, "the form cannot be read; send it again").context(why)
     };

@@ -31,7 +31,7 @@ struct Repetition(Instant);
 pub(crate) struct HadEffect;
 
 /// The time that earlier runs and waits have taken. `None` in the first run.
-pub(crate) fn time_before(extensions: &Extensions) -> Option<Duration> {
+pub fn time_before(extensions: &Extensions) -> Option<Duration> {
     extensions.get::<Repetition>().map(|repetition| repetition.0.elapsed())
 }
 

@@ -16,7 +16,7 @@ use super::tenant_domain::tenant_at;
 
 pub mod concurrency;
 pub mod cors;
-pub(crate) mod failover;
+pub mod failover;
 pub mod limit;
 mod meters;
 pub mod observe;

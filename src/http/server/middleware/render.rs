@@ -141,7 +141,7 @@ fn remember(error: &ApiError, asker: &Asker, edge: &Edge) {
 }
 
 /// Logs the context, which is sent to nobody. `?` escapes line breaks in the caller's values.
-pub(crate) fn log(error: &Error) {
+pub fn log(error: &Error) {
     let (code, context) = (error.code().as_str(), error.private_context());
     match error.code() {
         // Expected states that every probe sees, and failures of other servers.

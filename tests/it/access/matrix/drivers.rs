@@ -177,7 +177,7 @@ fn declared_routes() -> Vec<(String, CredentialFlow, Option<RouteDriver>)> {
         (format!("{listener}{route}").replace("/t/{slug}/", "/"), route.credentials, shared_driver(route))
     };
     routes.extend(hellojohn::boot::surface().routes().map(|route| describe("", route)));
-    routes.extend(hellojohn_http::console::surface().routes().map(|route| describe("console ", route)));
+    routes.extend(hellojohn_console::surface().routes().map(|route| describe("console ", route)));
     routes.extend(
         hellojohn_http::api::health::metrics_surface().routes().map(|route| describe("metrics ", route)),
     );

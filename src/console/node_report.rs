@@ -7,14 +7,13 @@ use axum::routing::get;
 use axum::{Json, Router};
 use hellojohn_api::operations::databases::LostTimeOfDatabase;
 use hellojohn_domain::database_servers::DatabaseServers;
+use hellojohn_http::api::health::readiness;
+use hellojohn_http::server::forward::{ask_node, ask_readiness};
+use hellojohn_http::server::state::AppState;
 use hellojohn_service::console::{LeaderChange, Minute};
 use hellojohn_store::failover::DatabaseWatch;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-
-use crate::api::health::readiness;
-use crate::server::forward::{ask_node, ask_readiness};
-use crate::server::state::AppState;
 
 /// Served on the connections between nodes only.
 const PATH: &str = "/peer/report";

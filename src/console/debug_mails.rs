@@ -3,6 +3,8 @@
 use axum::routing::get;
 use axum::{Json, Router};
 use futures::future::join_all;
+use hellojohn_http::server::forward::ask_node;
+use hellojohn_http::server::state::AppState;
 use hellojohn_service::delivery::mail::DebugMail;
 use hellojohn_service::{AdminRights, Code, Error};
 use serde_json::json;
@@ -10,8 +12,6 @@ use serde_json::json;
 use super::Shown;
 use super::node_report::ANSWER;
 use super::visit::{Visit, VisitParts};
-use crate::server::forward::ask_node;
-use crate::server::state::AppState;
 
 /// Served on the connections between nodes only.
 const PATH: &str = "/peer/mails";

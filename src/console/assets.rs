@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use crate::pages::hash_for_policy;
+use hellojohn_http::pages::hash_for_policy;
 
 macro_rules! styles {
     ($($name:literal,)+) => { concat!($(include_str!(concat!("styles/", $name, ".css"))),+) };

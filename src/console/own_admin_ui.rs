@@ -6,12 +6,11 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
+use hellojohn_http::{ApiResult, Surface};
 use hellojohn_service::{Code, Error};
 use percent_encoding::percent_decode_str;
 use tower::ServiceExt as _;
 use tower_http::services::{ServeDir, ServeFile};
-
-use crate::{ApiResult, Surface};
 
 /// The files of the application. Cheap to clone.
 #[derive(Debug, Clone)]

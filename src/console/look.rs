@@ -7,6 +7,7 @@ use hellojohn_control::documents::Tenant;
 use hellojohn_control::field;
 use hellojohn_domain::color::Color;
 use hellojohn_domain::mail::MailKind;
+use hellojohn_http::pages::brand_style;
 use hellojohn_service::{AdminTask, Error, WriteCondition};
 use hellojohn_texts::Language;
 use serde::Serialize;
@@ -18,7 +19,6 @@ use super::editor::{Editor, FormView};
 use super::fields::TENANT;
 use super::form::file_of;
 use super::visit::{Visit, go_to};
-use crate::pages::brand_style;
 
 /// The operator may have replaced the templates of mails, so they get no script and no origin.
 const MAIL_POLICY: &str =

@@ -21,6 +21,7 @@ use hellojohn_control::documents::Patch;
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_domain::role::Role;
 use hellojohn_domain::terms::UserTerms;
+use hellojohn_http::pages::attribute_fields::{AttributeForm, AttributeOffer, SHOWN, read_attribute_patch};
 use hellojohn_service::sessions::offers_api_keys;
 use hellojohn_service::{AdminTask, Error};
 use hellojohn_texts::{device, text};
@@ -39,7 +40,6 @@ use super::sentences::SentencePart;
 use super::user_mails::{MailList, read_mails};
 use super::users::UserLine;
 use super::visit::{Visit, VisitParts, go_to};
-use crate::pages::attribute_fields::{AttributeForm, AttributeOffer, SHOWN, read_attribute_patch};
 
 /// Events and sessions on the page.
 const LATEST: usize = 15;

@@ -4,6 +4,9 @@
 //! audit are those of the API. They need no script, load nothing from elsewhere and cannot be framed, except the two
 //! previews that the console frames itself.
 
+// The futures of pages nest those of the services, and the compiler follows them to prove that they are `Send`.
+#![recursion_limit = "256"]
+
 mod access_lists;
 mod access_question;
 mod api;
@@ -88,14 +91,14 @@ use axum::response::Response;
 pub use debug_mails::with_debug_mails;
 use futures::FutureExt as _;
 use hellojohn_domain::opaque_arc::OpaqueArc;
+use hellojohn_http::server::same_origin::OwnOrigins;
+use hellojohn_http::server::state::AppState;
+use hellojohn_http::{Auth, Credential, CredentialFlow, Plane, Surface, Verb};
 use hellojohn_service::{Code, Error};
 pub use node_report::with_node_report;
 
 use self::api::ApiProblem;
 use self::visit::{Audience, RecentLogin, Visit, VisitParts};
-use crate::server::same_origin::OwnOrigins;
-use crate::server::state::AppState;
-use crate::{Auth, Credential, CredentialFlow, Plane, Surface, Verb};
 
 /// The state of the console's routes. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -223,7 +226,8 @@ pub fn surface() -> Surface<ConsoleState> {
         })
 }
 
-impl Surface<ConsoleState> {
+/// Declares the pages of the console.
+trait ConsoleRoutes: Sized {
     /// Adds a page that needs no recent login.
     fn page<F>(self, verb: Verb, path: &'static str, audience: Audience, handler: fn(Visit) -> F) -> Self
     where
@@ -241,6 +245,19 @@ impl Surface<ConsoleState> {
         self.guarded(Verb::Get, path, guard, handler).guarded(Verb::Post, path, guard, handler)
     }
 
+    /// Adds a page behind the checks of its audience and of a recent login.
+    fn guarded<F>(
+        self,
+        verb: Verb,
+        path: &'static str,
+        guard: (Audience, RecentLogin),
+        handler: fn(Visit) -> F,
+    ) -> Self
+    where
+        F: Future<Output = Shown> + Send + 'static;
+}
+
+impl ConsoleRoutes for Surface<ConsoleState> {
     fn guarded<F>(
         self,
         verb: Verb,

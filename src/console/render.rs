@@ -4,6 +4,8 @@ use std::sync::{Arc, LazyLock};
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_http::pages::language::RequestLanguage as _;
+use hellojohn_http::server::error::ApiError;
 use hellojohn_service::{AdminRights, AdminTask, Error};
 use hellojohn_texts::{self as texts, Language};
 use minijinja::value::{Object, Serde};
@@ -18,8 +20,6 @@ use super::charts::group_digits;
 use super::icons::icon;
 use super::side_bar::SideBar;
 use super::visit::VisitParts;
-use crate::pages::language::RequestLanguage as _;
-use crate::server::error::ApiError;
 
 /// The beginning of the names of the console's texts. Templates leave it out.
 const TEXT_PREFIX: &str = "console_";
@@ -142,11 +142,12 @@ const TEMPLATES: &[(&str, &str)] = templates![
 ];
 
 /// The login page shows the same marks.
-const PROVIDER_MARK: (&str, &str) = ("provider_mark", include_str!("../pages/templates/provider_mark.html"));
+const PROVIDER_MARK: (&str, &str) =
+    ("provider_mark", include_str!("../http/pages/templates/provider_mark.html"));
 
 /// The account page has the same fields.
 const ATTRIBUTE_FIELDS: (&str, &str) =
-    ("attribute_fields", include_str!("../pages/templates/attribute_fields.html"));
+    ("attribute_fields", include_str!("../http/pages/templates/attribute_fields.html"));
 
 static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     let mut environment = Environment::new();

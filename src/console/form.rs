@@ -4,10 +4,9 @@ use axum::body::Body;
 use axum::http::request::Parts;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hellojohn_http::server::extract::{body, upload};
 use hellojohn_service::Error;
 use url::form_urlencoded;
-
-use crate::server::extract::{body, upload};
 
 /// The fields. That of a file has its content in base64url, so that a later form can carry it in a hidden field.
 pub(super) async fn fields(parts: &Parts, body: Body) -> Result<Vec<(String, String)>, Error> {

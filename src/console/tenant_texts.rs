@@ -6,6 +6,7 @@ use hellojohn_api::operations::tenants::PutTenant;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{field, limits};
 use hellojohn_domain::mail::MailKind;
+use hellojohn_http::pages::sample_page;
 use hellojohn_service::WriteCondition;
 use hellojohn_texts::{Language, PAGE_TEXTS, TenantTexts, fill, tenant_placeholders, text};
 use serde::Serialize;
@@ -15,7 +16,6 @@ use super::Shown;
 use super::api::ApiProblem;
 use super::look::{framed_page, login_page, preview_language};
 use super::visit::{Visit, go_to, with_query};
-use crate::pages::sample_page;
 
 /// The choice for the texts that all emails share.
 const ALL_MAILS: &str = "mails";

@@ -9,7 +9,7 @@ use url::Url;
 
 use super::fields::texts_in;
 
-const MANUAL: &str = include_str!("../../../docs/connect/login-examples.md");
+const MANUAL: &str = include_str!("../../docs/connect/login-examples.md");
 
 /// The redirect URIs that Connect proposes.
 pub(super) const WEB_CALLBACK: &str = "http://localhost:3000/callback";

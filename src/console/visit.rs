@@ -13,6 +13,13 @@ use futures::future::BoxFuture;
 use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::opaque_arc::OpaqueArc;
+use hellojohn_http::CredentialFlow;
+use hellojohn_http::pages::language::console_language;
+use hellojohn_http::server::cookies::value_of;
+use hellojohn_http::server::extract::{ClientInfo, Extracted};
+use hellojohn_http::server::middleware::failover::time_before;
+use hellojohn_http::server::redirect::redirect;
+use hellojohn_http::server::state::AppState;
 use hellojohn_service::audit::{Administrator, Requester};
 use hellojohn_service::console::ConsoleUser;
 use hellojohn_service::{AdminRights, AdminTask, Code, Error};
@@ -25,13 +32,6 @@ use super::access_question::AccessQuestion;
 use super::api::ApiProblem;
 use super::users::FILTERS;
 use super::{ConsoleState, Shown, form};
-use crate::CredentialFlow;
-use crate::pages::language::console_language;
-use crate::server::cookies::value_of;
-use crate::server::extract::{ClientInfo, Extracted};
-use crate::server::middleware::failover::time_before;
-use crate::server::redirect::redirect;
-use crate::server::state::AppState;
 
 /// How long reads wait for the visitor's last write. After that every working node has it.
 const INDEX_LIFE: Duration = Duration::from_secs(30);

@@ -15,6 +15,12 @@ use hellojohn_api::{ApiCall, FieldError, Operation, UntypedCall};
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::SourceField;
 use hellojohn_control::format::APPLICATIONS_FORMAT;
+use hellojohn_http::server::edge::Connection;
+use hellojohn_http::server::error::{problem, status_of};
+use hellojohn_http::server::extract::{ClientInfo, conditions};
+use hellojohn_http::server::middleware::render::log;
+use hellojohn_http::server::read_view::APPLIED_INDEX;
+use hellojohn_http::server::request_id;
 use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::de::DeserializeOwned;
@@ -22,12 +28,6 @@ use serde_json::Value;
 use tower::ServiceExt as _;
 
 use super::visit::{Cookie, VisitParts};
-use crate::server::edge::Connection;
-use crate::server::error::{problem, status_of};
-use crate::server::extract::{ClientInfo, conditions};
-use crate::server::middleware::render::log;
-use crate::server::read_view::APPLIED_INDEX;
-use crate::server::request_id;
 
 /// Largest answer of the API that is read.
 const MAX_ANSWER: usize = 16 * 1024 * 1024;

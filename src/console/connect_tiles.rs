@@ -50,7 +50,7 @@ pub(super) async fn show(visit: Visit) -> Shown {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::console::icons::icon;
+    use crate::icons::icon;
 
     #[test]
     fn every_preset_has_a_category_and_an_icon() {

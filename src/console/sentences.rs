@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn every_action_and_every_change_has_a_sentence() {
-        let source = include_str!("../../../raft/control/src/command.rs");
+        let source = include_str!("../../raft/control/src/command.rs");
         let names = source.split_once("pub fn action(").unwrap().1.split_once("pub fn").unwrap().0;
         let commands: Vec<_> =
             names.split("=> \"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
