@@ -7,6 +7,7 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt as _};
 use hellojohn_cluster::{ControlPlane, ForwardError, ForwardHandler, RpcFailure};
 use hellojohn_http::server::forward::{ForwardedRequests, Forwarder, NotForwarded};
+use hellojohn_tasks::TaskContext;
 use tokio::runtime::Handle;
 
 /// The way to the leader.
@@ -46,7 +47,7 @@ impl ForwardHandler for Answering {
             }
         };
         // The peer may stop waiting. The write may then still happen, as with any caller that disconnects.
-        let task = AbortOnDrop(self.product.spawn(work));
+        let task = AbortOnDrop(self.product.spawn(TaskContext::all_tenants().enter(work)));
         task.boxed()
     }
 }

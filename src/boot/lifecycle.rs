@@ -15,6 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::FutureExt as _;
+use hellojohn_tasks::TaskContext;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::task::AbortHandle;
 use tokio_util::sync::CancellationToken;
@@ -106,7 +107,7 @@ impl Lifecycle {
     }
 
     /// Spawns a task that runs until the soft signal. When it ends with `Err` or a panic, the process stops; when it
-    /// ends with `Ok`, the others go on.
+    /// ends with `Ok`, the others go on. The task serves all tenants.
     pub fn spawn<E: fmt::Display + Send>(
         &self,
         name: impl Into<String>,
@@ -119,7 +120,8 @@ impl Lifecycle {
         let id = state.next;
         state.next += 1;
         let handle = self.tracker.spawn(async move {
-            let failure = match AssertUnwindSafe(task).catch_unwind().await {
+            let failure = match AssertUnwindSafe(TaskContext::all_tenants().enter(task)).catch_unwind().await
+            {
                 Ok(Ok(())) => None,
                 Ok(Err(error)) => Some(format!("{label}: {error}")),
                 Err(_) => Some(format!("{label}: panicked")),

@@ -12,9 +12,8 @@ use hellojohn_control::{
 use hellojohn_domain::clock::Clock;
 use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_raft::{Node, ProposeError};
+use hellojohn_tasks::TaskContext;
 use tracing::Instrument as _;
-
-use crate::host_tenant;
 
 /// Actor, request and precondition of a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -84,9 +83,12 @@ impl ControlPlane {
         Self { node: OpaqueArc::new(node), clock }
     }
 
-    /// The newest view. Lock-free. At a tenant's own domain it has only that tenant, see [`host_tenant`].
+    /// The newest view. Lock-free. At a tenant's own domain it has only that tenant, see [`TaskContext::host_tenant`].
+    ///
+    /// # Panics
+    /// In a task without a [`TaskContext`].
     pub fn view(&self) -> Arc<View> {
-        match host_tenant::current() {
+        match TaskContext::host_tenant() {
             Some(tenant) => Arc::new(self.whole_view().narrowed_to(&tenant.slug)),
             None => self.whole_view(),
         }

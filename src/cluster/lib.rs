@@ -4,7 +4,6 @@
 //! requests; the services decide what may be written.
 
 mod control_plane;
-pub mod host_tenant;
 pub mod offline;
 mod resealing;
 mod sealing;

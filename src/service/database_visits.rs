@@ -10,6 +10,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use hellojohn_control::Slug;
+use hellojohn_tasks::TaskContext;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use tokio_util::task::TaskTracker;
@@ -95,14 +96,14 @@ impl BackgroundVisits {
         }
         // Databases that are known to fail take no turn, because enough of them would hold all turns.
         let (visits, takes_turn) = (Arc::clone(self), !state.is_failing);
-        state.task = Some(self.tasks.spawn(async move {
+        state.task = Some(self.tasks.spawn(TaskContext::all_tenants().enter(async move {
             loop {
                 let result = visit_database(takes_turn.then_some(&visits.turns), work()).await;
                 if !visits.finish(&tenant, &result) || visits.tasks.is_closed() {
                     break;
                 }
             }
-        }));
+        })));
     }
 
     /// Logs a problem when it begins or ends. Returns whether the visit must be repeated at once.

@@ -12,6 +12,7 @@ use hellojohn_control::View;
 use hellojohn_crypto::signer::KeyOpener;
 use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_store::{Database, Outage, Pools, StoreError};
+use hellojohn_tasks::TaskContext;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -195,7 +196,9 @@ impl HealthService {
             return self.report(wanted).await;
         };
         let (service, (send, receive)) = (self.clone(), oneshot::channel());
-        database.finish_in_background(async move { drop(send.send(service.look().await)) });
+        database.finish_in_background(
+            TaskContext::all_tenants().enter(async move { drop(send.send(service.look().await)) }),
+        );
         let (cluster, looked) = tokio::join!(self.0.plane.node().status(), timeout(PROMPT, receive));
         self.report_of(cluster, &looked.ok().and_then(Result::ok).unwrap_or(before), wanted)
     }

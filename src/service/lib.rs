@@ -16,7 +16,6 @@ pub mod client_ip;
 pub mod clock_watch;
 pub mod console;
 pub mod control_plane;
-pub mod correlation;
 mod database_visits;
 pub mod declared_attributes;
 mod default_groups;

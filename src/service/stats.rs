@@ -9,6 +9,7 @@ use std::time::Duration;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
 use hellojohn_domain::stats::{DayTallies, TenantStats, UserCounts, days_until, start_of_day};
+use hellojohn_tasks::TaskContext;
 
 use crate::user_store::UserStores;
 use crate::{AdminRights, Result};
@@ -52,7 +53,7 @@ impl UserStores {
     fn count_in_background(&self, entry: Arc<TenantEntry>) -> Result<()> {
         let Ok(permit) = Arc::clone(&self.count_permits).try_acquire_owned() else { return Ok(()) };
         let (stores, database) = (self.clone(), self.database(&entry.tenant)?);
-        database.finish_in_background(async move {
+        database.finish_in_background(TaskContext::all_tenants().enter(async move {
             let tenant = entry.tenant.slug.as_str();
             match tokio::time::timeout(COUNT_LIMIT, Box::pin(stores.count_and_save(&entry))).await {
                 Ok(Ok(())) => {}
@@ -60,7 +61,7 @@ impl UserStores {
                 Err(_) => tracing::warn!(tenant, "counting the statistics timed out"),
             }
             drop(permit);
-        });
+        }));
         Ok(())
     }
 

@@ -17,13 +17,13 @@ use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
 use hellojohn_store::{
     self as store, Database, Dsn, Outage, Pools, RequestScope, TenantGeneration, UnitOfWork,
 };
+use hellojohn_tasks::TaskContext;
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
 use super::audit::{AdminAction, AdminEvent, Administrator};
 use super::delivery::commit_duties::UseCaseDuties;
 use super::{Code, Error, Result};
-use crate::correlation;
 use crate::stats::PARALLEL_COUNTS;
 use crate::webhooks::WebhookSignals;
 
@@ -118,7 +118,7 @@ impl UserStores {
         work.roles().follow_renames(tenant)?;
         work.roles().read_at(self.now())?;
         if tenant.settings.has_events() {
-            Box::pin(work.switch_events_on(correlation::current().as_deref())).await?;
+            Box::pin(work.switch_events_on(TaskContext::correlation_id().as_deref())).await?;
         }
         Ok(work)
     }

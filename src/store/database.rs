@@ -362,7 +362,7 @@ impl Database {
         refused.or_else(|| self.0.breaker.reason())
     }
 
-    /// Finishes `work` in the background. [`Self::close`] waits for it.
+    /// Finishes `work` in the background. [`Self::close`] waits for it. It inherits no `TaskContext`.
     pub fn finish_in_background(&self, work: impl Future<Output = ()> + Send + 'static) {
         // Without a runtime the process is ending, and dropping the task closes the connection.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {

@@ -25,6 +25,7 @@ const HOMES: &[(&str, &[&str])] = &[
     // A private server is asked whether it answers before the store knows of it.
     ("sqlx", &["src/store/", "src/boot/private_postgres"]),
     ("axum", &["src/http/", "src/console/", "src/boot/"]),
+    ("tokio::task_local", &["src/tasks/"]),
     ("redis", &["src/store/limiter/"]),
     ("object_store", &["src/connectors/outbound/s3/"]),
     ("lettre", &["src/connectors/mail/"]),
@@ -61,10 +62,16 @@ const NEVER: &[(&str, &[&str])] = &[
         ],
     ),
     ("src/service/", &["hyper", "tower", "tower_http", "reqwest"]),
+    ("src/service/", SPAWNS),
+    ("src/http/", SPAWNS),
+    ("src/console/", SPAWNS),
     ("src/import/", &["std::fs", "std::net", "std::process"]),
     ("src/api/", &["tokio", "std::fs", "std::process", "reqwest"]),
     ("src/domain/", &["tokio", "std::fs", "std::net", "std::process", "reqwest", "hyper"]),
 ];
+
+/// These start a task without a `TaskContext`. `hellojohn-tasks` has the functions that give it one.
+const SPAWNS: &[&str] = &["tokio::spawn", "tokio::task::spawn", "tokio::task::JoinSet"];
 
 /// Crates that make a machine impure, as dependencies of `hellojohn-control`.
 const IMPURE_CRATES: &[&str] = &["tokio", "openraft", "sled", "rand", "hellojohn-raft", "futures", "mio"];

@@ -7,6 +7,7 @@ use axum::body::Body;
 use axum::response::Response;
 use futures::stream;
 use hellojohn_service::{Error, Result};
+use hellojohn_tasks::TaskContext;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
@@ -63,7 +64,8 @@ impl GrpcHealth {
         let is_known = SERVICES.contains(&service);
         let changes =
             stream::unfold((self.clone(), permit, None), move |(health, permit, sent)| async move {
-                let status = health.wait_for_change(is_known, sent).await?;
+                // The connection polls this body after the call has left its context.
+                let status = TaskContext::all_tenants().enter(health.wait_for_change(is_known, sent)).await?;
                 Some((HealthCheckResponse { status: status.into() }, (health, permit, Some(status))))
             });
         Ok(wire::send_stream(changes))

@@ -21,6 +21,7 @@ use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use hellojohn_service::oauth::OAuthService;
 use hellojohn_service::{Code, Error, client_ip};
+use hellojohn_tasks::TaskContext;
 use tokio_util::sync::CancellationToken;
 use tonic_health::pb::HealthCheckRequest;
 use tonic_reflection::server::Builder;
@@ -89,7 +90,7 @@ pub fn service(
     let server = Arc::new(GrpcServer { edge: edge.clone(), oauth: state.oauth.clone(), health, reflection });
     let answer = service_fn(move |request: Request| -> BoxFuture<'static, Result<Response, Infallible>> {
         let server = Arc::clone(&server);
-        Box::pin(async move { Ok(server.answer(request).await) })
+        Box::pin(async move { Ok(TaskContext::all_tenants().enter(server.answer(request)).await) })
     });
     Ok(ListenerService::from(Router::<()>::new().fallback_service(answer)))
 }

@@ -3,11 +3,11 @@
 use axum::extract::State;
 use axum::http::{Extensions, StatusCode, Uri, header};
 use axum::response::Response;
-use hellojohn_cluster::host_tenant;
 use hellojohn_control::Slug;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::{LogoutInput, LogoutOutcome, PageTenant, Params};
 use hellojohn_service::{Code, Error, Result};
+use hellojohn_tasks::TaskContext;
 use hellojohn_texts::{Language, text};
 use minijinja::context;
 use url::form_urlencoded::Serializer;
@@ -126,7 +126,7 @@ impl LogoutPage {
     /// This request at the tenant's own domain, which has the browser's cookie. `None` if it is answered here.
     fn url_at_own_domain(&self, leaving: &LogoutOutcome) -> Option<String> {
         let base = leaving.hosted.as_ref()?.document().settings.public_url.as_deref()?;
-        if leaving.ended || self.form.is_some() || host_tenant::current().is_some() {
+        if leaving.ended || self.form.is_some() || TaskContext::host_tenant().is_some() {
             return None;
         }
         let query = Serializer::new(String::new()).extend_pairs(self.params.iter()).finish();

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue, header};
-use hellojohn_cluster::host_tenant;
 use hellojohn_config::auth::DEVICE_COOKIE;
 use hellojohn_config::{Config, SameSite};
 use hellojohn_control::Slug;
@@ -13,6 +12,7 @@ use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::mfa::DEVICE_TTL;
 use hellojohn_service::{Error, Result};
+use hellojohn_tasks::TaskContext;
 
 use crate::server::same_origin::OwnOrigins;
 
@@ -192,7 +192,7 @@ impl CookieRules {
 
 /// Browsers drop a cookie for `domain` that comes from a tenant's host outside it.
 fn covers_host(domain: &str) -> bool {
-    host_tenant::current().is_none_or(|tenant| {
+    TaskContext::host_tenant().is_none_or(|tenant| {
         let below = tenant.settings.public_host().and_then(|host| host.strip_suffix(domain));
         below.is_some_and(|below| below.is_empty() || below.ends_with('.'))
     })

@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
-use hellojohn_cluster::host_tenant;
 use hellojohn_config::Config;
 use hellojohn_service::{Code, Error, Result};
+use hellojohn_tasks::TaskContext;
 
 use crate::server::error::{ApiError, ApiResult};
 use crate::server::state::AppState;
@@ -73,7 +73,7 @@ impl OwnOrigins {
     }
 
     fn contains(&self, origin: &str) -> bool {
-        match host_tenant::current() {
+        match TaskContext::host_tenant() {
             Some(tenant) => tenant.settings.public_url.as_deref() == Some(origin),
             None => self.origins.contains(origin),
         }

@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use axum::http::{HeaderMap, Uri, header};
 use axum::response::{IntoResponse as _, Response};
-use hellojohn_cluster::host_tenant;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{ClientId, Slug, View};
 use hellojohn_service::{Code, implied_tenant};
+use hellojohn_tasks::TaskContext;
 
 use super::edge::Edge;
 use super::error::ApiError;
@@ -35,7 +35,7 @@ pub(super) fn tenant_at(edge: &Edge, uri: &Uri, headers: &HeaderMap) -> Option<A
 
 /// The answer in place of the route's, if the request belongs to another host.
 pub(super) fn divert(edge: &Edge, spec: &RouteSpec, uri: &Uri) -> Option<Response> {
-    if host_tenant::current().is_some() {
+    if TaskContext::host_tenant().is_some() {
         let is_hidden = spec.auth.administers() || OF_THE_NODE.contains(&spec.path);
         return is_hidden.then(|| ApiError::from(Code::RouteNotFound).into_response());
     }

@@ -8,10 +8,11 @@ use hellojohn_domain::audit::{
 };
 use hellojohn_domain::user::UserId;
 use hellojohn_store::pg::audit::AuditRow;
+use hellojohn_tasks::TaskContext;
 use hellojohn_texts::Language;
 use uuid::Uuid;
 
-use crate::{AdminRights, correlation};
+use crate::AdminRights;
 
 /// The origin of a request, for audit records.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -272,7 +273,7 @@ fn row(
     AuditRow {
         outcome: outcome.as_str().to_owned(),
         reason: outcome.reason().map(str::to_owned),
-        correlation_id: correlation::unless_request_id(&requester.request_id),
+        correlation_id: TaskContext::correlation_id_other_than(&requester.request_id),
         ip: Some(requester.ip.to_string()),
         user_agent: requester.user_agent.as_deref().map(|agent| truncate_visible(agent, MAX_AGENT)),
         ..AuditRow::new(tenant.map_or(SYSTEM, Slug::as_str), at, id, action, request_id)

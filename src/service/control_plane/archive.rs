@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_tasks::TaskContext;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::ControlPlaneService;
@@ -43,7 +44,8 @@ impl ControlPlaneService {
         })?;
         let plane = self.plane.clone();
         // A caller that disconnects and tries again must not start a second one.
-        let made = tokio::spawn(async move { plane.node().archive().await.map(|archive| (archive, turn)) });
+        let made = TaskContext::all_tenants()
+            .spawn(async move { plane.node().archive().await.map(|archive| (archive, turn)) });
         let ((index, bytes), turn) = made.await.map_err(Error::internal)?.map_err(Error::internal)?;
         Ok(SavedArchive { index, bytes, turn })
     }

@@ -15,10 +15,11 @@ impl LeaderGate for ControlPlaneService {
         Box::pin(async { self.plane.node().wait_until_writable().await.map_err(|error| self.refused(error)) })
     }
 
+    // This and `applied_index` take the whole view, because the cache of responses asks before a request has a context.
     fn check_knows(&self) -> Result<()> {
         // A restarting node applies older states first. The global keys are the first thing that a cluster writes, so
         // without them it knows nothing yet.
-        if !self.plane.node().caught_up() || self.plane.view().global_keys().is_empty() {
+        if !self.plane.node().caught_up() || self.plane.whole_view().global_keys().is_empty() {
             return Err(
                 Error::new(Code::ClusterNotFormed).detail("this node has not received the control plane yet")
             );
@@ -35,6 +36,6 @@ impl LeaderGate for ControlPlaneService {
     }
 
     fn applied_index(&self) -> u64 {
-        self.plane.view().applied_index()
+        self.plane.whole_view().applied_index()
     }
 }

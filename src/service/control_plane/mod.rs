@@ -67,6 +67,7 @@ use hellojohn_control::{Command, Idempotency, Outcome, Sealed, Slug, TenantEntry
 use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_store::Pools;
+use hellojohn_tasks::TaskContext;
 pub use keys::FinishedRotation;
 pub use last_backup::LastBackup;
 pub use members::MemberChange;
@@ -77,7 +78,6 @@ use tokio::time::Instant;
 use self::access_cleanup::CleanedTenants;
 use self::spare_keys::SpareKeys;
 use crate::access::AccessPolicy;
-use crate::correlation;
 use crate::tokens::TokenLifetimes;
 use crate::write_context::WriteCondition;
 use crate::{Code, Error, Result, WriteContext};
@@ -253,7 +253,7 @@ fn asked(context: &WriteContext) -> Option<Idempotency> {
 /// Actor and request id for the command.
 fn origin(context: &WriteContext) -> WriteOrigin {
     WriteOrigin {
-        correlation_id: correlation::unless_request_id(&context.request_id),
+        correlation_id: TaskContext::correlation_id_other_than(&context.request_id),
         actor: context.principal.actor(),
         request_id: context.request_id.clone(),
         ip: Some(context.client_ip),

@@ -11,11 +11,11 @@ use hellojohn_control::{Slug, Timestamp, View};
 use hellojohn_store::Database;
 use hellojohn_store::pg::live_clients::{LiveClient, LiveSessions};
 use hellojohn_store::pg::refresh_tokens::RevokedSessions;
+use hellojohn_tasks::TaskContext;
 use uuid::Uuid;
 
 use super::ControlPlaneService;
 use super::sweep::own_databases;
-use crate::correlation;
 use crate::database_visits::run_on_each;
 use crate::events::{close_unused_streams, has_events};
 use crate::user_store::UserStores;
@@ -132,7 +132,7 @@ pub(super) async fn revoke_all(
     loop {
         let mut work = database.begin(slug).await?.with_duties(stores.duties.clone());
         if has_events(&stores.view(), slug) {
-            work.switch_events_on(correlation::current().as_deref()).await?;
+            work.switch_events_on(TaskContext::correlation_id().as_deref()).await?;
         }
         let some = work.refresh_tokens().revoke_some(all, now).await?;
         work.commit().await?;

@@ -18,6 +18,7 @@ use hellojohn_domain::rng::{OsRng, bytes};
 use hellojohn_domain::shared_limit::{SharedLimit, SharedPermit};
 use hellojohn_store::Database;
 use hellojohn_store::pg::outbox::{OutboxMessage, Taken};
+use hellojohn_tasks::TaskContext;
 use tokio::sync::Notify;
 use tokio_util::task::TaskTracker;
 
@@ -366,7 +367,7 @@ impl<S: MessageSender> Outbox<S> {
                 continue;
             }
             let (view, database) = (Arc::clone(view), database.clone());
-            self.0.tasks.spawn(async move {
+            self.0.tasks.spawn(TaskContext::all_tenants().enter(async move {
                 let outbox = busy.outbox.clone();
                 let more = outbox.send_batch(&view, &database, &lane, &busy.id, taken).await;
                 let owner = busy.id.0.clone();
@@ -376,7 +377,7 @@ impl<S: MessageSender> Outbox<S> {
                     outbox.signal().own_databases().extend(owner);
                     outbox.wake().notify_one();
                 }
-            });
+            }));
         }
         if let Some(owner) = owner {
             let is_empty = async { Ok(database.outbox_backlog::<S::Message>().await?.count == 0) };

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::event::{EventCursor, EventType, TenantEvent};
+use hellojohn_tasks::TaskContext;
 use tokio::sync::{Semaphore, broadcast};
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
@@ -45,7 +46,7 @@ impl TenantFanOut {
     pub(super) fn start(feed: EventFeed, entry: Arc<TenantEntry>, cursor: EventCursor) -> Self {
         let users = Arc::<UserChannels>::default();
         let (channels, slug) = (Arc::clone(&users), entry.tenant.slug.clone());
-        let task = tokio::spawn(async move {
+        let task = TaskContext::all_tenants().spawn(async move {
             tokio::join!(
                 follow_events(&feed, &slug, cursor, &channels),
                 follow_view(&feed, entry, &channels)

@@ -10,6 +10,7 @@ use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, View};
 use hellojohn_domain::event::{EventType, TenantEvent};
 use hellojohn_store::Database;
+use hellojohn_tasks::TaskContext;
 use serde_json::json;
 
 use super::{EventFeed, close_unused_streams, has_events, lock};
@@ -78,11 +79,11 @@ impl EventFeed {
             let own = stores.own_database(&slug).ok().flatten();
             for database in stores.pools().global().into_iter().chain(&own) {
                 let (stores, slug, target) = (stores.clone(), slug.clone(), database.clone());
-                database.finish_in_background(async move {
+                database.finish_in_background(TaskContext::all_tenants().enter(async move {
                     if let Err(error) = close_unused_streams(&stores, &target, Some(&slug)).await {
                         tracing::warn!(tenant = %slug, ?error, "cannot switch events off in the database yet");
                     }
-                });
+                }));
             }
         }
     }
@@ -103,14 +104,14 @@ impl EventFeed {
         state.is_running = true;
         let waits_in_global = std::mem::take(&mut state.waits_in_global);
         let (feed, tenant) = (self.clone(), Arc::clone(tenant));
-        database.finish_in_background(async move {
+        database.finish_in_background(TaskContext::all_tenants().enter(async move {
             let turns = tenant.settings.user_store.is_none().then_some(&feed.0.global_turns);
             let numbering =
                 visit_database(turns, Box::pin(feed.number_tenant(&tenant, is_open, waits_in_global)));
             if let Some(result) = feed.0.stop.run_until_cancelled(numbering).await {
                 lock(&feed.0.numbering).entry(tenant.slug.clone()).or_default().finish(&tenant, result.err());
             }
-        });
+        }));
     }
 
     async fn number_tenant(&self, tenant: &Tenant, is_open: bool, waits_in_global: bool) -> Result<()> {

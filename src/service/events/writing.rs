@@ -7,10 +7,10 @@ use hellojohn_domain::change_id::ChangeId;
 use hellojohn_domain::event::{EventType, NewEvent};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::audit::AuditRow;
+use hellojohn_tasks::TaskContext;
 use serde_json::json;
 
 use crate::audit::{AccountAction, AccountEvent, AuditEvent, AuditOutcome};
-use crate::correlation;
 use crate::user_store::UserStores;
 
 impl UserStores {
@@ -114,7 +114,7 @@ fn of_request(event_type: EventType, event: &AccountEvent<'_>) -> NewEvent {
     let data = json!({"ip": event.requester.ip, "user_agent": event.requester.user_agent});
     NewEvent {
         client_id: event.client_id.map(str::to_owned),
-        correlation_id: correlation::current().map(|id| id.to_string()),
+        correlation_id: TaskContext::correlation_id().map(|id| id.to_string()),
         ..NewEvent::new(event.tenant, event_type, event.actor.map(|user| user.0), data)
     }
 }

@@ -6,20 +6,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn_cluster::host_tenant;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::hash_pool::AdmittedLogin;
 use hellojohn_crypto::sealed_answer::FormKey;
 use hellojohn_crypto::secret::SecretBytes;
 use hellojohn_domain::rng;
 use hellojohn_store::RequestScope;
+use hellojohn_tasks::TaskContext;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
-use tracing::Instrument as _;
 
 use super::LoginService;
 use crate::client_ip;
-use crate::correlation;
 use crate::{Code, Error, Result};
 
 /// How long an answer is given again.
@@ -125,18 +123,18 @@ impl LoginService {
     ) -> Result<T> {
         let (service, (send, receive)) = (self.clone(), oneshot::channel());
         let database = self.0.stores.database(&claim.entry.tenant)?;
-        let work = RequestScope::enter(RequestScope::current(), work);
         let task = async move {
             let (result, answer) = timeout(limit, work).await.ok().unzip();
-            if let Err(error) = service.keep_answer(&claim, answer.flatten()).await {
+            // Its commit is no effect of the request.
+            if let Err(error) = RequestScope::enter(None, service.keep_answer(&claim, answer.flatten())).await
+            {
                 tracing::debug!(?error, "the answer to a form was not kept");
             }
             // The caller may be gone.
             drop(send.send(result));
         };
-        let task = host_tenant::scope(host_tenant::current(), task);
         let task = client_ip::scope(client_ip::current(), task);
-        database.finish_in_background(correlation::scope(correlation::current(), task).in_current_span());
+        database.finish_in_background(TaskContext::carry(task));
         receive.await.map_err(Error::internal)?.ok_or_else(|| Code::DeadlineExceeded.into())
     }
 

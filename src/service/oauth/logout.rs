@@ -9,13 +9,13 @@
 //! Some applications call this address themselves, without the browser's cookie. Then the ID token is all there is.
 //! ID tokens stand in addresses and logs, so it counts only until it expires, and ends only the session in its `sid`.
 
-use hellojohn_cluster::host_tenant;
 use hellojohn_control::documents::{RedirectKind, ResponseMode};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_domain::browser_session::BrowserSession;
 use hellojohn_domain::refresh_token::FamilyId;
 use hellojohn_domain::user::{User, UserId};
+use hellojohn_tasks::TaskContext;
 
 use super::authorization_request::invalid_parameter;
 use super::id_token_hint::{LogoutHint, read_logout_hint};
@@ -80,7 +80,7 @@ impl OAuthService {
             self.choose_session(sessions, tenant.as_ref(), client_id.as_ref()).await?.unzip();
         if tenant.is_none() {
             whereabouts.path =
-                session.as_ref().map(|session| session.tenant.clone()).or_else(host_tenant::slug);
+                session.as_ref().map(|session| session.tenant.clone()).or_else(TaskContext::host_slug);
         }
         let said = whereabouts.slug()?.is_some() || client_id.is_some();
         let hosted = said.then(|| self.find_page_tenant(&whereabouts, client_id.as_ref())).transpose()?;

@@ -5,16 +5,17 @@ use hellojohn_domain::event::NewEvent;
 use hellojohn_domain::refresh_token::TokenHash;
 use hellojohn_store::pg::code_redemption::RedeemedCode;
 use hellojohn_store::pg::refresh_tokens::event_of_new_family;
+use hellojohn_tasks::TaskContext;
 
 use super::exchange_code::{
     CodeGrant, CodeRedemption, browser_grant, check_redeemer, check_usable, redemption_event,
 };
 use super::{OAuthService, Params};
+use crate::Result;
 use crate::access::{AccessPoint, AccountFacts, has_sso_only_provider};
 use crate::audit::{AccountEvent, AuditEvent as _, Requester};
 use crate::login_target::TenantClient;
 use crate::tokens::TokenSet;
-use crate::{Result, correlation};
 
 impl OAuthService {
     /// Issues the tokens for a valid code. `None` is no refusal: nothing was written, and the caller decides under the lock of
@@ -59,7 +60,7 @@ impl OAuthService {
         let audit = stores.event_row(&event);
         let mut events = stores.events_of_audit(&event, &audit);
         if entry.tenant.settings.has_events() {
-            let correlation_id = correlation::current().map(|id| id.to_string());
+            let correlation_id = TaskContext::correlation_id().map(|id| id.to_string());
             events.push(NewEvent { correlation_id, ..event_of_new_family(&family) });
         }
         let hears_logout = client.backchannel_logout_uri.is_some();

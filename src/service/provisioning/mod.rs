@@ -20,6 +20,7 @@ use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::shared_limit::SharedLimit;
 use hellojohn_store::pg::provisioning_targets::StartedTarget;
+use hellojohn_tasks::TaskContext;
 use tokio_util::task::TaskTracker;
 use uuid::Uuid;
 
@@ -162,12 +163,12 @@ impl ProvisioningService {
             client,
             holder: self.0.stores.random_id(),
         };
-        self.0.tasks.spawn(async move {
+        self.0.tasks.spawn(TaskContext::all_tenants().enter(async move {
             if let Err(error) = Box::pin(sender.run()).await {
                 tracing::warn!(tenant = %sender.slug, ?error, "outbound SCIM was interrupted; it continues");
             }
             drop(place);
             lock(&sender.service.0.busy).remove(&(sender.slug.clone(), client));
-        });
+        }));
     }
 }

@@ -5,12 +5,13 @@ use hellojohn_control::documents::{Tenant, Webhook, WebhookKind};
 use hellojohn_control::{Slug, View};
 use hellojohn_domain::event::TenantEvent;
 use hellojohn_domain::webhook::WebhookDelivery;
+use hellojohn_tasks::TaskContext;
 use serde_json::json;
 use uuid::Uuid;
 
 use super::{WebhookService, message_of, queue_messages};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::{AdminRights, Code, Result, correlation};
+use crate::{AdminRights, Code, Result};
 
 /// What an administrator asks of a webhook.
 #[derive(Debug, Clone, Copy)]
@@ -131,7 +132,7 @@ impl WebhookService {
             user_id: None,
             client_id: None,
             session_id: None,
-            correlation_id: correlation::current().map(|id| id.to_string()),
+            correlation_id: TaskContext::correlation_id().map(|id| id.to_string()),
             data: json!({"webhook": name}),
         }
     }

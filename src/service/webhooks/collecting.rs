@@ -14,6 +14,7 @@ use hellojohn_domain::event::NewEvent;
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::pg::webhook_outbox::WebhookQueue;
 use hellojohn_store::pg::webhooks::NewWebhookMessage;
+use hellojohn_tasks::TaskContext;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
@@ -145,7 +146,9 @@ impl WebhookService {
                 .is_some_and(|entry| entry.tenant.settings.user_store.is_none());
         let turns = Arc::clone(if is_global { &tasks.global_turns } else { &tasks.own_turns });
         lock(&tasks.running).entry(route).or_insert_with_key(|route| {
-            AbortOnDropHandle::new(tokio::spawn(route.clone().move_all(self.stores.clone(), turns)))
+            AbortOnDropHandle::new(
+                TaskContext::all_tenants().spawn(route.clone().move_all(self.stores.clone(), turns)),
+            )
         });
     }
 }

@@ -9,6 +9,7 @@ use std::time::Instant;
 
 use hellojohn_control::Slug;
 use hellojohn_domain::user::PasswordHash;
+use hellojohn_tasks::{ErasedRequestScope, TaskContext};
 
 use super::queue::RepetitionTurn;
 use super::status::DatabaseWatch;
@@ -20,10 +21,6 @@ const MOST_WAITS: u8 = 6;
 const BYTES_OF_A_PLACE: usize = 32 * 1024;
 /// The places of a request that waits half-way. It still counts as running, so only few may.
 const PLACES_HALF_WAY: u32 = 8;
-
-tokio::task_local! {
-    static CURRENT: Option<RequestScope>;
-}
 
 /// The progress of one request over all its runs. Cheap to clone. Jobs have none, and never wait.
 #[derive(Debug, Clone)]
@@ -61,14 +58,16 @@ impl RequestScope {
         })))
     }
 
-    /// The scope of the running task. A request that goes on in another task must take it along.
+    /// The scope of the running task. It is a part of its [`TaskContext`].
     pub fn current() -> Option<Self> {
-        CURRENT.try_with(Clone::clone).ok().flatten()
+        TaskContext::read_request_scope(|scope| Arc::clone(scope).downcast::<Mutex<RequestProgress>>().ok())
+            .map(Self)
     }
 
     /// Runs `work` in this scope. With `None` it never waits, and its commits are no effect of the request.
     pub fn enter<F: Future>(scope: Option<Self>, work: F) -> impl Future<Output = F::Output> {
-        CURRENT.scope(scope, work)
+        let erased = scope.map(|scope| -> ErasedRequestScope { scope.0 });
+        TaskContext::current().with_request_scope(erased).enter(work)
     }
 
     /// Notes an effect outside PostgreSQL that must not happen twice.
@@ -183,7 +182,11 @@ impl RequestScope {
     }
 
     fn change<T>(change: impl FnOnce(&mut RequestProgress) -> T) -> Option<T> {
-        CURRENT.try_with(|scope| scope.as_ref().map(|scope| change(&mut scope.lock()))).ok().flatten()
+        TaskContext::read_request_scope(|scope| {
+            let progress = scope.downcast_ref::<Mutex<RequestProgress>>()?;
+            let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
+            Some(change(&mut progress))
+        })
     }
 
     fn lock(&self) -> MutexGuard<'_, RequestProgress> {

@@ -8,6 +8,7 @@ use hellojohn::boot::lifecycle::Shutdown;
 use hellojohn::boot::listeners::{Limits, Listener, ListenerSettings};
 use hellojohn_config::value::net::ListenAddr;
 use hellojohn_control::documents::KeySet;
+use hellojohn_tasks::TaskContext;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
@@ -40,7 +41,7 @@ impl SocketServer {
             .unwrap();
         let (addr, events) = (listener.local_addr().unwrap(), world.state.events.clone());
         let serving = tokio::spawn(listener.serve(world.router.clone().into(), Shutdown::default()));
-        let numbering = tokio::spawn(async move {
+        let numbering = TaskContext::all_tenants().spawn(async move {
             loop {
                 let _outage = Box::pin(events.tend()).await;
                 sleep(Duration::from_millis(30)).await;

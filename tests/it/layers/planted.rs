@@ -26,6 +26,10 @@ fn planted_violations_are_found() {
         ("raft/control/src/machine/mod.rs", "use std::{collections::BTreeMap, fs::File};"),
         ("raft/control/src/machine/mod.rs", "let id = uuid::Uuid::new_v4();"),
         ("raft/control/src/machine/mod.rs", "tokio::spawn(x);"),
+        // Tasks.
+        ("src/service/login.rs", "tokio::task_local! { static CURRENT: u8; }"),
+        ("src/service/login.rs", "tokio::spawn(work);"),
+        ("src/http/api/health.rs", "use tokio::task::{spawn, spawn_blocking};"),
         // Files.
         ("raft/src/node.rs", "std::fs::write(root.join(\"tenants\").join(slug), bytes)"),
         ("src/cli/keys.rs", "File::create(format!(\"keys/{slug}/x\"))"),

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use hellojohn_domain::clock::Clock as _;
 use hellojohn_store::pg::outbox::QueuedMail;
+use hellojohn_tasks::TaskContext;
 use serde_json::json;
 
 use crate::harness::node::until;
@@ -63,7 +64,7 @@ async fn a_mail_is_sent_at_once_by_the_job() {
         rng: std::sync::Arc::new(OsRng),
     };
     let mails = mailing.world.services.mails.clone();
-    let job = tokio::spawn(timer.run(move || {
+    let job = TaskContext::all_tenants().spawn(timer.run(move || {
         let mails = mails.clone();
         async move { mails.tend().await }
     }));

@@ -11,6 +11,7 @@ use hellojohn_api::operations::cluster::DownloadSnapshot;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::{ControlPlaneService, SavedArchive};
 use hellojohn_service::user_store::UserStores;
+use hellojohn_tasks::TaskContext;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -50,7 +51,7 @@ async fn save(
 /// reading, so that a client that does not read blocks no other backup.
 fn sent(saved: SavedArchive) -> impl futures::Stream<Item = Result<Bytes, std::io::Error>> {
     let (chunks, waiting) = mpsc::channel(WAITING);
-    tokio::spawn(async move {
+    TaskContext::all_tenants().spawn(async move {
         // Copy each chunk, because a slice would keep the whole archive in memory.
         for chunk in saved.bytes.chunks(CHUNK) {
             match timeout(STALL, chunks.send(Ok(Bytes::copy_from_slice(chunk)))).await {

@@ -4,9 +4,9 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{AppendHeaders, IntoResponse, Response};
 use hellojohn_api::operations::session::BrowserLogoutBody;
-use hellojohn_cluster::host_tenant;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
+use hellojohn_tasks::TaskContext;
 
 use crate::ApiResult;
 use crate::server::cookies::CookieRules;
@@ -22,7 +22,7 @@ pub(super) async fn logout(
     OptionalJsonBody(BrowserLogoutBody { tenant_id }): OptionalJsonBody<BrowserLogoutBody>,
 ) -> ApiResult<Response> {
     // A tenant's domain cannot end the sessions of other tenants, so the cookie must keep them.
-    let tenant_id = tenant_id.or_else(host_tenant::slug);
+    let tenant_id = tenant_id.or_else(TaskContext::host_slug);
     let (left, kept) = rules.sessions_in(&headers).split_off(tenant_id.as_ref());
     login_service.sessions().end_browser_sessions(&requester, &left).await?;
     let cookies = rules.after_logout(&headers, &kept)?.into_iter().map(|cookie| (header::SET_COOKIE, cookie));

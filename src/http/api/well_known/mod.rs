@@ -12,10 +12,10 @@ use hellojohn_api::operations::discovery::{
     GetAuthorizationServerMetadata, GetKeySet, GetOpenidConfiguration, GetPaserkSet,
     GetTenantAuthorizationServerMetadata, GetTenantKeySet, GetTenantOpenidConfiguration, GetTenantPaserkSet,
 };
-use hellojohn_cluster::host_tenant;
 use hellojohn_control::{Slug, TenantEntry, View};
 use hellojohn_service::oauth::OAuthService;
 use hellojohn_service::{Code, Error, LeaderGate as _};
+use hellojohn_tasks::TaskContext;
 
 use crate::server::error::ApiError;
 use crate::server::extract::{PathParam, Segment};
@@ -62,7 +62,7 @@ impl<T> RespondsWith<T> for Rendered {}
 impl IntoResponse for Rendered {
     fn into_response(self) -> Response {
         let mut response = self.body.clone().into_response();
-        if host_tenant::current().is_none() {
+        if TaskContext::host_tenant().is_none() {
             response.extensions_mut().insert(Cacheable { index: self.index, body: self.body });
         }
         let headers = response.headers_mut();
@@ -135,7 +135,7 @@ fn render_paserk(oauth: &OAuthService, view: &View, entry: Option<&TenantEntry>)
 
 /// At a tenant's own domain, its documents take the place of the global ones.
 fn tenant_of_host(view: &View) -> Option<&TenantEntry> {
-    view.tenant(&host_tenant::current()?.slug).map(AsRef::as_ref)
+    view.tenant(&TaskContext::host_tenant()?.slug).map(AsRef::as_ref)
 }
 
 fn tenant<'a>(view: &'a View, slug: &Slug) -> Result<&'a TenantEntry, Error> {

@@ -6,7 +6,7 @@
 use axum::extract::Request;
 use axum::response::Response;
 use futures::FutureExt as _;
-use hellojohn_cluster::host_tenant;
+use hellojohn_tasks::TaskContext;
 
 use self::cors::Cors;
 pub(crate) use self::meters::Meters;
@@ -40,7 +40,7 @@ pub(crate) fn conventions<F: Future<Output = Response>>(
 ) -> impl Future<Output = Response> {
     let answer = move |request: Request| {
         let tenant = tenant_at(edge, request.uri(), request.headers());
-        host_tenant::scope(tenant, route(request)).map(|mut response| {
+        TaskContext::current().with_host_tenant(tenant).enter(route(request)).map(|mut response| {
             // Reserve space for all headers at once.
             response.headers_mut().reserve(HEADERS);
             response

@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 use axum::extract::{MatchedPath, Request};
 use axum::http::{Extensions, HeaderMap, Method};
 use axum::response::Response;
-use hellojohn_service::{client_ip, correlation};
+use hellojohn_service::client_ip;
+use hellojohn_tasks::TaskContext;
 use tracing::{Instrument as _, Span};
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 
@@ -125,14 +126,17 @@ where
     if let Some(trace) = observed.trace {
         extensions.insert(trace);
     }
-    // The console's own calls of the API keep the id of their page.
-    let id = correlation::current()
-        .unwrap_or_else(|| observed.correlation_id.as_ref().unwrap_or(&observed.request_id).as_str().into());
+    // The console's own calls of the API keep the context of their page.
+    let context = if TaskContext::correlation_id().is_some() {
+        TaskContext::current()
+    } else {
+        let id = observed.correlation_id.as_ref().unwrap_or(&observed.request_id);
+        TaskContext::all_tenants().with_correlation_id(id.as_str().into())
+    };
     // Pinned, because each wrapper would copy the whole future.
     let work = pin!(next(request));
-    let mut response = correlation::scope(Some(id), client_ip::scope(Some(observed.ip), work))
-        .instrument(observed.span.clone())
-        .await;
+    let mut response =
+        context.enter(client_ip::scope(Some(observed.ip), work)).instrument(observed.span.clone()).await;
     observed.end(&mut response);
     response
 }
