@@ -94,17 +94,23 @@ pub struct Job {
     limit: Duration,
     signal: Signal,
     run: for<'a> fn(&'a JobParts) -> BoxFuture<'a, Result<()>>,
+    /// Waits for the tasks that its runs have left in the background.
+    shutdown: for<'a> fn(&'a JobParts) -> BoxFuture<'a, ()>,
 }
 
 macro_rules! jobs {
-    ($($name:literal, $every:expr, $limit:expr, $signal:ident, |$node:ident| $run:expr;)*) => {
+    (@shutdown $node:ident) => { |_| Box::pin(std::future::ready(())) };
+    (@shutdown $node:ident $shutdown:expr) => { |$node| Box::pin($shutdown) };
+    ($($name:literal, $every:expr, $limit:expr, $signal:ident, |$node:ident| $run:expr $(, then $shutdown:expr)?;)*) => {
         &[$(Job {
-            name: $name, every: $every, limit: $limit, signal: Signal::$signal, run: |$node| Box::pin($run)
+            name: $name, every: $every, limit: $limit, signal: Signal::$signal, run: |$node| Box::pin($run),
+            shutdown: jobs!(@shutdown $node $($shutdown)?),
         }),*]
     };
 }
 
 /// All jobs: name, interval, limit for one run, what else starts it, and what it does. Every node runs all of them.
+/// `then` names what the job awaits when the node stops.
 pub const JOBS: &[Job] = jobs! {
     // Creates the global signing keys, finishes rotations and removes keys whose grace is over. The leader's duty.
     "keys", secs(1), secs(30), View, |node| tend_keys(node);
@@ -127,8 +133,10 @@ pub const JOBS: &[Job] = jobs! {
     // Copies records of control-plane writes to the global database. The leader's duty.
     "audit", secs(5), secs(60), View, |node| node.audit.run();
     // Numbers new events and wakes their readers. It asks no database while no tenant has events.
-    "events", Duration::from_millis(150), secs(30), None, |node| node.events.tend();
-    "own events", Duration::from_millis(150), secs(30), None, |node| done(async { node.events.tend_own_databases() });
+    "events", Duration::from_millis(150), secs(30), None, |node| node.events.tend(),
+        then node.events.shutdown();
+    "own events", Duration::from_millis(150), secs(30), None, |node| done(async { node.events.tend_own_databases() }),
+        then node.events.shutdown();
     // Revokes tokens of tenants and clients that were deleted or disabled while the database was down, and takes away the
     // roles of removed sources. It also stops the events of tenants that have switched them off. The leader's duty.
     "cleanup", secs(30), minutes(10), None, |node| node.control_plane.revoke_orphans(&node.stores);
@@ -149,13 +157,18 @@ pub const JOBS: &[Job] = jobs! {
     // Connects to Redis, where nodes share their rate limits. Requests never connect.
     "limits", Duration::from_millis(500), secs(5), None, |node| done(node.limits.tend());
     // Send what waits in the outboxes. The limits are for taking messages; sending goes on in the background.
-    "mail", secs(5), secs(60), Mail, |node| unless_clock_differs(node, node.mails.tend());
-    "sms", secs(5), secs(60), Sms, |node| unless_clock_differs(node, node.sms.tend());
-    "logout", secs(5), secs(60), Logout, |node| unless_clock_differs(node, node.logouts.tend());
-    "webhooks", secs(1), secs(60), Webhook, |node| unless_clock_differs(node, node.webhooks.send_due());
+    "mail", secs(5), secs(60), Mail, |node| unless_clock_differs(node, node.mails.tend()),
+        then node.mails.shutdown();
+    "sms", secs(5), secs(60), Sms, |node| unless_clock_differs(node, node.sms.tend()),
+        then node.sms.shutdown();
+    "logout", secs(5), secs(60), Logout, |node| unless_clock_differs(node, node.logouts.tend()),
+        then node.logouts.shutdown();
+    "webhooks", secs(1), secs(60), Webhook, |node| unless_clock_differs(node, node.webhooks.send_due()),
+        then node.webhooks.shutdown();
     "mail everywhere", minutes(5), secs(60), None, |node| done(async move { look_everywhere(node) });
     // Sends accounts to the SCIM servers of applications. It asks no database while no tenant has one.
-    "provisioning", Duration::from_millis(500), secs(5), None, |node| done(async { node.provisioning.tend() });
+    "provisioning", Duration::from_millis(500), secs(5), None, |node| done(async { node.provisioning.tend() }),
+        then node.provisioning.shutdown();
     // Queues audit rows for log collectors.
     "collectors", Duration::from_millis(250), secs(30), None, |node| node.webhooks.collect_audit();
     // Deletes the messages of removed webhooks, and counts those that are switched off. The leader's duty.
@@ -260,13 +273,7 @@ impl Job {
                 async move { (self.run)(&node).await }
             })
             .await;
-        match self.signal {
-            Signal::Mail => node.mails.shutdown().await,
-            Signal::Sms => node.sms.shutdown().await,
-            Signal::Webhook => node.webhooks.shutdown().await,
-            Signal::Logout => node.logouts.shutdown().await,
-            Signal::None | Signal::View => {}
-        }
+        (self.shutdown)(&node).await;
     }
 }
 

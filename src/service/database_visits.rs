@@ -10,10 +10,8 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use hellojohn_control::Slug;
-use hellojohn_tasks::TaskContext;
+use hellojohn_tasks::{KeyClaim, KeyedTasks};
 use tokio::sync::Semaphore;
-use tokio::task::JoinHandle;
-use tokio_util::task::TaskTracker;
 
 use crate::delivery::outbox::lock;
 use crate::{Error, Result};
@@ -62,7 +60,7 @@ where
 /// The visits of one job to the tenants' own databases. Each database has at most one at a time.
 #[derive(Debug)]
 pub(crate) struct BackgroundVisits {
-    tasks: TaskTracker,
+    tasks: KeyedTasks<Slug>,
     turns: Semaphore,
     /// Only databases that are being visited, or whose last visit has failed.
     states: Mutex<HashMap<Slug, DatabaseVisitState>>,
@@ -70,18 +68,18 @@ pub(crate) struct BackgroundVisits {
 
 #[derive(Debug, Default)]
 struct DatabaseVisitState {
-    task: Option<JoinHandle<()>>,
     /// The running visit may have missed what a later run of the job was started for.
     is_due_again: bool,
     is_failing: bool,
 }
 
-impl BackgroundVisits {
-    /// The visits are spawned on `tasks`.
-    pub(crate) fn new(tasks: TaskTracker) -> Self {
-        Self { tasks, turns: Semaphore::new(AT_ONCE), states: Mutex::default() }
+impl Default for BackgroundVisits {
+    fn default() -> Self {
+        Self { tasks: KeyedTasks::default(), turns: Semaphore::new(AT_ONCE), states: Mutex::default() }
     }
+}
 
+impl BackgroundVisits {
     /// Starts a visit. If one is running, that one is repeated after it has succeeded.
     pub(crate) fn start(
         self: &Arc<Self>,
@@ -89,43 +87,57 @@ impl BackgroundVisits {
         work: impl Fn() -> BoxFuture<'static, Result<()>> + Send + Sync + 'static,
     ) {
         let mut states = lock(&self.states);
-        let state = states.entry(tenant.clone()).or_default();
-        state.is_due_again = state.task.as_ref().is_some_and(|task| !task.is_finished());
-        if state.is_due_again {
-            return;
+        let claim = self.tasks.claim(tenant.clone());
+        let state = states.entry(tenant).or_default();
+        state.is_due_again = claim.is_none();
+        if let Some(claim) = claim {
+            // Databases that are known to fail take no turn, because enough of them would hold all turns.
+            self.spawn(claim, !state.is_failing, work);
         }
-        // Databases that are known to fail take no turn, because enough of them would hold all turns.
-        let (visits, takes_turn) = (Arc::clone(self), !state.is_failing);
-        state.task = Some(self.tasks.spawn(TaskContext::all_tenants().enter(async move {
-            loop {
-                let result = visit_database(takes_turn.then_some(&visits.turns), work()).await;
-                if !visits.finish(&tenant, &result) || visits.tasks.is_closed() {
-                    break;
-                }
-            }
-        })));
     }
 
-    /// Logs a problem when it begins or ends. Returns whether the visit must be repeated at once.
-    fn finish(&self, tenant: &Slug, result: &Result<()>) -> bool {
-        let mut states = lock(&self.states);
-        let Some(state) = states.get_mut(tenant) else { return false };
-        let was_failing = std::mem::replace(&mut state.is_failing, result.is_err());
-        if let Err(error) = result {
-            if !was_failing {
-                tracing::warn!(%tenant, ?error, "a job cannot use the tenant's database");
-            }
-            return false;
-        }
-        if was_failing {
-            tracing::info!(%tenant, "a job can use the tenant's database again");
-        }
-        let is_due_again = std::mem::take(&mut state.is_due_again);
-        if !is_due_again {
-            states.remove(tenant);
-        }
-        is_due_again
+    /// Waits for the running visits. None is repeated from now on.
+    pub(crate) async fn shutdown(&self) {
+        self.tasks.shutdown().await;
     }
+
+    fn spawn<W>(self: &Arc<Self>, claim: KeyClaim<Slug>, takes_turn: bool, work: W)
+    where
+        W: Fn() -> BoxFuture<'static, Result<()>> + Send + Sync + 'static,
+    {
+        let (visits, run) = (Arc::clone(self), work());
+        let visit = async move { visit_database(takes_turn.then_some(&visits.turns), run).await };
+        let visits = Arc::clone(self);
+        claim.spawn_then(visit, move |result, claim| {
+            let mut states = lock(&visits.states);
+            if note_result(&mut states, claim.key(), &result) && !visits.tasks.is_stopping() {
+                visits.spawn(claim, takes_turn, work);
+            } else {
+                // Under the lock, so that no start counts on a repetition that does not come.
+                drop(claim);
+            }
+        });
+    }
+}
+
+/// Logs a problem when it begins or ends. Returns whether the visit must be repeated at once.
+fn note_result(states: &mut HashMap<Slug, DatabaseVisitState>, tenant: &Slug, result: &Result<()>) -> bool {
+    let Some(state) = states.get_mut(tenant) else { return false };
+    let was_failing = std::mem::replace(&mut state.is_failing, result.is_err());
+    if let Err(error) = result {
+        if !was_failing {
+            tracing::warn!(%tenant, ?error, "a job cannot use the tenant's database");
+        }
+        return false;
+    }
+    if was_failing {
+        tracing::info!(%tenant, "a job can use the tenant's database again");
+    }
+    let is_due_again = std::mem::take(&mut state.is_due_again);
+    if !is_due_again {
+        states.remove(tenant);
+    }
+    is_due_again
 }
 
 fn too_long() -> Error {
@@ -177,7 +189,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn databases_that_keep_hanging_delay_no_later_visit_of_another() {
-        let visits = Arc::new(BackgroundVisits::new(TaskTracker::new()));
+        let visits = Arc::new(BackgroundVisits::default());
         let [hanging, healthy] = [0, 0].map(AtomicUsize::new).map(Arc::new);
         let visit_hanging = || {
             for number in 0..AT_ONCE {
@@ -199,7 +211,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn runs_during_a_visit_repeat_it_once() {
-        let visits = Arc::new(BackgroundVisits::new(TaskTracker::new()));
+        let visits = Arc::new(BackgroundVisits::default());
         let begun = Arc::new(AtomicUsize::new(0));
         for _ in 0..3 {
             start_visit(&visits, "acme", 1, &begun);

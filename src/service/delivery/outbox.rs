@@ -5,7 +5,7 @@
 //! lanes, one for each receiver, with one batch at a time, so a receiver that hangs delays only its own messages. A
 //! message that was not accepted is sent again, after growing pauses.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap};
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,12 +15,11 @@ use futures::StreamExt as _;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, Timestamp, View};
 use hellojohn_domain::rng::{OsRng, bytes};
-use hellojohn_domain::shared_limit::{SharedLimit, SharedPermit};
+use hellojohn_domain::shared_limit::SharedLimit;
 use hellojohn_store::Database;
 use hellojohn_store::pg::outbox::{OutboxMessage, Taken};
-use hellojohn_tasks::TaskContext;
+use hellojohn_tasks::KeyedTasks;
 use tokio::sync::Notify;
-use tokio_util::task::TaskTracker;
 
 use crate::Result;
 use crate::database_visits::BackgroundVisits;
@@ -238,22 +237,14 @@ type LaneId = (Option<Slug>, String);
 struct OutboxParts<S> {
     sender: S,
     stores: UserStores,
-    tasks: TaskTracker,
     visits: Arc<BackgroundVisits>,
     /// Lanes with a batch under way.
-    busy: Mutex<HashSet<LaneId>>,
+    batches: KeyedTasks<LaneId>,
     places: SharedLimit,
     /// The last problem of each lane, so that it is logged once.
     problems: Mutex<HashMap<LaneId, String>>,
     /// When the metrics were last updated.
     figures_at: Mutex<Timestamp>,
-}
-
-/// Marks a lane as busy until it is dropped.
-struct BusyLane<S> {
-    outbox: Outbox<S>,
-    id: LaneId,
-    _place: Option<SharedPermit>,
 }
 
 impl<S> Clone for Outbox<S> {
@@ -262,22 +253,14 @@ impl<S> Clone for Outbox<S> {
     }
 }
 
-impl<S> Drop for BusyLane<S> {
-    fn drop(&mut self) {
-        lock(&self.outbox.0.busy).remove(&self.id);
-    }
-}
-
 impl<S: MessageSender> Outbox<S> {
     /// The outboxes in `stores`, emptied by `sender`.
     pub fn new(stores: UserStores, sender: S) -> Self {
-        let tasks = TaskTracker::new();
         Self(Arc::new(OutboxParts {
             sender,
             stores,
-            visits: Arc::new(BackgroundVisits::new(tasks.clone())),
-            tasks,
-            busy: Mutex::default(),
+            visits: Arc::default(),
+            batches: KeyedTasks::default(),
             places: SharedLimit::new(S::LANES, LANES_IN_RESERVE),
             problems: Mutex::default(),
             figures_at: Mutex::default(),
@@ -347,8 +330,12 @@ impl<S: MessageSender> Outbox<S> {
 
     /// Waits a while for messages that are being sent. Others are sent again when their lease ends.
     pub async fn shutdown(&self) {
-        self.0.tasks.close();
-        if tokio::time::timeout(STOP, self.0.tasks.wait()).await.is_err() {
+        let ended = async {
+            // First, because visits start batches.
+            self.0.visits.shutdown().await;
+            self.0.batches.shutdown().await;
+        };
+        if tokio::time::timeout(STOP, ended).await.is_err() {
             tracing::info!("messages were being sent at shutdown; they will be sent again");
         }
     }
@@ -359,43 +346,42 @@ impl<S: MessageSender> Outbox<S> {
             self.update_figures(database).await?;
         }
         for lane in self.0.sender.lanes(stores, view, database).await? {
-            let Some(busy) = self.enter(owner, &lane) else { continue };
+            // All lanes of a database count for its owner, who can write any tenant into its rows.
+            let place = match owner.or(lane.tenant.as_ref()).map(|tenant| self.0.places.try_acquire(tenant)) {
+                Some(None) => continue,
+                place => place.flatten(),
+            };
+            let id = (owner.cloned(), lane.name.clone());
+            let Some(claim) = self.0.batches.claim(id.clone()) else { continue };
             let now = stores.now();
             let taken = database.take_messages(&lane.recipients, now, now.plus(S::PACE.lease), S::PACE.batch);
             let taken = taken.await?;
             if taken.is_empty() {
                 continue;
             }
-            let (view, database) = (Arc::clone(view), database.clone());
-            self.0.tasks.spawn(TaskContext::all_tenants().enter(async move {
-                let outbox = busy.outbox.clone();
-                let more = outbox.send_batch(&view, &database, &lane, &busy.id, taken).await;
-                let owner = busy.id.0.clone();
-                drop(busy);
+            let (outbox, view, database) = (self.clone(), Arc::clone(view), database.clone());
+            let sending = async move {
+                let more = outbox.send_batch(&view, &database, &lane, &id, taken).await;
+                drop(place);
+                more
+            };
+            let signal = Arc::clone(signal);
+            claim.spawn_then(sending, move |more, claim| {
+                let owner = claim.key().0.clone();
+                // The job that is woken must find the lane free.
+                drop(claim);
                 if more {
                     // A visit takes the database off the list while it counts the backlog.
-                    outbox.signal().own_databases().extend(owner);
-                    outbox.wake().notify_one();
+                    signal.own_databases().extend(owner);
+                    signal.wake.notify_one();
                 }
-            }));
+            });
         }
         if let Some(owner) = owner {
             let is_empty = async { Ok(database.outbox_backlog::<S::Message>().await?.count == 0) };
             signal.unlist_if(owner, is_empty).await?;
         }
         Ok(())
-    }
-
-    /// Marks a lane as busy, unless it is already, or its tenant gets no place.
-    fn enter(&self, owner: Option<&Slug>, lane: &Lane<S>) -> Option<BusyLane<S>> {
-        // All lanes of a database count for its owner, who can write any tenant into its rows.
-        let place = match owner.or(lane.tenant.as_ref()) {
-            Some(tenant) => Some(self.0.places.try_acquire(tenant)?),
-            None => None,
-        };
-        let id = (owner.cloned(), lane.name.clone());
-        let free = lock(&self.0.busy).insert(id.clone());
-        free.then(|| BusyLane { outbox: self.clone(), id, _place: place })
     }
 
     /// Sends a batch. Returns whether there may be more to send at once.

@@ -16,6 +16,7 @@ use std::sync::Mutex;
 
 use hellojohn_control::Slug;
 use hellojohn_domain::opaque_arc::OpaqueArc;
+use hellojohn_tasks::KeyedTasks;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -40,6 +41,7 @@ struct FeedParts {
     /// The number of the last event of each tenant that somebody watches.
     ends: Mutex<HashMap<Slug, watch::Sender<i64>>>,
     numbering: Mutex<HashMap<Slug, NumberingState>>,
+    numbering_tasks: KeyedTasks<Slug>,
     global_turns: Semaphore,
     long_polls: Semaphore,
 }
@@ -52,6 +54,7 @@ impl EventFeed {
             stop,
             ends: Mutex::default(),
             numbering: Mutex::default(),
+            numbering_tasks: KeyedTasks::default(),
             global_turns: Semaphore::new(numbering::GLOBAL_TURNS),
             long_polls: Semaphore::new(reading::LONG_POLLS),
         }))

@@ -29,7 +29,6 @@ const PORTIONS: usize = 4;
 pub(super) struct NumberingState {
     /// The revision of the tenant for which the stream was opened.
     opened_at: Option<u64>,
-    is_running: bool,
     /// Kept for the next run, so that a busy tenant still gets its events of the control plane.
     waits_in_global: bool,
     is_failing: bool,
@@ -69,11 +68,16 @@ impl EventFeed {
         }
     }
 
+    /// Waits for the tasks that number events. Call it after the stop, which cancels them.
+    pub async fn shutdown(&self) {
+        self.0.numbering_tasks.shutdown().await;
+    }
+
     /// A slower job closes the streams for which this fails.
     fn forget_switched_off(&self, view: &View) {
         let stores = &self.0.stores;
         let gone: Vec<_> = lock(&self.0.numbering)
-            .extract_if(|slug, state| !state.is_running && !has_events(view, slug))
+            .extract_if(|slug, _| !self.0.numbering_tasks.is_busy(slug) && !has_events(view, slug))
             .collect();
         for (slug, _) in gone {
             let own = stores.own_database(&slug).ok().flatten();
@@ -94,24 +98,23 @@ impl EventFeed {
         let state = states.entry(tenant.slug.clone()).or_default();
         let is_open = state.opened_at == Some(tenant.revision);
         state.waits_in_global |= waits_in_global;
-        if state.is_running || (is_open && !state.waits_in_global && tenant.settings.user_store.is_none()) {
+        if is_open && !state.waits_in_global && tenant.settings.user_store.is_none() {
             return;
         }
-        let database = match self.0.stores.database(tenant) {
-            Ok(database) => database,
-            Err(error) => return state.finish(tenant, Some(error)),
-        };
-        state.is_running = true;
+        let Some(claim) = self.0.numbering_tasks.claim(tenant.slug.clone()) else { return };
+        if let Err(error) = self.0.stores.database(tenant) {
+            return state.finish(tenant, Some(error));
+        }
         let waits_in_global = std::mem::take(&mut state.waits_in_global);
         let (feed, tenant) = (self.clone(), Arc::clone(tenant));
-        database.finish_in_background(TaskContext::all_tenants().enter(async move {
+        claim.spawn(async move {
             let turns = tenant.settings.user_store.is_none().then_some(&feed.0.global_turns);
             let numbering =
                 visit_database(turns, Box::pin(feed.number_tenant(&tenant, is_open, waits_in_global)));
             if let Some(result) = feed.0.stop.run_until_cancelled(numbering).await {
                 lock(&feed.0.numbering).entry(tenant.slug.clone()).or_default().finish(&tenant, result.err());
             }
-        }));
+        });
     }
 
     async fn number_tenant(&self, tenant: &Tenant, is_open: bool, waits_in_global: bool) -> Result<()> {
@@ -205,7 +208,6 @@ impl NumberingState {
     /// Logs a problem only when it begins or ends.
     fn finish(&mut self, tenant: &Tenant, error: Option<Error>) {
         let was_failing = std::mem::replace(&mut self.is_failing, error.is_some());
-        self.is_running = false;
         self.opened_at = error.is_none().then_some(tenant.revision);
         match error {
             Some(error) if !was_failing => {

@@ -10,8 +10,9 @@ mod goals;
 mod memberships;
 mod sender;
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use hellojohn_api::operations::provisioning::ProvisioningState;
 use hellojohn_cluster::Sealing;
@@ -20,8 +21,7 @@ use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::opaque_arc::OpaqueArc;
 use hellojohn_domain::shared_limit::SharedLimit;
 use hellojohn_store::pg::provisioning_targets::StartedTarget;
-use hellojohn_tasks::TaskContext;
-use tokio_util::task::TaskTracker;
+use hellojohn_tasks::KeyedTasks;
 use uuid::Uuid;
 
 use self::goals::TargetSetup;
@@ -34,6 +34,8 @@ use crate::user_store::UserStores;
 
 /// Applications to which a node sends at the same time, and further ones for tenants that have none.
 const SENDERS: (usize, usize) = (32, 8);
+/// How long a stop waits for senders. Less than a job has after the hard signal, so no application can force the exit.
+const STOP: Duration = Duration::from_secs(1);
 
 /// Sends to the SCIM servers of applications. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -45,11 +47,10 @@ struct ProvisioningParts {
     access: AccessPolicy,
     sealing: Sealing,
     outbound: OutboundClient,
-    tasks: TaskTracker,
     visits: Arc<BackgroundVisits>,
     places: SharedLimit,
     /// The clients to which this node is sending.
-    busy: Mutex<HashSet<(Slug, Uuid)>>,
+    senders: KeyedTasks<(Slug, Uuid)>,
     /// The tenants with started targets. One that has removed its last setting stays until its rows are deleted.
     troubles: Mutex<BTreeMap<Slug, TargetTroubles>>,
 }
@@ -64,16 +65,14 @@ struct TargetTroubles {
 impl ProvisioningService {
     /// `sealing` opens the applications' tokens.
     pub fn new(stores: UserStores, access: AccessPolicy, sealing: Sealing, outbound: OutboundClient) -> Self {
-        let tasks = TaskTracker::new();
         Self(OpaqueArc::new(ProvisioningParts {
             stores,
             access,
             sealing,
             outbound,
-            visits: Arc::new(BackgroundVisits::new(tasks.clone())),
-            tasks,
+            visits: Arc::default(),
             places: SharedLimit::new(SENDERS.0, SENDERS.1),
-            busy: Mutex::default(),
+            senders: KeyedTasks::default(),
             troubles: Mutex::default(),
         }))
     }
@@ -97,6 +96,16 @@ impl ProvisioningService {
             let service = self.clone();
             self.0.visits.start(slug.clone(), move || Box::pin(service.clone().visit(slug.clone())));
         }
+    }
+
+    /// Waits a while for the accounts that are being sent. Another node sends the rest.
+    pub async fn shutdown(&self) {
+        let ended = async {
+            // First, because visits start senders.
+            self.0.visits.shutdown().await;
+            self.0.senders.shutdown().await;
+        };
+        let _unfinished = tokio::time::timeout(STOP, ended).await;
     }
 
     async fn visit(self, slug: Slug) -> Result<()> {
@@ -154,21 +163,18 @@ impl ProvisioningService {
 
     fn spawn_sender(&self, slug: &Slug, client: Uuid) {
         let Some(place) = self.0.places.try_acquire(slug) else { return };
-        if !lock(&self.0.busy).insert((slug.clone(), client)) {
-            return;
-        }
+        let Some(claim) = self.0.senders.claim((slug.clone(), client)) else { return };
         let sender = TargetSender {
             service: self.clone(),
             slug: slug.clone(),
             client,
             holder: self.0.stores.random_id(),
         };
-        self.0.tasks.spawn(TaskContext::all_tenants().enter(async move {
+        claim.spawn(async move {
             if let Err(error) = Box::pin(sender.run()).await {
                 tracing::warn!(tenant = %sender.slug, ?error, "outbound SCIM was interrupted; it continues");
             }
             drop(place);
-            lock(&sender.service.0.busy).remove(&(sender.slug.clone(), client));
-        }));
+        });
     }
 }

@@ -87,7 +87,7 @@ impl TargetSender {
 
     async fn serve(&self) -> Result<()> {
         let begun = Instant::now();
-        while begun.elapsed() < TURN {
+        while begun.elapsed() < TURN && !self.service.0.senders.is_stopping() {
             if !Box::pin(self.step()).await? {
                 break;
             }

@@ -3,8 +3,7 @@
 //! A row is committed with a copy for each collector, which takes no lock. A job on every node queues the copies and then
 //! deletes them. The outbox takes an id once, so a node can fail at any step.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_api::operations::audit::AuditItem;
@@ -14,11 +13,11 @@ use hellojohn_domain::event::NewEvent;
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::pg::webhook_outbox::WebhookQueue;
 use hellojohn_store::pg::webhooks::NewWebhookMessage;
-use hellojohn_tasks::TaskContext;
+use hellojohn_tasks::KeyedTasks;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
-use tokio_util::task::AbortOnDropHandle;
+use tokio_util::sync::CancellationToken;
 
 use super::{OWN_DATABASES, WebhookService, find_webhook, queue_messages, queue_of, tenants_with_webhooks};
 use crate::Result;
@@ -48,7 +47,8 @@ struct AuditRoute {
 /// Each route has a task of its own, so that a database that hangs delays no other.
 #[derive(Debug)]
 pub(super) struct CollectingTasks {
-    running: Mutex<HashMap<AuditRoute, AbortOnDropHandle<()>>>,
+    running: KeyedTasks<AuditRoute>,
+    stop: CancellationToken,
     global_turns: Arc<Semaphore>,
     own_turns: Arc<Semaphore>,
 }
@@ -56,13 +56,15 @@ pub(super) struct CollectingTasks {
 impl Default for CollectingTasks {
     fn default() -> Self {
         let [global_turns, own_turns] = [GLOBAL_TURNS, OWN_DATABASES].map(Semaphore::new).map(Arc::new);
-        Self { running: Mutex::default(), global_turns, own_turns }
+        Self { running: KeyedTasks::default(), stop: CancellationToken::new(), global_turns, own_turns }
     }
 }
 
 impl CollectingTasks {
-    pub(super) fn abort(&self) {
-        lock(&self.running).clear();
+    /// Cancels the tasks, and waits for their end.
+    pub(super) async fn shutdown(&self) {
+        self.stop.cancel();
+        self.running.shutdown().await;
     }
 }
 
@@ -101,7 +103,6 @@ impl WebhookService {
     /// `storage_unavailable` for the global database.
     pub async fn collect_audit(&self) -> Result<()> {
         let (view, now) = (self.stores.view(), Instant::now());
-        lock(&self.collecting.running).retain(|_, task| !task.is_finished());
         let mut audited = Vec::new();
         lock(&self.stores.webhook_signals().audited).retain(|slug, until| {
             audited.push(slug.clone());
@@ -145,10 +146,10 @@ impl WebhookService {
                 .tenant(&route.queue.tenant)
                 .is_some_and(|entry| entry.tenant.settings.user_store.is_none());
         let turns = Arc::clone(if is_global { &tasks.global_turns } else { &tasks.own_turns });
-        lock(&tasks.running).entry(route).or_insert_with_key(|route| {
-            AbortOnDropHandle::new(
-                TaskContext::all_tenants().spawn(route.clone().move_all(self.stores.clone(), turns)),
-            )
+        let Some(claim) = tasks.running.claim(route.clone()) else { return };
+        let (stop, stores) = (tasks.stop.clone(), self.stores.clone());
+        claim.spawn(async move {
+            stop.run_until_cancelled(route.move_all(stores, turns)).await;
         });
     }
 }

@@ -83,7 +83,7 @@ impl WebhookService {
 
     /// Waits a while for messages that are being sent.
     pub async fn shutdown(&self) {
-        self.collecting.abort();
+        self.collecting.shutdown().await;
         self.outbox.shutdown().await;
     }
 
