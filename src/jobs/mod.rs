@@ -68,6 +68,14 @@ pub struct JobParts {
     pub metrics: PrometheusHandle,
 }
 
+/// The nodes that run a job.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum RunsOn {
+    EveryNode,
+    /// The node that leads when a run begins. A long run must check again before a step that needs the leader.
+    Leader,
+}
+
 /// What starts a job beside its timer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Signal {
@@ -89,6 +97,7 @@ enum Signal {
 pub struct Job {
     /// Its name in the log.
     pub name: &'static str,
+    runs_on: RunsOn,
     every: Duration,
     /// The longest time for one run.
     limit: Duration,
@@ -101,99 +110,100 @@ pub struct Job {
 macro_rules! jobs {
     (@shutdown $node:ident) => { |_| Box::pin(std::future::ready(())) };
     (@shutdown $node:ident $shutdown:expr) => { |$node| Box::pin($shutdown) };
-    ($($name:literal, $every:expr, $limit:expr, $signal:ident, |$node:ident| $run:expr $(, then $shutdown:expr)?;)*) => {
+    ($($name:literal, $runs_on:ident, $every:expr, $limit:expr, $signal:ident, |$node:ident| $run:expr $(, then $shutdown:expr)?;)*) => {
         &[$(Job {
-            name: $name, every: $every, limit: $limit, signal: Signal::$signal, run: |$node| Box::pin($run),
-            shutdown: jobs!(@shutdown $node $($shutdown)?),
+            name: $name, runs_on: RunsOn::$runs_on, every: $every, limit: $limit, signal: Signal::$signal,
+            run: |$node| Box::pin($run), shutdown: jobs!(@shutdown $node $($shutdown)?),
         }),*]
     };
 }
 
-/// All jobs: name, interval, limit for one run, what else starts it, and what it does. Every node runs all of them.
+/// All jobs: name, where it runs, interval, limit for one run, what else starts it, and what it does.
 /// `then` names what the job awaits when the node stops.
 pub const JOBS: &[Job] = jobs! {
-    // Creates the global signing keys, finishes rotations and removes keys whose grace is over. The leader's duty.
-    "keys", secs(1), secs(30), View, |node| tend_keys(node);
-    // Adds, promotes and removes members where they follow CLUSTER_NODES. The leader's duty.
-    "members", secs(1), secs(30), None, |node| node.control_plane.follow_node_list();
+    // Creates the global signing keys, finishes rotations and removes keys whose grace is over. Only the leader
+    // does that. A follower drops its spare keys.
+    "keys", EveryNode, secs(1), secs(30), View, |node| tend_keys(node);
+    // Adds, promotes and removes members where they follow CLUSTER_NODES.
+    "members", Leader, secs(1), secs(30), None, |node| node.control_plane.follow_node_list();
     // Note when this node last heard a leader, and tell nodes with an expired certificate that the others have a quorum.
-    "quorum", secs(1), secs(5), None, |node| done(async { node.watches.quorum.observe(); });
-    "quorum sign", secs(2), secs(3), None, |node| node.watches.quorum.exchange_signs();
+    "quorum", EveryNode, secs(1), secs(5), None, |node| done(async { node.watches.quorum.observe(); });
+    "quorum sign", EveryNode, secs(2), secs(3), None, |node| node.watches.quorum.exchange_signs();
     // Show each database that its owner still writes, and what this node's clock shows. Notice one that has gone back in time.
-    "heartbeat", secs(1), secs(15), None, |node| node.watches.heartbeats.write_global();
-    "heartbeat used", secs(1), minutes(2), None, |node| node.watches.heartbeats.write_used();
-    "heartbeat everywhere", IDLE_HEARTBEAT, minutes(10), None, |node| node.watches.heartbeats.write_everywhere();
-    "heartbeat file", secs(2), secs(10), None, |node| node.heartbeat_file.update(node.watches.heartbeats.remembered());
+    "heartbeat", EveryNode, secs(1), secs(15), None, |node| node.watches.heartbeats.write_global();
+    "heartbeat used", EveryNode, secs(1), minutes(2), None, |node| node.watches.heartbeats.write_used();
+    "heartbeat everywhere", EveryNode, IDLE_HEARTBEAT, minutes(10), None, |node| node.watches.heartbeats.write_everywhere();
+    "heartbeat file", EveryNode, secs(2), secs(10), None, |node| node.heartbeat_file.update(node.watches.heartbeats.remembered());
     // Ends the older sessions of a database that has gone back. It asks no database while none has.
-    "lost time", Duration::from_millis(500), minutes(10), None, |node| node.watches.lost_time.tend();
+    "lost time", EveryNode, Duration::from_millis(500), minutes(10), None, |node| node.watches.lost_time.tend();
     // Takes a node out of traffic and out of the lead while the others agree against its clock.
-    "clock", secs(1), secs(15), None, |node| compare_clocks(node);
+    "clock", EveryNode, secs(1), secs(15), None, |node| compare_clocks(node);
     // Ends the waits for PostgreSQL while other nodes can use it.
-    "outage", Duration::from_millis(500), secs(5), None, |node| done(node.health.compare_outage());
-    // Copies records of control-plane writes to the global database. The leader's duty.
-    "audit", secs(5), secs(60), View, |node| node.audit.run();
+    "outage", EveryNode, Duration::from_millis(500), secs(5), None, |node| done(node.health.compare_outage());
+    // Copies records of control-plane writes to the global database.
+    "audit", Leader, secs(5), secs(60), View, |node| node.audit.run();
     // Numbers new events and wakes their readers. It asks no database while no tenant has events.
-    "events", Duration::from_millis(150), secs(30), None, |node| node.events.tend(),
+    "events", EveryNode, Duration::from_millis(150), secs(30), None, |node| node.events.tend(),
         then node.events.shutdown();
-    "own events", Duration::from_millis(150), secs(30), None, |node| done(async { node.events.tend_own_databases() }),
+    "own events", EveryNode, Duration::from_millis(150), secs(30), None, |node| done(async { node.events.tend_own_databases() }),
         then node.events.shutdown();
     // Revokes tokens of tenants and clients that were deleted or disabled while the database was down, and takes away the
-    // roles of removed sources. It also stops the events of tenants that have switched them off. The leader's duty.
-    "cleanup", secs(30), minutes(10), None, |node| node.control_plane.revoke_orphans(&node.stores);
-    // Takes away the roles of removed sources in organizations. It reads all members, so it is rare. The leader's duty.
-    "member roles", minutes(60), minutes(10), None, |node| node.control_plane.drop_orphaned_member_roles(&node.stores);
-    // Revokes the tokens that a change of `access` or of a group has left over. The leader's duty.
-    "access", secs(30), minutes(10), None, |node| node.control_plane.revoke_lost_access(&node.stores);
-    // Removes the members that the deletion of a group has left over. The leader's duty.
-    "groups", secs(15), minutes(10), None, |node| node.control_plane.finish_group_deletions(&node.stores);
-    // Remove expired roles, and disable expired accounts. The second opens the database of every tenant at the leader.
-    "expiry", secs(5), minutes(2), None, |node| node.users.remove_expired_access(&*node.watches.clock);
-    "expiry everywhere", minutes(5), minutes(10), None, |node| node.users.remove_expired_access_everywhere(&*node.watches.clock);
+    // roles of removed sources. It also stops the events of tenants that have switched them off.
+    "cleanup", Leader, secs(30), minutes(10), None, |node| node.control_plane.revoke_orphans(&node.stores);
+    // Takes away the roles of removed sources in organizations. It reads all members, so it is rare.
+    "member roles", Leader, minutes(60), minutes(10), None, |node| node.control_plane.drop_orphaned_member_roles(&node.stores);
+    // Revokes the tokens that a change of `access` or of a group has left over.
+    "access", Leader, secs(30), minutes(10), None, |node| node.control_plane.revoke_lost_access(&node.stores);
+    // Removes the members that the deletion of a group has left over.
+    "groups", Leader, secs(15), minutes(10), None, |node| node.control_plane.finish_group_deletions(&node.stores);
+    // Remove expired roles, and disable expired accounts. The second opens the database of every tenant.
+    "expiry", EveryNode, secs(5), minutes(2), None, |node| node.users.remove_expired_access(&*node.watches.clock);
+    "expiry everywhere", Leader, minutes(5), minutes(10), None, |node| node.users.remove_expired_access_everywhere(&*node.watches.clock);
     // Delete expired rows. The interval is short because a sealed successor must not stay long after its overlap; most
     // rows are due less often. The last of them opens the database of every tenant where this node leads, so it is rare.
-    "sweep", secs(5), secs(60), None, |node| node.control_plane.sweep_global(&node.stores, &*node.watches.clock);
-    "sweep used", secs(5), minutes(2), None, |node| node.control_plane.sweep_used(&node.stores, &*node.watches.clock);
-    "sweep tenants", minutes(5), minutes(10), None, |node| node.control_plane.sweep_tenants(&node.stores, &*node.watches.clock);
+    "sweep", EveryNode, secs(5), secs(60), None, |node| node.control_plane.sweep_global(&node.stores, &*node.watches.clock);
+    "sweep used", EveryNode, secs(5), minutes(2), None, |node| node.control_plane.sweep_used(&node.stores, &*node.watches.clock);
+    "sweep tenants", EveryNode, minutes(5), minutes(10), None, |node| node.control_plane.sweep_tenants(&node.stores, &*node.watches.clock);
     // Connects to Redis, where nodes share their rate limits. Requests never connect.
-    "limits", Duration::from_millis(500), secs(5), None, |node| done(node.limits.tend());
+    "limits", EveryNode, Duration::from_millis(500), secs(5), None, |node| done(node.limits.tend());
     // Send what waits in the outboxes. The limits are for taking messages; sending goes on in the background.
-    "mail", secs(5), secs(60), Mail, |node| unless_clock_differs(node, node.mails.tend()),
+    "mail", EveryNode, secs(5), secs(60), Mail, |node| unless_clock_differs(node, node.mails.tend()),
         then node.mails.shutdown();
-    "sms", secs(5), secs(60), Sms, |node| unless_clock_differs(node, node.sms.tend()),
+    "sms", EveryNode, secs(5), secs(60), Sms, |node| unless_clock_differs(node, node.sms.tend()),
         then node.sms.shutdown();
-    "logout", secs(5), secs(60), Logout, |node| unless_clock_differs(node, node.logouts.tend()),
+    "logout", EveryNode, secs(5), secs(60), Logout, |node| unless_clock_differs(node, node.logouts.tend()),
         then node.logouts.shutdown();
-    "webhooks", secs(1), secs(60), Webhook, |node| unless_clock_differs(node, node.webhooks.send_due()),
+    "webhooks", EveryNode, secs(1), secs(60), Webhook, |node| unless_clock_differs(node, node.webhooks.send_due()),
         then node.webhooks.shutdown();
-    "mail everywhere", minutes(5), secs(60), None, |node| done(async move { look_everywhere(node) });
+    "mail everywhere", Leader, minutes(5), secs(60), None, |node| done(async move { look_everywhere(node) });
     // Sends accounts to the SCIM servers of applications. It asks no database while no tenant has one.
-    "provisioning", Duration::from_millis(500), secs(5), None, |node| done(async { node.provisioning.tend() }),
+    "provisioning", EveryNode, Duration::from_millis(500), secs(5), None, |node| done(async { node.provisioning.tend() }),
         then node.provisioning.shutdown();
     // Queues audit rows for log collectors.
-    "collectors", Duration::from_millis(250), secs(30), None, |node| node.webhooks.collect_audit();
-    // Deletes the messages of removed webhooks, and counts those that are switched off. The leader's duty.
-    "webhook states", secs(30), minutes(10), None, |node| node.webhooks.inspect();
+    "collectors", EveryNode, Duration::from_millis(250), secs(30), None, |node| node.webhooks.collect_audit();
+    // Deletes the messages of removed webhooks, and counts those that are switched off. A follower resets its count.
+    "webhook states", EveryNode, secs(30), minutes(10), None, |node| node.webhooks.inspect();
     // Ends the sessions of users whom their directory has disabled. Each directory is due less often.
-    "directories", secs(20), minutes(10), None, |node| node.login_service.watch_directories();
+    "directories", EveryNode, secs(20), minutes(10), None, |node| node.login_service.watch_directories();
     // Fetches the metadata of SAML providers and applications, each once an hour.
-    "saml metadata", minutes(5), minutes(10), None, |node| node.login_service.saml().refresh_metadata();
-    // Removes deleted pictures from the bucket. The leader's duty.
-    "pictures", minutes(1), minutes(10), None, |node| node.control_plane.clean_bucket(&node.stores, &node.pictures);
+    "saml metadata", EveryNode, minutes(5), minutes(10), None, |node| node.login_service.saml().refresh_metadata();
+    // Removes deleted pictures from the bucket.
+    "pictures", Leader, minutes(1), minutes(10), None, |node| node.control_plane.clean_bucket(&node.stores, &node.pictures);
     // Reads the time of the last good backup, for its metric and the console.
-    "last backup", secs(30), secs(30), None, |node| node.control_plane.look_up_last_backup(&node.stores);
-    // Record the identities of databases that have none, and add restores to the list of changes. The leader's duty.
-    "identity", secs(2), secs(30), None, |node| node.control_plane.record_global_identity(&node.stores);
-    "own identities", secs(15), minutes(10), None, |node| node.control_plane.record_own_identities(&node.stores);
-    "restores", secs(10), secs(30), None, |node| node.control_plane.record_restores(&node.stores);
-    "identity file", secs(2), secs(10), None, |node| node.identity_file.update(&node.plane);
-    // Moves tenants to another database, one after the other. The leader's duty.
-    "moves", secs(1), minutes(24 * 60), None, |node| node.control_plane.run_moves(&node.stores);
+    "last backup", EveryNode, secs(30), secs(30), None, |node| node.control_plane.look_up_last_backup(&node.stores);
+    // Record the identities of databases that have none, and add restores to the list of changes.
+    "identity", Leader, secs(2), secs(30), None, |node| node.control_plane.record_global_identity(&node.stores);
+    "own identities", Leader, secs(15), minutes(10), None, |node| node.control_plane.record_own_identities(&node.stores);
+    "restores", Leader, secs(10), secs(30), None, |node| node.control_plane.record_restores(&node.stores);
+    "identity file", EveryNode, secs(2), secs(10), None, |node| node.identity_file.update(&node.plane);
+    // Moves tenants to another database, one after the other.
+    "moves", Leader, secs(1), minutes(24 * 60), None, |node| node.control_plane.run_moves(&node.stores);
     // Lets roles follow the groups of SCIM sources.
-    "scim", secs(20), minutes(10), None, |node| node.users.follow_scim_groups();
+    "scim", EveryNode, secs(20), minutes(10), None, |node| node.users.follow_scim_groups();
     // Drops what this process derived from an older view: opened keys and connection pools of tenants.
-    "view", secs(60), secs(10), View, |node| done(async move { follow_view(node) });
+    "view", EveryNode, secs(60), secs(10), View, |node| done(async move { follow_view(node) });
     // Folds recorded values into the histograms.
-    "metrics", secs(5), secs(5), None, |node| done(async { node.metrics.run_upkeep() });
+    "metrics", EveryNode, secs(5), secs(5), None, |node| done(async { node.metrics.run_upkeep() });
 };
 
 const fn secs(secs: u64) -> Duration {
@@ -270,7 +280,12 @@ impl Job {
         timer
             .run(|| {
                 let node = Arc::clone(&node);
-                async move { (self.run)(&node).await }
+                async move {
+                    if self.runs_on == RunsOn::Leader && node.plane.node().check_writable().is_err() {
+                        return Ok(());
+                    }
+                    (self.run)(&node).await
+                }
             })
             .await;
         (self.shutdown)(&node).await;

@@ -32,14 +32,11 @@ fn access_revisions(entry: &TenantEntry) -> Option<AccessRevisions> {
 }
 
 impl ControlPlaneService {
-    /// Revokes the tokens that their client does not allow, in the tenants that have changed. Does nothing on a follower.
+    /// Revokes the tokens that their client does not allow, in the tenants that have changed. The leader's job.
     ///
     /// # Errors
     /// The first error, after every tenant was tried. The next run repeats that tenant.
     pub async fn revoke_lost_access(&self, stores: &UserStores) -> Result<()> {
-        if self.plane.node().check_writable().is_err() {
-            return Ok(());
-        }
         let view = self.plane.view();
         self.cleaned.lock().retain(|slug, _| view.tenant(slug).is_some());
         let changed: Vec<_> = view

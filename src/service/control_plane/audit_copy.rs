@@ -44,16 +44,13 @@ impl AuditCopy {
         Self { plane, stores, progress: Arc::default() }
     }
 
-    /// Copies waiting records, and removes copied ones from the state. Does nothing on a follower or without a global
+    /// Copies waiting records, and removes copied ones from the state. The leader's job. Does nothing without a global
     /// database. Idempotent.
     ///
     /// # Errors
     /// `storage_unavailable`, and the cluster's refusals; the next run goes on.
     pub async fn run(&self) -> Result<()> {
         let Some(global) = self.stores.pools().global() else { return Ok(()) };
-        if self.plane.node().check_writable().is_err() {
-            return Ok(());
-        }
         loop {
             let portion = self.portion();
             let Some(last) = portion.last() else { break };

@@ -127,6 +127,6 @@ impl ControlPlaneService {
     }
 
     fn records_databases(&self) -> bool {
-        self.plane.node().check_writable().is_ok() && self.plane.view().format() >= DATABASES_FORMAT
+        self.plane.view().format() >= DATABASES_FORMAT
     }
 }

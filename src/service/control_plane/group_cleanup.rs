@@ -16,14 +16,11 @@ use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;
 
 impl ControlPlaneService {
-    /// Empties the deleted and the former names of groups in the tenants that have changed. Does nothing on a follower.
+    /// Empties the deleted and the former names of groups in the tenants that have changed. The leader's job.
     ///
     /// # Errors
     /// The first error, after every tenant was tried. The next run repeats that tenant.
     pub async fn finish_group_deletions(&self, stores: &UserStores) -> Result<()> {
-        if self.plane.node().check_writable().is_err() {
-            return Ok(());
-        }
         run_on_each(self.tenants_with_group_deletions(stores), |tenant| async move {
             let deleted: Vec<String> = tenant.deleted_groups.iter().cloned().collect();
             let left = stores.read(&tenant).await?.roles().with_holders(&deleted).await?;

@@ -8,12 +8,12 @@ use crate::pictures::{PictureService, delete_unused_objects};
 use crate::user_store::UserStores;
 
 impl ControlPlaneService {
-    /// Does nothing on a follower, or without a bucket.
+    /// The leader's job. Does nothing without a bucket.
     ///
     /// # Errors
     /// The first error, after every database was tried. The next run continues.
     pub async fn clean_bucket(&self, stores: &UserStores, pictures: &PictureService) -> Result<()> {
-        let Some(bucket) = pictures.bucket().filter(|_| self.plane.node().check_writable().is_ok()) else {
+        let Some(bucket) = pictures.bucket() else {
             return Ok(());
         };
         let own = run_on_each(own_databases(self), |entry| async move {

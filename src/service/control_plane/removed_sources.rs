@@ -77,14 +77,11 @@ impl ControlPlaneService {
         }
     }
 
-    /// Takes away the roles in organizations that the removal of their source has left over. Does nothing on a follower.
+    /// Takes away the roles in organizations that the removal of their source has left over. The leader's job.
     ///
     /// # Errors
     /// The first error, after every database was tried. The next run continues.
     pub async fn drop_orphaned_member_roles(&self, stores: &UserStores) -> Result<()> {
-        if self.plane.node().check_writable().is_err() {
-            return Ok(());
-        }
         let global = match stores.pools().global() {
             Some(global) => Box::pin(self.drop_orphaned_member_roles_in(stores, global, None)).await,
             None => Ok(()),

@@ -145,14 +145,11 @@ pub(super) async fn revoke_all(
 
 impl ControlPlaneService {
     /// Revokes the tokens of clients and tenants that are deleted or disabled, in the global database and in those of
-    /// tenants. Does nothing on a follower. Idempotent.
+    /// tenants. The leader's job. Idempotent.
     ///
     /// # Errors
     /// The first error, after every database was tried. The next run continues.
     pub async fn revoke_orphans(&self, stores: &UserStores) -> Result<()> {
-        if self.plane.node().check_writable().is_err() {
-            return Ok(());
-        }
         let global = async {
             match stores.pools().global() {
                 Some(global) => self.revoke_orphans_in(stores, global, None).await,

@@ -316,16 +316,13 @@ impl<S: MessageSender> Outbox<S> {
         self.tend_database(&view, Some(&owner), &database).await
     }
 
-    /// If this node leads, makes the next [`Self::tend`] look into the databases of all tenants, for messages that another
+    /// The leader's job. Makes the next [`Self::tend`] look into the databases of all tenants, for messages that another
     /// node left there when it stopped.
     pub fn look_everywhere(&self) {
-        let stores = &self.0.stores;
-        if stores.plane().node().check_writable().is_ok() {
-            let view = stores.view();
-            let own = view.tenants().iter().filter(|(_, entry)| entry.tenant.settings.user_store.is_some());
-            self.signal().own_databases().extend(own.map(|(slug, _)| slug.clone()));
-            self.wake().notify_one();
-        }
+        let view = self.0.stores.view();
+        let own = view.tenants().iter().filter(|(_, entry)| entry.tenant.settings.user_store.is_some());
+        self.signal().own_databases().extend(own.map(|(slug, _)| slug.clone()));
+        self.wake().notify_one();
     }
 
     /// Waits a while for messages that are being sent. Others are sent again when their lease ends.

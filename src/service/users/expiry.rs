@@ -60,11 +60,8 @@ impl UserService {
         run_on_each(databases, |database| async move { self.remove_expired_in(&database, clock).await }).await
     }
 
-    /// As [`Self::remove_expired_access`], in the own databases of all tenants. Does nothing on a follower.
+    /// As [`Self::remove_expired_access`], in the own databases of all tenants. The leader's job.
     pub async fn remove_expired_access_everywhere(&self, clock: &dyn DeletionClock) -> Result<()> {
-        if self.0.plane.node().check_writable().is_err() {
-            return Ok(());
-        }
         let mut entries: Vec<_> = self.0.plane.view().tenants().values().cloned().collect();
         entries.retain(|entry| entry.tenant.settings.user_store.is_some());
         run_on_each(entries, |entry| async move {

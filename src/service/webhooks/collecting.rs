@@ -123,13 +123,11 @@ impl WebhookService {
         Ok(())
     }
 
-    /// If this node leads, looks into the databases of all tenants for copies that a stopped node has left there.
+    /// The leader's job. Looks into the databases of all tenants for copies that a stopped node has left there.
     pub fn look_everywhere(&self) {
-        if self.stores.plane().node().check_writable().is_ok() {
-            let view = self.stores.view();
-            for entry in view.tenants().values().filter(|entry| entry.tenant.settings.user_store.is_some()) {
-                self.collect_from_own_database(&view, &entry.tenant);
-            }
+        let view = self.stores.view();
+        for entry in view.tenants().values().filter(|entry| entry.tenant.settings.user_store.is_some()) {
+            self.collect_from_own_database(&view, &entry.tenant);
         }
     }
 
