@@ -270,16 +270,16 @@ impl VisitParts {
     }
 
     async fn find_user(&self, audience: Audience) -> Result<ConsoleUser, Error> {
-        let console = &self.app().console;
+        let (console, ip) = (&self.app().console, self.requester.ip);
         // First, because it is for the times when a user's session cannot be looked up.
         if let Some(cookie) = self.cookie(Cookie::Host).filter(|_| audience == Audience::Operator)
-            && let Ok(user) = console.user(&cookie).await
+            && let Ok(user) = console.user(&cookie, ip).await
             && user.login.is_none()
             && self.is_form_of(&user)
         {
             return Ok(user);
         }
-        let user = console.user(&self.cookie(Cookie::Session).unwrap_or_default()).await?;
+        let user = console.user(&self.cookie(Cookie::Session).unwrap_or_default(), ip).await?;
         if user.login.is_some() { Ok(user) } else { Err(Code::InvalidToken.into()) }
     }
 

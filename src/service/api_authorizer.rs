@@ -1,5 +1,7 @@
 //! Checks the bearer tokens of the API: access tokens, and the tokens with which the console calls it.
 
+use std::net::IpAddr;
+
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 
@@ -15,15 +17,15 @@ pub struct ApiAuthorizer {
 }
 
 impl Authorizer for ApiAuthorizer {
-    fn authenticate<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal>> {
-        self.authenticator.authenticate(bearer)
+    fn authenticate<'a>(&'a self, bearer: &'a str, ip: IpAddr) -> BoxFuture<'a, Result<Principal>> {
+        self.authenticator.authenticate(bearer, ip)
     }
 
-    fn authorize_admin<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal>> {
+    fn authorize_admin<'a>(&'a self, bearer: &'a str, ip: IpAddr) -> BoxFuture<'a, Result<Principal>> {
         async move {
-            match Box::pin(self.console.principal_of_token(bearer)).await? {
+            match Box::pin(self.console.principal_of_token(bearer, ip)).await? {
                 Some(principal) => Ok(principal),
-                None => self.authenticator.authorize_admin(bearer).await,
+                None => self.authenticator.authorize_admin(bearer, ip).await,
             }
         }
         .boxed()

@@ -36,8 +36,8 @@ use crate::access::{
     AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, AllowedAccess, AllowedGrant, FactSource, Grant,
     check_tenant, may_depend_on_roles,
 };
+use crate::break_glass;
 use crate::dpop::check_possession;
-use crate::{break_glass, client_ip};
 
 /// The user that a verified access token speaks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -227,7 +227,12 @@ impl Authenticator {
     ///
     /// # Errors
     /// `invalid_token`; `storage_unavailable` if a look-up fails.
-    pub(super) async fn find_owner(&self, bearer: &str, point: AccessPoint) -> Result<TokenOwner> {
+    pub(super) async fn find_owner(
+        &self,
+        bearer: &str,
+        point: AccessPoint,
+        ip: IpAddr,
+    ) -> Result<TokenOwner> {
         let view = self.plane.view();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         let mut verified = verify_for_any_audience(&view, token, self.clock.now())?;
@@ -237,7 +242,7 @@ impl Authenticator {
             check_is_for_us(&verified.claims)?;
         }
         let LiveToken { user, delegated, grant, .. } =
-            self.check_live(&mut verified, point, client_ip::current()).await?;
+            self.check_live(&mut verified, point, Some(ip)).await?;
         check_possession(&self.stores, &verified.entry, &verified.claims, bearer).await?;
         let VerifiedToken { mut claims, entry, .. } = verified;
         let (rights, amr) = (mem::take(&mut claims.rights), mem::take(&mut claims.amr));
@@ -265,7 +270,7 @@ impl Authenticator {
         );
     }
 
-    async fn find_administrator(&self, bearer: &str) -> Result<Principal> {
+    async fn find_administrator(&self, bearer: &str, ip: IpAddr) -> Result<Principal> {
         let view = self.plane.view();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         if token.tid() == break_glass::TENANT {
@@ -275,10 +280,10 @@ impl Authenticator {
         }
         let mut verified = verify_for_us(&view, token, self.clock.now())?;
         if verified.claims.sid.is_none() {
-            return self.find_service_account(verified, bearer).await;
+            return self.find_service_account(verified, bearer, ip).await;
         }
         let LiveToken { user, delegated, rights, rights_expire_at, .. } =
-            self.check_live(&mut verified, AccessPoint::AdminApi, client_ip::current()).await?;
+            self.check_live(&mut verified, AccessPoint::AdminApi, Some(ip)).await?;
         check_possession(&self.stores, &verified.entry, &verified.claims, bearer).await?;
         if delegated && !verified.claims.scope.split(' ').any(|scope| scope == ADMIN_SCOPE) {
             return forbidden("the token is for an application, which was not given the scope sys:admin");
@@ -300,7 +305,12 @@ impl Authenticator {
     }
 
     /// The client behind its own token, with the role that it has now.
-    async fn find_service_account(&self, mut verified: VerifiedToken, bearer: &str) -> Result<Principal> {
+    async fn find_service_account(
+        &self,
+        mut verified: VerifiedToken,
+        bearer: &str,
+        ip: IpAddr,
+    ) -> Result<Principal> {
         let (claims, slug) = (&verified.claims, &verified.entry.tenant.slug);
         let role = verified.entry.clients.get(claims.client_id.as_str()).and_then(|client| client.admin_role);
         let role = role.filter(|_| claims.sub == claims.client_id && !self.access.is_admin_tenant(slug));
@@ -311,7 +321,7 @@ impl Authenticator {
             &verified.entry,
             &mut verified.claims,
             AccessPoint::AdminApi,
-            client_ip::current(),
+            Some(ip),
         )
         .await?;
         check_possession(&self.stores, &verified.entry, &verified.claims, bearer).await?;
@@ -347,12 +357,12 @@ fn forbidden<T>(why: &'static str) -> Result<T> {
 }
 
 impl Authorizer for Authenticator {
-    fn authenticate<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal>> {
-        async move { Ok(self.find_owner(bearer, AccessPoint::AccountApi).await?.principal) }.boxed()
+    fn authenticate<'a>(&'a self, bearer: &'a str, ip: IpAddr) -> BoxFuture<'a, Result<Principal>> {
+        async move { Ok(self.find_owner(bearer, AccessPoint::AccountApi, ip).await?.principal) }.boxed()
     }
 
-    fn authorize_admin<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal>> {
-        self.find_administrator(bearer).boxed()
+    fn authorize_admin<'a>(&'a self, bearer: &'a str, ip: IpAddr) -> BoxFuture<'a, Result<Principal>> {
+        self.find_administrator(bearer, ip).boxed()
     }
 }
 

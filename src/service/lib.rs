@@ -12,7 +12,6 @@ pub mod api_authorizer;
 pub mod audit;
 pub mod authenticator;
 pub mod break_glass;
-pub mod client_ip;
 pub mod clock_watch;
 pub mod console;
 pub mod control_plane;

@@ -1,5 +1,7 @@
 //! `auth.IdentityService`.
 
+use std::net::IpAddr;
+
 use axum::http::HeaderMap;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::is_same_resource;
@@ -21,13 +23,14 @@ const PARAMETERS: [(&str, &str); 3] = [
 
 pub(super) async fn verify_token(
     oauth: &OAuthService,
+    ip: IpAddr,
     headers: &HeaderMap,
     request: &VerifyTokenRequest,
 ) -> ApiResult<VerifyTokenResponse> {
     let params = read_params(headers)?;
     let hint = tenant_hint(None, &params);
     let refused = |error: Error| error_of_client(oauth, headers, &params, &hint, error);
-    let caller = read_caller(oauth, headers, &params).map_err(refused)?;
+    let caller = read_caller(oauth, ip, headers, &params).map_err(refused)?;
     let permission = (!request.permission.is_empty()).then_some(request.permission.as_str());
     let verified = oauth.verify_token(&hint, &caller, &request.token, permission).await.map_err(refused)?;
     let verified = verified.filter(|(token, _)| {
@@ -58,6 +61,7 @@ pub(super) async fn verify_token(
 
 pub(super) async fn get_user_permissions(
     oauth: &OAuthService,
+    ip: IpAddr,
     headers: &HeaderMap,
     request: &UserRequest,
 ) -> ApiResult<PermissionResponse> {
@@ -71,7 +75,7 @@ pub(super) async fn get_user_permissions(
     let refused = |error: Error| error_of_client(oauth, headers, &params, &hint, error);
     // Refuses metadata that names another tenant.
     hint.slug().map_err(refused)?;
-    let caller = read_caller(oauth, headers, &params).map_err(refused)?;
+    let caller = read_caller(oauth, ip, headers, &params).map_err(refused)?;
     let UserRights { roles, permissions } =
         oauth.read_user_rights(&caller, &tenant, user).await.map_err(refused)?;
     Ok(PermissionResponse { roles, permissions })

@@ -20,7 +20,7 @@ use axum::response::{IntoResponse, Response};
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use hellojohn_service::oauth::OAuthService;
-use hellojohn_service::{Code, Error, client_ip};
+use hellojohn_service::{Code, Error};
 use hellojohn_tasks::TaskContext;
 use tokio_util::sync::CancellationToken;
 use tonic_health::pb::HealthCheckRequest;
@@ -113,7 +113,7 @@ impl GrpcServer {
         let client = ClientInfo::derive(connection, request.headers(), &settings.trusted_proxies);
         let observed = Observed::begin(&self.edge, route, request.method(), request.headers(), &client);
         let work = async {
-            let call = client_ip::scope(Some(client.ip), Box::pin(self.dispatch(route, &client, request)));
+            let call = Box::pin(self.dispatch(route, &client, request));
             let answered = tokio::time::timeout(settings.request_timeout, call).await;
             answered.unwrap_or_else(|_| Err(Code::DeadlineExceeded.into())).into_response()
         };
@@ -187,10 +187,10 @@ impl GrpcServer {
         let ((head, body), limit) = (request.into_parts(), edge.settings().body_timeout);
         if route == VERIFY_TOKEN {
             let asked: VerifyTokenRequest = wire::read_message(&head.headers, body, limit).await?;
-            identity::verify_token(oauth, &head.headers, &asked).await.map(wire::send_message)
+            identity::verify_token(oauth, client.ip, &head.headers, &asked).await.map(wire::send_message)
         } else {
             let asked: UserRequest = wire::read_message(&head.headers, body, limit).await?;
-            Box::pin(identity::get_user_permissions(oauth, &head.headers, &asked))
+            Box::pin(identity::get_user_permissions(oauth, client.ip, &head.headers, &asked))
                 .await
                 .map(wire::send_message)
         }

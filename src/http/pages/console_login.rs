@@ -32,7 +32,7 @@ pub(super) async fn hand_over(
     })?;
     let (tenant, must_be_fresh) = (request.find_tenant()?, params.get("fresh").is_some());
     let login = match request.sessions().of(tenant.slug()) {
-        Some(token) => state.login_service.sessions().browser_user(token).await?,
+        Some(token) => state.login_service.sessions().browser_user(token, requester.ip).await?,
         None => None,
     };
     let refusal = match &login {

@@ -97,7 +97,7 @@ async fn find_login(
     token: &OpaqueToken,
 ) -> Result<Option<(OpaqueToken, BrowserUser)>> {
     let Some(session) = visit.sessions().of(token.tenant()).cloned() else { return Ok(None) };
-    Ok(login_service.sessions().browser_user(&session).await?.map(|login| (session, login)))
+    Ok(login_service.sessions().browser_user(&session, visit.ip).await?.map(|login| (session, login)))
 }
 
 async fn offer(

@@ -185,7 +185,7 @@ async fn no_pending_login(login_service: &LoginService, form_page: &FormPage) ->
 /// The user who is logged in at this browser.
 async fn find_user(login_service: &LoginService, form_page: &FormPage) -> Result<Option<BrowserUser>> {
     match form_page.request.sessions().of(form_page.tenant.slug()) {
-        Some(token) => login_service.sessions().browser_user(token).await,
+        Some(token) => login_service.sessions().browser_user(token, form_page.request.ip).await,
         None => Ok(None),
     }
 }

@@ -1,6 +1,7 @@
 //! A request for a page: the parameters of its address, the browser's cookies and the services that answer it.
 
 use std::borrow::Cow;
+use std::net::IpAddr;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
@@ -24,7 +25,7 @@ use super::language::RequestLanguage as _;
 use super::return_cookie::kept_return;
 use crate::api::oauth2;
 use crate::server::cookies::CookieRules;
-use crate::server::extract::PathTenant;
+use crate::server::extract::{ClientInfo, PathTenant};
 use crate::server::relative_address::relative_address;
 use crate::server::state::AppState;
 use crate::{ApiError, ApiResult};
@@ -38,6 +39,8 @@ pub(super) struct PageRequest {
     pub(super) oauth: OAuthService,
     pub(super) rules: CookieRules,
     pub(super) headers: HeaderMap,
+    /// The IP address of the browser, after trusted proxies.
+    pub(super) ip: IpAddr,
     /// To which the forms of this request's page are bound.
     pub(super) form_cookie: FormCookie,
     below: Option<Slug>,
@@ -68,7 +71,8 @@ impl FromRequestParts<AppState> for PageRequest {
     async fn from_request_parts(parts: &mut Parts, state: &AppState) -> ApiResult<Self> {
         let PathTenant(below) = PathTenant::from_request_parts(parts, state).await?;
         let (oauth, rules) = (state.oauth.clone(), state.cookies.clone());
-        Ok(Self::read(oauth, rules, below, &parts.uri, &parts.headers)?)
+        let ip = ClientInfo::of(&parts.extensions).ip;
+        Ok(Self::read(oauth, rules, below, &parts.uri, &parts.headers, ip)?)
     }
 }
 
@@ -83,6 +87,7 @@ impl PageRequest {
         below: Option<Slug>,
         uri: &Uri,
         headers: &HeaderMap,
+        ip: IpAddr,
     ) -> Result<Self> {
         let params = oauth2::parse_query(uri.query())?;
         let return_to = params.get("return_to").map(str::parse::<ReturnTo>).transpose();
@@ -112,6 +117,7 @@ impl PageRequest {
             language: Language::at(uri, headers),
             is_language_asked: Language::asked_at(uri, headers).is_some(),
             headers: headers.clone(),
+            ip,
         })
     }
 

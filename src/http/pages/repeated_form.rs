@@ -22,7 +22,7 @@ use crate::ApiError;
 use crate::api::oauth2;
 use crate::server::cookies::value_of;
 use crate::server::error::area_of;
-use crate::server::extract::body;
+use crate::server::extract::{ClientInfo, body};
 use crate::server::state::AppState;
 
 /// The handler of a form.
@@ -84,8 +84,9 @@ fn tenant_of(state: &AppState, parts: &Parts, form: &[u8]) -> Option<(Slug, bool
         return Some((parse_token(below.as_ref(), token)?.tenant().clone(), true));
     }
     params.get("csrf_token")?;
+    let ip = ClientInfo::of(&parts.extensions).ip;
     let visit =
-        PageRequest::read(state.oauth.clone(), state.cookies.clone(), below, &parts.uri, &parts.headers)
+        PageRequest::read(state.oauth.clone(), state.cookies.clone(), below, &parts.uri, &parts.headers, ip)
             .ok()?;
     let checked = match area_of(path) {
         Some("account" | "oauth2") => check_answer_form(&visit, &params, ""),

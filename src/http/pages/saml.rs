@@ -149,7 +149,7 @@ async fn go_on(
 ) -> ApiResult<Response> {
     let params = oauth2::parse_query(query.as_deref())?;
     let login = match visit.sessions().of(&path.slug) {
-        Some(token) => login_service.sessions().browser_user(token).await?,
+        Some(token) => login_service.sessions().browser_user(token, requester.ip).await?,
         None => None,
     };
     let outcome = login_service

@@ -78,6 +78,7 @@ async fn admit(
         page.tenant.slug(),
         sent["token"].as_str().unwrap_or_default(),
         &page.request.sessions(),
+        requester.ip,
     ))
     .await
     {

@@ -83,12 +83,14 @@ impl LoginPageQuery {
 pub(crate) fn social_login_succeeded(
     oauth: OAuthService,
     rules: CookieRules,
+    requester: &Requester,
     headers: &HeaderMap,
     came: &LoginPageQuery,
     reached: LoginOutcome,
 ) -> Result<Response> {
     let here = Uri::try_from(format!("{}?{}", came.path, came.query)).map_err(Error::internal)?;
-    login::continue_login(&FormPage::at(PageRequest::read(oauth, rules, None, &here, headers)?)?, reached)
+    let request = PageRequest::read(oauth, rules, None, &here, headers, requester.ip)?;
+    login::continue_login(&FormPage::at(request)?, reached)
 }
 
 /// The login failed. The login page explains why.
@@ -122,7 +124,7 @@ pub(crate) fn begin_social_login(
     uri: &Uri,
     headers: &HeaderMap,
 ) -> Result<(Option<ReturnTo>, Vec<HeaderValue>)> {
-    let visit = PageRequest::read(oauth, rules, None, uri, headers)?.begin_anew(requester);
+    let visit = PageRequest::read(oauth, rules, None, uri, headers, requester.ip)?.begin_anew(requester);
     let mut cookies = vec![visit.form_cookie.header(&visit.rules)?];
     if let Ok(tenant) = visit.find_tenant() {
         cookies.push(keep_return(&visit.rules, tenant.slug(), visit.return_to.as_ref())?);

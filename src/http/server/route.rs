@@ -189,15 +189,16 @@ async fn admit(edge: &Edge, spec: &RouteSpec, request: &mut Request) -> Result<(
     if spec.path.starts_with("/v1/") || oauth::speaks_at(spec.path) {
         edge.gate().check_knows()?;
     }
+    let ip = ClientInfo::of(request.extensions()).ip;
     let principal = match spec.auth {
         Auth::Public(_) | Auth::ScimSource | Auth::SetupLink | Auth::Console { .. } => None,
         Auth::User => {
             let bearer = bearer_of(request.headers())?;
-            Some(edge.authorizer().authenticate(bearer.expose()).await?)
+            Some(edge.authorizer().authenticate(bearer.expose(), ip).await?)
         }
         Auth::Owner => {
             let bearer = bearer_of(request.headers())?;
-            let principal = edge.authorizer().authenticate(bearer.expose()).await?;
+            let principal = edge.authorizer().authenticate(bearer.expose(), ip).await?;
             if !principal.acts_as_owner() {
                 return Err(Error::insufficient_scope(ACCOUNT_SCOPE));
             }
@@ -207,7 +208,7 @@ async fn admit(edge: &Edge, spec: &RouteSpec, request: &mut Request) -> Result<(
             let headers = request.headers();
             let bearer =
                 bearer_of(headers).map_err(|error| super::older_routes::without_bearer(headers, error))?;
-            let principal = edge.authorizer().authorize_admin(bearer.expose()).await?;
+            let principal = edge.authorizer().authorize_admin(bearer.expose(), ip).await?;
             match spec.auth {
                 Auth::TenantAdmin(task) => principal.rights.check_task(task)?,
                 _ => principal.rights.check_installation()?,

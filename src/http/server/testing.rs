@@ -1,5 +1,6 @@
 //! For tests of the middleware and the routes: fake services, and a client for routers.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -66,7 +67,7 @@ pub(crate) fn principal(subject: &str) -> Principal {
 }
 
 impl Authorizer for FakeTokens {
-    fn authorize_admin<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal, Error>> {
+    fn authorize_admin<'a>(&'a self, bearer: &'a str, _: IpAddr) -> BoxFuture<'a, Result<Principal, Error>> {
         async move {
             match bearer {
                 "admin" => Ok(principal("admin")),
@@ -77,7 +78,7 @@ impl Authorizer for FakeTokens {
         .boxed()
     }
 
-    fn authenticate<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal, Error>> {
+    fn authenticate<'a>(&'a self, bearer: &'a str, _: IpAddr) -> BoxFuture<'a, Result<Principal, Error>> {
         async move {
             match bearer {
                 "admin" | "user" => Ok(principal(bearer)),

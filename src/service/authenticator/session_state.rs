@@ -1,5 +1,7 @@
 //! Tells a session that has ended from a token that is only too old. A page logs its user out for the first alone.
 
+use std::net::IpAddr;
+
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::jwt::{TokenError, UnverifiedToken};
 use hellojohn_domain::user::UserStatus;
@@ -8,7 +10,7 @@ use hellojohn_store::pg::token_status::ClaimedSession;
 use super::{Authenticator, TokenUser, principal_of, token_refused, token_user_in, verify_for_any_audience};
 use crate::access::AccessPoint;
 use crate::dpop::check_bearer_use;
-use crate::{Code, Result, client_ip};
+use crate::{Code, Result};
 
 /// The state of the session behind an access token.
 #[derive(Debug)]
@@ -33,14 +35,14 @@ impl Authenticator {
     ///
     /// # Errors
     /// `invalid_token` if another token of the session may work; `storage_unavailable`.
-    pub(crate) async fn session_state(&self, bearer: &str) -> Result<TokenSessionState> {
+    pub(crate) async fn session_state(&self, bearer: &str, ip: IpAddr) -> Result<TokenSessionState> {
         let now = self.clock.now();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         let while_valid = Timestamp::from_secs(token.exp().saturating_sub(1).min(now.secs()));
         let mut verified = verify_for_any_audience(&self.plane.view(), token, while_valid)?;
         check_bearer_use(verified.claims.cnf.is_some())?;
         let token_user = token_user_in(&verified.claims)?;
-        let checked = self.check_live(&mut verified, AccessPoint::Introspection, client_ip::current()).await;
+        let checked = self.check_live(&mut verified, AccessPoint::Introspection, Some(ip)).await;
         let refusal = match checked {
             Ok(_) if now >= token_user.expires_at => return Err(token_refused(TokenError::Expired)),
             Ok(live) => {

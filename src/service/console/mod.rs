@@ -10,6 +10,7 @@ mod setup;
 mod tickets;
 
 use std::collections::HashMap;
+use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -166,8 +167,8 @@ impl ConsoleService {
     ///
     /// # Errors
     /// `invalid_token` if the session has ended; `forbidden` if the rights have; `storage_unavailable`.
-    pub async fn user(&self, cookie: &str) -> Result<ConsoleUser> {
-        self.user_of(self.open(TicketPurpose::Cookie, cookie)?).await
+    pub async fn user(&self, cookie: &str, ip: IpAddr) -> Result<ConsoleUser> {
+        self.user_of(self.open(TicketPurpose::Cookie, cookie)?, ip).await
     }
 
     /// The tenant of a user's cookie, also after its session has ended.
@@ -210,9 +211,9 @@ impl ConsoleService {
     }
 
     /// The administrator behind a token of [`Self::api_token`]; `None` for any other token.
-    pub(crate) async fn principal_of_token(&self, bearer: &str) -> Result<Option<Principal>> {
+    pub(crate) async fn principal_of_token(&self, bearer: &str, ip: IpAddr) -> Result<Option<Principal>> {
         let Some(token) = bearer.strip_prefix(TOKEN_PREFIX) else { return Ok(None) };
-        Ok(Some(self.user_of(self.open(TicketPurpose::Api, token)?).await?.principal))
+        Ok(Some(self.user_of(self.open(TicketPurpose::Api, token)?, ip).await?.principal))
     }
 
     /// Ends the session of a user's cookie, at the issuer too. Does nothing if it has ended.
@@ -224,7 +225,7 @@ impl ConsoleService {
         let Some(Ticket { content: Holder::Person { tenant, session, .. }, .. }) = ticket else {
             return Ok(());
         };
-        match self.live_login(&tenant, FamilyId(session)).await {
+        match self.live_login(&tenant, FamilyId(session), requester.ip).await {
             Ok(login) => self
                 .login
                 .sessions()
@@ -245,7 +246,11 @@ impl ConsoleService {
         ticket.ok_or_else(|| invalid_token("a ticket of the console is invalid or has ended"))
     }
 
-    async fn user_of(&self, Ticket { content: holder, id, until }: Ticket<Holder>) -> Result<ConsoleUser> {
+    async fn user_of(
+        &self,
+        Ticket { content: holder, id, until }: Ticket<Holder>,
+        ip: IpAddr,
+    ) -> Result<ConsoleUser> {
         let without_account = |tenant: &str, subject, rights| Principal {
             subject,
             tenant: tenant.to_owned(),
@@ -261,7 +266,7 @@ impl ConsoleService {
         };
         let (principal, login) = match &holder {
             Holder::Person { tenant, session, .. } => {
-                let login = self.live_login(tenant, FamilyId(*session)).await?;
+                let login = self.live_login(tenant, FamilyId(*session), ip).await?;
                 let AllowedAccess { rights, rights_expire_at, .. } = self.rights_of(&login).await?;
                 (Principal { rights, rights_expire_at, ..login.principal() }, Some(login))
             }
@@ -276,13 +281,13 @@ impl ConsoleService {
         Ok(ConsoleUser { principal, login, form_token: id, holder })
     }
 
-    async fn live_login(&self, tenant: &Slug, id: FamilyId) -> Result<BrowserUser> {
+    async fn live_login(&self, tenant: &Slug, id: FamilyId, ip: IpAddr) -> Result<BrowserUser> {
         let ended = || invalid_token("the session is over");
         let entry = self.stores.view().tenant(tenant).cloned().ok_or_else(ended)?;
         let mut work = self.stores.read(&entry.tenant).await?;
         let session = work.browser_sessions().find_live(id, self.stores.now()).await?.ok_or_else(ended)?;
         let login =
-            self.login.sessions().admit_browser_session(&mut work, session).await?.ok_or_else(ended)?;
+            self.login.sessions().admit_browser_session(&mut work, session, ip).await?.ok_or_else(ended)?;
         // The session's row must be free before it is written.
         drop(work);
         Box::pin(self.login.sessions().keep_active(&entry.tenant, &login)).await?;

@@ -3,6 +3,8 @@
 //! Its page writes as the tenant's admin would, but only the patches that are made here. They reach the provider, the
 //! directory and the SCIM source with the link's name, and bind them to the link's domains.
 
+use std::net::IpAddr;
+
 use hellojohn_control::documents::{SecretField, SetupLink, SocialKind, TenantRole, TenantSettings};
 use hellojohn_control::format::{ACCESS_FORMAT, ORIGINS_FORMAT};
 use hellojohn_control::{OrganizationId, Slug, Timestamp};
@@ -173,6 +175,7 @@ impl ConsoleService {
         tenant: &Slug,
         token: &str,
         sessions: &CookieTokens,
+        ip: IpAddr,
     ) -> Result<SetupAccess> {
         let (entry, now) =
             (self.stores.view().tenant(tenant).cloned().ok_or(Code::InvalidMailToken)?, self.stores.now());
@@ -193,7 +196,7 @@ impl ConsoleService {
         let found = match &owner {
             Some(owner) => {
                 let cookie = sessions.of(tenant).ok_or(Code::InvalidMailToken)?;
-                let login = Box::pin(self.login.sessions().browser_user(cookie)).await?;
+                let login = Box::pin(self.login.sessions().browser_user(cookie, ip)).await?;
                 Box::pin(self.link_of_owner(&entry, owner, login.as_ref())).await?
             }
             None => found,

@@ -37,6 +37,7 @@ pub struct ListenerHub {
 #[derive(Debug)]
 pub struct WaitingSocket {
     pub(super) hub: Arc<ListenerHub>,
+    pub(super) ip: IpAddr,
     network: [u8; 9],
 }
 
@@ -76,7 +77,7 @@ impl ListenerHub {
             return Err(Error::busy(Duration::from_secs(1)));
         }
         waiting.push(network);
-        Ok(WaitingSocket { hub: Arc::clone(self), network })
+        Ok(WaitingSocket { hub: Arc::clone(self), ip, network })
     }
 
     /// The tenant's reader. It passes on every event that is numbered after this call.

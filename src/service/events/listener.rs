@@ -2,6 +2,7 @@
 //!
 //! No event is a logout by itself. It makes the listener check its token again, so the access decision stays the only judge.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -47,6 +48,7 @@ impl From<Error> for ListenerEnd {
 pub struct SessionListener {
     hub: Arc<ListenerHub>,
     token: SecretString,
+    ip: IpAddr,
     session: LiveTokenSession,
     fan_out: Arc<TenantFanOut>,
     signals: Receiver<ListenerSignal>,
@@ -56,8 +58,8 @@ pub struct SessionListener {
 impl SessionListener {
     /// Checks the token, and subscribes to the events of its user.
     pub async fn start(waiting: &WaitingSocket, token: SecretString) -> Result<Self, ListenerEnd> {
-        let hub = Arc::clone(&waiting.hub);
-        let session = match Box::pin(hub.authenticator.session_state(token.expose())).await? {
+        let (hub, ip) = (Arc::clone(&waiting.hub), waiting.ip);
+        let session = match Box::pin(hub.authenticator.session_state(token.expose(), ip)).await? {
             TokenSessionState::Live(session) => session,
             // A dead token must not show what has become of the account.
             TokenSessionState::Ended(_) => return Err(ListenerEnd::Logout("session_ended")),
@@ -71,7 +73,7 @@ impl SessionListener {
             .subscribe(session.token_user.user.0, hub.places_of_user)
             .ok_or(ListenerEnd::Retry("user_limit"))?;
         metrics::gauge!("hellojohn_event_listeners").increment(1.0);
-        let listener = Self { hub, token, session, fan_out, signals, _place: place };
+        let listener = Self { hub, token, ip, session, fan_out, signals, _place: place };
         // The session may have ended between the first check and the subscription.
         listener.check().await?;
         Ok(listener)
@@ -101,7 +103,7 @@ impl SessionListener {
         let checking = async {
             let _turn = self.fan_out.checks.acquire().await;
             // Boxed, so that idle listeners do not reserve its space.
-            Box::pin(self.hub.authenticator.session_state(self.token.expose())).await
+            Box::pin(self.hub.authenticator.session_state(self.token.expose(), self.ip)).await
         };
         let state = timeout(CHECK_TIMEOUT, checking).await.map_err(|_| ListenerEnd::Retry("timeout"))?;
         let view = self.hub.feed.0.stores.view();

@@ -17,7 +17,6 @@ use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::LoginService;
-use crate::client_ip;
 use crate::{Code, Error, Result};
 
 /// How long an answer is given again.
@@ -133,7 +132,6 @@ impl LoginService {
             // The caller may be gone.
             drop(send.send(result));
         };
-        let task = client_ip::scope(client_ip::current(), task);
         database.finish_in_background(TaskContext::carry(task));
         receive.await.map_err(Error::internal)?.ok_or_else(|| Code::DeadlineExceeded.into())
     }

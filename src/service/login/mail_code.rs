@@ -47,8 +47,8 @@ impl LoginService {
             let mut why = "unknown_user";
             let open = match user.as_ref() {
                 Some(user) => {
-                    let request =
-                        self.0.sessions.login_request(&target, user, FirstFactor::MailCode.amr(&[]), None);
+                    let amr = FirstFactor::MailCode.amr(&[]);
+                    let request = self.0.sessions.login_request(&target, user, amr, None, requester.ip);
                     let verdict = self.0.access.check(FactSource::Work(&mut work), request).await?;
                     let refusal = verdict.err().filter(|refusal| !refusal.needs_factor());
                     why = refusal.map_or("not_now", AccessRefusal::audit_reason);

@@ -164,7 +164,7 @@ impl LoginService {
         let to = Recipient::of(Some(&user), &user.email, requester.language);
         let link = self.0.mails.link(tenant, confirmation_mail(&user), &to, Some(&input.client_id), now)?;
         let issued = work.mail_tokens().issue(&link.token, now).await?;
-        let started = match self.optional_login(&mut work, first, &user).await? {
+        let started = match self.optional_login(&mut work, first, &user, requester.ip).await? {
             Some(target) => {
                 let login = VerifiedLogin {
                     target: &target,

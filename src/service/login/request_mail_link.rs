@@ -50,7 +50,8 @@ impl LoginService {
 
     /// As [`Self::request_verification`], for the account of an access token.
     pub async fn request_verification_by_token(&self, requester: &Requester, bearer: &str) -> Result<()> {
-        self.request_own_verification(requester, &self.0.authenticator.authenticate(bearer).await?).await
+        let principal = self.0.authenticator.authenticate(bearer, requester.ip).await?;
+        self.request_own_verification(requester, &principal).await
     }
 
     /// As [`Self::request_verification`], for the caller's own account.

@@ -195,7 +195,7 @@ impl LoginService {
             .await?;
         let target = tenant_client
             .map(|client| LoginTarget::Tokens(client.clone(), RequestedTokens::OwnApi(None, None)));
-        let target = self.optional_login(&mut work, target, &user).await?;
+        let target = self.optional_login(&mut work, target, &user, event.requester.ip).await?;
         let Some(target) = target else {
             self.0.stores.commit_with_audit(work, &[*event]).await?;
             return Ok(None);

@@ -6,6 +6,8 @@
 //! `pending_login` calls the same function when the second factor arrives. `demanded_password` does so with the new password,
 //! and `terms` with the acceptance.
 
+use std::net::IpAddr;
+
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::TenantTerms;
 use hellojohn_crypto::opaque_token::OpaqueToken;
@@ -102,9 +104,10 @@ impl LoginService {
         work: &mut UnitOfWork,
         target: Option<LoginTarget>,
         user: &User,
+        ip: IpAddr,
     ) -> crate::Result<Option<LoginTarget>> {
         let Some(wanted @ LoginTarget::Tokens(..)) = &target else { return Ok(target) };
-        let request = self.0.sessions.login_request(wanted, user, FirstFactor::Password.amr(&[]), None);
+        let request = self.0.sessions.login_request(wanted, user, FirstFactor::Password.amr(&[]), None, ip);
         let verdict = self.0.access.check(FactSource::Work(work), request).await?;
         let must_wait = matches!(
             verdict,
@@ -132,7 +135,8 @@ impl LoginService {
     ) -> crate::Result<AllowedGrant> {
         let shown_at = login.first_factor_at.map_or(now, |earlier| earlier.min(now));
         let amr = login.first.amr(second.map(|factor| factor.amr).unwrap_or_default());
-        let mut request = self.0.sessions.login_request(login.target, login.user, amr, Some(shown_at));
+        let ip = login.event.requester.ip;
+        let mut request = self.0.sessions.login_request(login.target, login.user, amr, Some(shown_at), ip);
         // A browser session that lacks a required factor opens only the pages that set it up.
         if request.point == AccessPoint::BrowserLogin {
             request.point = AccessPoint::AccountPages;
@@ -171,7 +175,7 @@ impl LoginService {
         // Account state.
         let shown: &[&str] =
             if let SecondFactorInput::Earlier(Some(factor)) = second { factor.amr } else { &[] };
-        let request = self.0.sessions.login_request(target, user, first.amr(shown), None);
+        let request = self.0.sessions.login_request(target, user, first.amr(shown), None, event.requester.ip);
         let facts = AccountFacts::read_for(&mut work, &request).await?;
         let demanded = match self.0.access.check(FactSource::Known(&facts), request).await? {
             // Only a user who has shown every factor learns the names of the organizations.

@@ -40,7 +40,7 @@ impl LoginService {
         let presented = self.parse_mailed_token(token)?;
         let tenant = &presented.entry.tenant;
         let login = match sessions.of(&tenant.slug) {
-            Some(cookie) => self.0.sessions.browser_user(cookie).await?,
+            Some(cookie) => self.0.sessions.browser_user(cookie, requester.ip).await?,
             None => None,
         };
         let mut work = self.0.stores.begin(tenant).await?;

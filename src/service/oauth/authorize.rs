@@ -35,7 +35,7 @@ use crate::access::{AccessPoint, AccessRefusal, AccessRequest, AccountFacts, Fac
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::login_target::{TenantClient, check_redirect_uri, client_ref};
 use crate::tokens::resources::describe_apis;
-use crate::{AdminRights, Code, Error, Result, client_ip};
+use crate::{AdminRights, Code, Error, Result};
 
 /// The parameter with the time at which the request began, signed.
 pub(super) const BEGAN_PARAM: &str = "hj_begun";
@@ -400,7 +400,7 @@ impl OAuthService {
             nonce: request.nonce.clone(),
             challenge: request.challenge,
             dpop_jkt: request.dpop_jkt.clone(),
-            ip: client_ip::current(),
+            ip: Some(asked.requester.ip),
             organization: None,
             created_at: now,
             expires_at: now.plus(CODE_TTL),
@@ -415,7 +415,7 @@ impl OAuthService {
             client: Some(client),
             user: &login.account,
             grant: grant.granting(&request.scope, &request.resources).delegated(),
-            ip: client_ip::current(),
+            ip: Some(asked.requester.ip),
         };
         let involves_user = asked.consent_answer.is_some()
             || request.prompt.consent

@@ -1,5 +1,7 @@
 //! Client authentication (RFC 6749 §2.3, OpenID Connect Core §9).
 
+use std::net::IpAddr;
+
 use hellojohn_control::documents::{AuthMethod, Client, SecretHash};
 use hellojohn_control::{ClientId, Timestamp};
 use hellojohn_crypto::opaque_token::OpaqueToken;
@@ -52,7 +54,7 @@ pub(super) fn check_enabled(TenantClient { entry, client, .. }: &TenantClient) -
 }
 
 impl OAuthService {
-    /// Authenticates a client.
+    /// Authenticates a client. Guesses of a short secret are counted by `ip`.
     ///
     /// # Errors
     /// `invalid_client` for every fault of the client; `invalid_parameter` if the tenant is ambiguous;
@@ -62,6 +64,7 @@ impl OAuthService {
         &self,
         whereabouts: &TenantHint,
         presented: &PresentedClient,
+        ip: IpAddr,
     ) -> Result<TenantClient> {
         if is_metadata_url(&presented.client_id) {
             return self.identify_agent(whereabouts, presented);
@@ -74,7 +77,7 @@ impl OAuthService {
                 _ => error,
             })?;
         check_enabled(&tenant_client)?;
-        self.check_proof(&tenant_client, &presented.proof).await?;
+        self.check_proof(&tenant_client, &presented.proof, ip).await?;
         Ok(tenant_client)
     }
 
@@ -83,14 +86,15 @@ impl OAuthService {
         &self,
         hint: TenantHint,
         presented: &PresentedClient,
+        ip: IpAddr,
         token: Option<&OpaqueToken>,
     ) -> Result<TenantClient> {
         let tenant = token.map(|token| token.tenant().clone());
         let hint = self.with_tenant_of(hint, &presented.client_id, tenant)?;
-        self.authenticate_client(&hint, presented).await
+        self.authenticate_client(&hint, presented, ip).await
     }
 
-    async fn check_proof(&self, tenant_client: &TenantClient, proof: &ClientProof) -> Result<()> {
+    async fn check_proof(&self, tenant_client: &TenantClient, proof: &ClientProof, ip: IpAddr) -> Result<()> {
         let client = &tenant_client.client;
         let secret = match proof {
             ClientProof::None => {
@@ -105,7 +109,7 @@ impl OAuthService {
         };
         let is_right = has_secret(client, secret, self.0.clock.now())
             || (allows_short_secret(client)
-                && Box::pin(self.has_short_secret(tenant_client, secret)).await?);
+                && Box::pin(self.has_short_secret(tenant_client, secret, ip)).await?);
         if !is_right {
             return Err(invalid_client("its secret is wrong"));
         }

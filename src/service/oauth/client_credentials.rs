@@ -1,6 +1,8 @@
 //! The client credentials grant (RFC 6749 §4.4). Uses no database, so it works while PostgreSQL is down.
 //! Only a DPoP proof is stored there.
 
+use std::net::IpAddr;
+
 use hellojohn_control::ScopeName;
 use hellojohn_control::documents::GrantType;
 
@@ -9,7 +11,7 @@ use super::{OAuthService, Params, scope};
 use crate::access::client_tokens::grant_of_client;
 use crate::login_target::TenantClient;
 use crate::tokens::TokenSet;
-use crate::{Code, Error, Result, client_ip};
+use crate::{Code, Error, Result};
 
 /// Scopes about a user. This grant has none (OpenID Connect Core §3.1.2.1, §11).
 const USER_SCOPES: [&str; 2] = ["openid", "offline_access"];
@@ -23,6 +25,7 @@ impl OAuthService {
         &self,
         tenant_client: &TenantClient,
         params: &Params,
+        ip: IpAddr,
         dpop_jkt: Option<String>,
     ) -> Result<TokenSet> {
         let TenantClient { view, entry, client } = tenant_client;
@@ -45,7 +48,7 @@ impl OAuthService {
         scope.retain(|scope| !is_about_user(scope));
         let now = self.0.clock.now();
         let end = now.plus(self.0.tokens.lifetimes().access_of(entry, client));
-        let grant = grant_of_client(entry, client, (&scope, &resources), (now, end), client_ip::current())?;
+        let grant = grant_of_client(entry, client, (&scope, &resources), (now, end), Some(ip))?;
         let access = self.0.tokens.issue_for_client(view, entry, client, &grant, dpop_jkt, now)?;
         Ok(TokenSet { access, refresh: None, refresh_expires_in: None, cookie: None, id: None })
     }

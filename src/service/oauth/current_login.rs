@@ -17,11 +17,12 @@ use super::OAuthService;
 use super::authorization_request::{AuthorizationRequest, TwoFactors};
 use super::authorize::AuthorizeInput;
 use crate::access::{AccessPoint, AccessRequest, FactSource, Grant, may_depend_on_roles};
+use crate::audit::Requester;
 use crate::authenticator::{TokenOwner, token_user_of};
 use crate::login_target::TenantClient;
 use crate::second_factors::both_factors::has_both_factors;
 use crate::sessions::BrowserUser;
-use crate::{Code, Result, client_ip};
+use crate::{Code, Result};
 
 /// How far a provider's clock may be behind. The provider tells when the user was authenticated.
 const SKEW: Duration = Duration::from_secs(60);
@@ -54,8 +55,8 @@ impl OAuthService {
     ) -> Result<Option<CurrentLogin>> {
         let with_roles = may_depend_on_roles(AccessPoint::Authorize, entry, Some(client), &[]);
         let found = match asked.bearer.as_ref().filter(|_| self.0.settings.allow_bearer_session) {
-            Some(bearer) => self.login_of_token(&entry.tenant, bearer.expose()).await?,
-            None => self.login_of_cookie(&entry.tenant, asked.sessions, with_roles).await?,
+            Some(bearer) => self.login_of_token(asked.requester, &entry.tenant, bearer.expose()).await?,
+            None => self.login_of_cookie(asked.requester, &entry.tenant, asked.sessions, with_roles).await?,
         };
         let Some(login) = found else { return Ok(None) };
         let request = AccessRequest {
@@ -64,7 +65,7 @@ impl OAuthService {
             client: Some(client),
             user: &login.account,
             grant: login.grant.clone(),
-            ip: client_ip::current(),
+            ip: Some(asked.requester.ip),
         };
         Ok(match self.0.access.check(FactSource::Stores(&self.0.stores), request).await? {
             Ok(_) => Some(login),
@@ -73,9 +74,14 @@ impl OAuthService {
         })
     }
 
-    async fn login_of_token(&self, tenant: &Tenant, bearer: &str) -> Result<Option<CurrentLogin>> {
+    async fn login_of_token(
+        &self,
+        requester: &Requester,
+        tenant: &Tenant,
+        bearer: &str,
+    ) -> Result<Option<CurrentLogin>> {
         let TokenOwner { principal, user, .. } =
-            match self.0.authenticator.find_owner(bearer, AccessPoint::AccountApi).await {
+            match self.0.authenticator.find_owner(bearer, AccessPoint::AccountApi, requester.ip).await {
                 Err(error) if error.code() == Code::InvalidToken => return Ok(None),
                 owner => owner?,
             };
@@ -104,12 +110,13 @@ impl OAuthService {
 
     async fn login_of_cookie(
         &self,
+        requester: &Requester,
         tenant: &Tenant,
         cookie: &CookieTokens,
         with_roles: bool,
     ) -> Result<Option<CurrentLogin>> {
         let Some(token) = cookie.of(&tenant.slug) else { return Ok(None) };
-        let found = self.0.sessions.browser_user_and_roles(token, with_roles).await?;
+        let found = self.0.sessions.browser_user_and_roles(token, requester.ip, with_roles).await?;
         Ok(found.map(|(BrowserUser { session, user, .. }, roles)| {
             let BrowserSession { id, created_at: began, .. } = session;
             let authorizer = AuthorizingSession::Browser(id);

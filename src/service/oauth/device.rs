@@ -71,7 +71,7 @@ impl OAuthService {
         presented: &PresentedClient,
         params: &Params,
     ) -> Result<DeviceCodes> {
-        let tenant_client = self.authenticate_client(hint, presented).await?;
+        let tenant_client = self.authenticate_client(hint, presented, requester.ip).await?;
         let (tenant, rng) = (&tenant_client.entry.tenant, self.0.rng.as_ref());
         let user_code = UserCode::generate(rng);
         let parameters = authorization_query(&tenant_client, params, &user_code)?;

@@ -4,6 +4,8 @@
 //! unused, and a concurrent logout also ends the tokens that this one issues. Every invalid code gives the same
 //! error. `unlocked_exchange` is tried first, and serves the common case.
 
+use std::net::IpAddr;
+
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::client::DEVICE_GRANT;
 use hellojohn_control::documents::{Client, GrantType, RedirectKind};
@@ -25,7 +27,7 @@ use crate::dpop::ProvenKey;
 use crate::login_target::TenantClient;
 use crate::sessions::start::NewTokenFamily;
 use crate::tokens::TokenSet;
-use crate::{Code, Error, Result, client_ip};
+use crate::{Code, Error, Result};
 
 /// What a valid code grants at its redemption.
 pub(super) struct CodeGrant {
@@ -130,16 +132,17 @@ impl OAuthService {
         if let Redemption::Used(yielded) = locked.used {
             return Err(self.revoke_reused_code(work, &event, yielded, now).await?);
         }
-        let standing = match self.check_code(&mut work, tenant_client, &locked, params, now).await? {
-            Ok(standing) => standing,
-            Err(why) => {
-                // A code with wrong parameters may have been stolen, so it is spent.
-                work.authorization_codes().use_up(&hash, None, now)?;
-                let event = AccountEvent { outcome: AuditOutcome::Refused(why), ..event };
-                self.0.stores.commit_with_audit(work, &[event]).await?;
-                return Err(invalid_code(why));
-            }
-        };
+        let standing =
+            match self.check_code(&mut work, tenant_client, &locked, params, requester.ip, now).await? {
+                Ok(standing) => standing,
+                Err(why) => {
+                    // A code with wrong parameters may have been stolen, so it is spent.
+                    work.authorization_codes().use_up(&hash, None, now)?;
+                    let event = AccountEvent { outcome: AuditOutcome::Refused(why), ..event };
+                    self.0.stores.commit_with_audit(work, &[event]).await?;
+                    return Err(invalid_code(why));
+                }
+            };
         let opening = standing.into_family(code, params, redemption);
         let (family, set) =
             self.0.sessions.start_token_family(&mut work, tenant_client, user, opening, now).await?;
@@ -179,6 +182,7 @@ impl OAuthService {
         tenant_client: &TenantClient,
         locked: &LockedCode,
         params: &Params,
+        ip: IpAddr,
         now: Timestamp,
     ) -> Result<std::result::Result<CodeGrant, &'static str>> {
         let LockedCode { code, user, .. } = locked;
@@ -194,7 +198,7 @@ impl OAuthService {
             }
         };
         let Some((parent, browser_session)) = authenticated else { return Ok(Err("session_over")) };
-        let request = self.exchange_request(tenant_client, locked, parent, now);
+        let request = self.exchange_request(tenant_client, locked, parent, ip, now);
         let verdict = self.0.access.check(FactSource::Work(work), request).await?;
         Ok(verdict
             .map(|allowed| CodeGrant { grant: allowed.grant, browser_session })
@@ -207,6 +211,7 @@ impl OAuthService {
         TenantClient { entry, client, .. }: &'a TenantClient,
         LockedCode { code, user, .. }: &'a LockedCode,
         parent: Grant,
+        ip: IpAddr,
         now: Timestamp,
     ) -> AccessRequest<'a> {
         let end = now.plus(self.0.tokens.lifetimes().refresh_of(entry, client));
@@ -217,7 +222,7 @@ impl OAuthService {
             client: Some(client),
             user,
             grant,
-            ip: client_ip::current(),
+            ip: Some(ip),
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Token introspection (RFC 7662). A token that the caller may not see is answered like one that does not exist.
 
+use std::net::IpAddr;
+
 use hellojohn_control::Slug;
 use hellojohn_control::documents::ClientType;
 use hellojohn_crypto::api_key::ApiKeySecret;
@@ -26,7 +28,7 @@ pub enum IntrospectionCaller {
     /// A resource server of the operator, which may see the tokens of every tenant (`INTROSPECT_BASIC_USER`).
     Operator,
     /// A confidential client, which may see tokens that were issued to it or are for its API.
-    Client(Box<PresentedClient>),
+    Client { presented: Box<PresentedClient>, ip: IpAddr },
 }
 
 /// The state of a token (RFC 7662 §2.2).
@@ -100,8 +102,8 @@ impl OAuthService {
     ) -> Result<Introspection> {
         let asker = match introspector {
             IntrospectionCaller::Operator => None,
-            IntrospectionCaller::Client(presented) => {
-                let tenant_client = self.authenticate_client(whereabouts, presented).await?;
+            IntrospectionCaller::Client { presented, ip } => {
+                let tenant_client = self.authenticate_client(whereabouts, presented, *ip).await?;
                 if tenant_client.client.client_type == ClientType::Public {
                     let detail =
                         "introspection needs a confidential client, because a public one proves nothing";
@@ -195,7 +197,7 @@ impl OAuthService {
         if asker.is_some_and(|asker| asker.entry.tenant.slug != *secret.tenant()) {
             return Err(elsewhere());
         }
-        let key = self.0.sessions.check_api_key(secret, AccessPoint::Introspection).await?;
+        let key = self.0.sessions.check_api_key(secret, AccessPoint::Introspection, None).await?;
         let claims = self.0.sessions.read_api_key_claims(&key).await?;
         if asker.is_some_and(|asker| !may_see(asker, &claims)) {
             return Err(elsewhere());

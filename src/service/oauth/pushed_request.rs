@@ -18,6 +18,7 @@ use uuid::Uuid;
 use super::authorization_request::invalid_parameter;
 use super::authorize::BEGAN_PARAM;
 use super::{OAuthService, Params, PresentedClient, TenantHint};
+use crate::audit::Requester;
 use crate::dpop::{ProvenKey, another_key, has_proof};
 use crate::login_target::TenantClient;
 use crate::{Code, Error, Result};
@@ -96,11 +97,12 @@ impl OAuthService {
     /// Those of RFC 9126 §2.3; `route_not_found` without the tenant's `pushedRequests`; `busy`, `storage_unavailable`.
     pub async fn push_request(
         &self,
+        requester: &Requester,
         hint: &TenantHint,
         presented: &PresentedClient,
         params: &Params,
     ) -> Result<PushedRequestUri> {
-        let tenant_client = self.authenticate_client(hint, presented).await?;
+        let tenant_client = self.authenticate_client(hint, presented, requester.ip).await?;
         let TenantClient { view, entry, client } = &tenant_client;
         if !entry.tenant.settings.pushed_requests {
             return Err(switched_off());

@@ -40,7 +40,8 @@ impl OAuthService {
         token: &str,
     ) -> Result<()> {
         let token = OpaqueToken::parse(token).ok();
-        let tenant_client = self.authenticate_token_holder(whereabouts, presented, token.as_ref()).await?;
+        let tenant_client =
+            self.authenticate_token_holder(whereabouts, presented, requester.ip, token.as_ref()).await?;
         if !tenant_client.client.keycloak_profile {
             return Err(Error::new(Code::UnauthorizedClient).detail(
                 "this client cannot log out by refresh_token: set its keycloak_profile, or revoke the token",

@@ -25,7 +25,8 @@ impl OAuthService {
         token: &str,
     ) -> Result<()> {
         let opaque = OpaqueToken::parse(token).ok();
-        let tenant_client = self.authenticate_token_holder(whereabouts, presented, opaque.as_ref()).await?;
+        let tenant_client =
+            self.authenticate_token_holder(whereabouts, presented, requester.ip, opaque.as_ref()).await?;
         match opaque {
             Some(opaque) if *opaque.tenant() == tenant_client.entry.tenant.slug => {
                 self.revoke_refresh(requester, &tenant_client, &opaque).await

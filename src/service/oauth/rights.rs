@@ -1,6 +1,7 @@
 //! Tells a service the roles and permissions of a token or of a user.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use hellojohn_control::documents::ClaimSource;
 use hellojohn_control::{ScopeName, Slug};
@@ -123,8 +124,8 @@ impl OAuthService {
         tenant: &Slug,
         id: UserId,
     ) -> Result<UserRights> {
-        if let IntrospectionCaller::Client(presented) = caller {
-            self.check_service_account(presented, tenant).await?;
+        if let IntrospectionCaller::Client { presented, ip } = caller {
+            self.check_service_account(presented, *ip, tenant).await?;
         }
         let view = self.0.plane.view();
         let tenant = &view.tenant(tenant).ok_or(Code::TenantNotFound)?.tenant;
@@ -142,9 +143,14 @@ impl OAuthService {
     }
 
     /// Looks for the client in this tenant alone, so it learns nothing about other tenants.
-    async fn check_service_account(&self, presented: &PresentedClient, tenant: &Slug) -> Result<()> {
+    async fn check_service_account(
+        &self,
+        presented: &PresentedClient,
+        ip: IpAddr,
+        tenant: &Slug,
+    ) -> Result<()> {
         let hint = TenantHint { path: Some(tenant.clone()), ..TenantHint::default() };
-        let role = self.authenticate_client(&hint, presented).await?.client.admin_role;
+        let role = self.authenticate_client(&hint, presented, ip).await?.client.admin_role;
         let counts = !matches!(presented.proof, ClientProof::None) && !self.0.access.is_admin_tenant(tenant);
         let role = role.filter(|_| counts).ok_or_else(|| {
             Error::new(Code::Forbidden).detail("the client is no service account: give it an admin_role")

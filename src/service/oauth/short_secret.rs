@@ -3,7 +3,7 @@
 //! A guess is counted by IP address and by client, and is then hashed slowly. An IP address that has proven the secret
 //! repeats it without hash and limit, so the guesses of strangers do not lock the application out.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hellojohn_control::Slug;
@@ -17,7 +17,7 @@ use super::OAuthService;
 use super::client_authentication::valid_hashes;
 use crate::limits::{LimitedAccount, LimitedAction, network};
 use crate::login_target::TenantClient;
-use crate::{Code, Error, Result, client_ip};
+use crate::{Code, Error, Result};
 
 /// Most pairs of a secret and an IP address that a node remembers.
 const MOST: usize = 4096;
@@ -61,12 +61,12 @@ impl OAuthService {
         &self,
         TenantClient { entry, client, .. }: &TenantClient,
         secret: &SecretString,
+        ip: IpAddr,
     ) -> Result<bool> {
         let stored: Vec<_> = valid_hashes(client, self.0.clock.now()).filter(SecretHash::is_slow).collect();
         if stored.is_empty() {
             return Ok(false);
         }
-        let ip = client_ip::current().unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
         let fast = SecretHash::new(Sha256::digest(secret.expose().as_bytes()).into());
         let proven = self.0.proven_secrets.find(&stored, ip);
         if includes(&proven, &fast) {

@@ -80,7 +80,7 @@ impl OAuthService {
             ));
         }
         let whereabouts = self.with_tenant_of(whereabouts, &presented.client_id, tenant_of_grant(params))?;
-        let tenant_client = self.authenticate_client(&whereabouts, presented).await?;
+        let tenant_client = self.authenticate_client(&whereabouts, presented, requester.ip).await?;
         // Before the grant, so that a wrong proof costs no password hash, and a polling device learns of it at once.
         let key = ProvenKey::of_client(
             &tenant_client.view,
@@ -90,8 +90,8 @@ impl OAuthService {
         )?;
         match grant {
             RequestedGrant::ClientCredentials => {
-                let tokens =
-                    self.client_credentials(&tenant_client, params, key.as_ref().map(|key| key.jkt.clone()))?;
+                let jkt = key.as_ref().map(|key| key.jkt.clone());
+                let tokens = self.client_credentials(&tenant_client, params, requester.ip, jkt)?;
                 if let Some(key) = &key {
                     Box::pin(key.use_up(&self.0.stores, &tenant_client.entry.tenant)).await?;
                 }

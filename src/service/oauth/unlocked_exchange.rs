@@ -45,7 +45,7 @@ impl OAuthService {
         check_redeemer(tenant_client, &read.code, CodeRedemption::Real, now)?;
         let session = check_usable(client, read, params, now).ok().and_then(|()| browser_grant(read, now));
         let Some((parent, browser_session)) = session else { return Ok(None) };
-        let request = self.exchange_request(tenant_client, read, parent, now);
+        let request = self.exchange_request(tenant_client, read, parent, requester.ip, now);
         let roles = code.roles.as_ref().map(|roles| roles.held.clone().at(now));
         let Some(facts) = AccountFacts::known(&request, roles.clone()) else { return Ok(None) };
         let Ok(allowed) = self.0.access.check_without_log(request, &facts) else { return Ok(None) };

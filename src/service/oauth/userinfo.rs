@@ -1,5 +1,7 @@
 //! The userinfo endpoint (OpenID Connect Core §5.3).
 
+use std::net::IpAddr;
+
 use hellojohn_control::{ScopeName, Slug};
 use serde_json::{Map, Value};
 
@@ -18,9 +20,14 @@ impl OAuthService {
     ///
     /// # Errors
     /// `invalid_token`; `insufficient_scope` without `openid`; `storage_unavailable`.
-    pub async fn userinfo(&self, path: Option<&Slug>, bearer: &str) -> Result<Map<String, Value>> {
+    pub async fn userinfo(
+        &self,
+        path: Option<&Slug>,
+        bearer: &str,
+        ip: IpAddr,
+    ) -> Result<Map<String, Value>> {
         let TokenOwner { principal, rights, amr, entry, user } =
-            self.0.authenticator.find_owner(bearer, AccessPoint::Userinfo).await?;
+            self.0.authenticator.find_owner(bearer, AccessPoint::Userinfo, ip).await?;
         if path.is_some_and(|path| path.as_str() != principal.tenant) {
             return Err(Error::new(Code::InvalidToken).context("the token is of another tenant"));
         }

@@ -1,5 +1,6 @@
 //! What a user's login may do in their organizations without a `sys:` role.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use hellojohn_control::TenantEntry;
@@ -13,7 +14,7 @@ use hellojohn_store::UnitOfWork;
 use super::organization_not_found;
 use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, FactSource, Grant};
 use crate::sessions::BrowserUser;
-use crate::{Code, Error, Principal, Result, client_ip};
+use crate::{Code, Error, Principal, Result};
 
 /// The login of a user who acts in their organizations.
 #[derive(Debug)]
@@ -24,18 +25,24 @@ pub(crate) struct MemberLogin {
     grant: Grant,
     /// The holder of a token.
     client: Option<Arc<Client>>,
+    ip: IpAddr,
 }
 
 impl MemberLogin {
     /// The account pages open without a required second factor. An owner needs what an application would need.
     pub(crate) fn of_browser(entry: Arc<TenantEntry>, login: &BrowserUser) -> Self {
         let (point, grant) = (AccessPoint::Authorize, Grant::of_browser(&login.session));
-        Self { entry, user: login.user.clone(), point, grant, client: None }
+        Self { entry, user: login.user.clone(), point, grant, client: None, ip: login.ip }
     }
 
     /// # Errors
     /// `invalid_token` if the principal is no user's.
-    pub(crate) fn of_token(entry: Arc<TenantEntry>, user: User, principal: &Principal) -> Result<Self> {
+    pub(crate) fn of_token(
+        entry: Arc<TenantEntry>,
+        user: User,
+        principal: &Principal,
+        ip: IpAddr,
+    ) -> Result<Self> {
         let client = principal.client_id.as_deref().and_then(|id| entry.clients.get(id)).cloned();
         Ok(Self {
             entry,
@@ -43,6 +50,7 @@ impl MemberLogin {
             point: AccessPoint::AccountApi,
             grant: principal.grant.get()?.clone(),
             client,
+            ip,
         })
     }
 
@@ -115,8 +123,7 @@ impl MemberLogin {
         grant: Grant,
     ) -> Result<std::result::Result<(), AccessRefusal>> {
         let Self { point, entry, user, .. } = self;
-        let request =
-            AccessRequest { point: *point, entry, client: None, user, grant, ip: client_ip::current() };
+        let request = AccessRequest { point: *point, entry, client: None, user, grant, ip: Some(self.ip) };
         Ok(Box::pin(access.check(FactSource::Work(work), request)).await?.map(drop))
     }
 }

@@ -1,5 +1,6 @@
 //! Make, list and revoke one's own API keys.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use hellojohn_api::operations::api_keys::{ApiKeyBody, CreatedApiKey, NewApiKey};
@@ -21,7 +22,7 @@ use crate::access::{
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::sessions::api_keys::{ListedApiKeys, read_api_keys};
 use crate::tokens::resources::{allows_scope_at_any, find_allowed};
-use crate::{Code, Error, Principal, Result, client_ip};
+use crate::{Code, Error, Principal, Result};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -58,7 +59,7 @@ impl OwnAccountService {
     ///
     /// # Errors
     /// `reauthentication_required`, `invalid_token`, `storage_unavailable`.
-    pub async fn list_api_key_offers(&self, principal: &Principal) -> Result<Vec<ApiKeyOffer>> {
+    pub async fn list_api_key_offers(&self, principal: &Principal, ip: IpAddr) -> Result<Vec<ApiKeyOffer>> {
         use AccessRefusal::{
             ApiNotAllowed, ClientDisabled, MethodClosed, NotAllowed, NotMember, OrganizationAccount,
         };
@@ -72,7 +73,7 @@ impl OwnAccountService {
                     continue;
                 }
                 let Some(offered) = offered_scopes(&entry, client, api) else { continue };
-                let request = self.key_request((&entry, client, &user), login, api, &[], None);
+                let request = self.key_request((&entry, client, &user), login, api, &[], None, Some(ip));
                 let organizations = organization_choices(&request, &facts);
                 let verdict = self.0.access.check(FactSource::Known(&facts), request).await?;
                 if matches!(
@@ -120,7 +121,7 @@ impl OwnAccountService {
         let now = self.0.clock.now();
         let login = principal.grant.get()?;
         let (mut organization, mut confined_to) = (parse_organization(client, wanted)?, None);
-        let mut ip = client_ip::current();
+        let mut ip = Some(requester.ip);
         if principal.delegated {
             // The request may come from the application's server, whose network says nothing about the user.
             ip = login.ip();
@@ -130,8 +131,7 @@ impl OwnAccountService {
                 confined_to = Some(login.organization());
             }
         }
-        let request = self.key_request((&entry, client, &user), login, api, &wanted.scopes, organization);
-        let request = AccessRequest { ip, ..request };
+        let request = self.key_request((&entry, client, &user), login, api, &wanted.scopes, organization, ip);
         let allowed = self.0.access.check(FactSource::Work(&mut work), request).await??;
         if confined_to.is_some_and(|own| own != allowed.grant.organization()) {
             let detail = "only a first_party client makes keys outside the organization of its session";
@@ -196,6 +196,7 @@ impl OwnAccountService {
         api: &TenantApi,
         scopes: &[ScopeName],
         organization: Option<OrganizationRef>,
+        ip: Option<IpAddr>,
     ) -> AccessRequest<'a> {
         let mut scopes = scopes.to_vec();
         scopes.sort();
@@ -206,7 +207,6 @@ impl OwnAccountService {
             .granting(&scopes, std::slice::from_ref(&api.resource))
             .asking_for(organization)
             .delegated();
-        let ip = client_ip::current();
         AccessRequest { point: AccessPoint::Authorize, entry, client: Some(client), user, grant, ip }
     }
 }

@@ -1,5 +1,7 @@
 //! Change one's own password.
 
+use std::net::IpAddr;
+
 use hellojohn_control::{ClientId, ScopeName};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::browser_session::BrowserSession;
@@ -24,7 +26,7 @@ use crate::second_factors::{SecondFactorProof, events_with_factor};
 use crate::sessions::start::NewTokenFamily;
 use crate::sessions::{BrowserUser, NewBrowserSession, NewSession};
 use crate::tokens::TokenSet;
-use crate::{Code, Error, Principal, Result, client_ip};
+use crate::{Code, Error, Principal, Result};
 
 /// Who changes the password, and in which session.
 struct PasswordOwner<'a> {
@@ -150,6 +152,7 @@ impl OwnAccountService {
         PasswordOwner { token_user, goal, browser, scope }: &PasswordOwner<'_>,
         user: &User,
         shown: Authentication,
+        ip: IpAddr,
     ) -> Result<(AllowedGrant, FamilyGrant)> {
         let (entry, client) = (goal.entry(), goal.client());
         // The password must open the account. The client need not allow password logins.
@@ -166,8 +169,7 @@ impl OwnAccountService {
         let is_closed = browser.is_none()
             && client.is_some_and(|client| check_password_api(client, None, self.0.clock.now()).is_err());
         let end = if is_closed { parent.expires_at() } else { self.0.sessions.end_of_new_session(goal) };
-        let (ip, former) =
-            (client_ip::current(), Authentication { auth_time: parent.auth_time(), ..shown.clone() });
+        let (ip, former) = (Some(ip), Authentication { auth_time: parent.auth_time(), ..shown.clone() });
         let unrenewed = GrantWidening::PasswordShown(former, parent.expires_at(), parent.ip());
         let grant = parent.clone().widened(GrantWidening::PasswordShown(shown, end, ip));
         let request = AccessRequest { point, entry, client, user, grant, ip };
@@ -198,7 +200,7 @@ impl OwnAccountService {
             .check_both_factors(work, &goal.entry().tenant, token_user, &user, proof, event)
             .await?;
         let ShownBothFactors { mut work, authentication: was, used } = shown;
-        let (grant, kind) = self.grant_after_change(&mut work, owner, &user, was).await?;
+        let (grant, kind) = self.grant_after_change(&mut work, owner, &user, was, event.requester.ip).await?;
         let (now, old) = (self.0.clock.now(), user.password_hash.as_ref());
         if !work.users().record_login(user.id, old, &FirstFactor::Password, now).await? {
             return Err(Error::internal("an account changed while it was locked").into());

@@ -3,6 +3,8 @@
 //! Only a session that has just begun may do so, and only if it has shown every factor of the account. The session's start counts in
 //! place of `auth_time`, because an identity provider may have authenticated the user long before, and may never ask again.
 
+use std::net::IpAddr;
+
 use hellojohn_control::documents::{Client, ClientOrganizations};
 use hellojohn_crypto::recovery_code::RecoveryCodeForm;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
@@ -21,7 +23,7 @@ use crate::second_factors::passkey::PasskeyKind;
 use crate::second_factors::totp::{NewTotpSecret, TotpKind};
 use crate::second_factors::{SecondFactor as _, has_own_factor};
 use crate::sessions::BrowserUser;
-use crate::{Code, Result, client_ip};
+use crate::{Code, Result};
 
 /// What a browser session must do about required MFA.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -114,6 +116,7 @@ impl OwnAccountService {
             &account.token_user,
             &account.user,
             PasskeyKind::AMR,
+            requester.ip,
         ))
         .await?;
         let principal = login.principal();
@@ -127,6 +130,7 @@ impl OwnAccountService {
         token_user: &TokenUser,
         user: &User,
         amr: &'static [&'static str],
+        ip: IpAddr,
     ) -> Result<()> {
         let session = work.browser_sessions().find_live(token_user.session, self.0.clock.now()).await?;
         let session = session.ok_or(Code::InvalidToken)?;
@@ -137,7 +141,7 @@ impl OwnAccountService {
             client: target.client.as_deref(),
             user,
             grant: Grant::of_browser(&session).widened(GrantWidening::FactorSetUp(amr)),
-            ip: client_ip::current(),
+            ip: Some(ip),
         };
         let grant = self.0.access.check(FactSource::Work(work), request).await??.grant;
         Ok(work.browser_sessions().set_amr(session.id, grant.amr()).await?)

@@ -214,7 +214,8 @@ impl OwnAccountService {
             }
         };
         if completes_login && !has_own_factor(&mut work, user.id).await? {
-            Box::pin(self.add_factor_to_session(&mut work, token_user, &user, TotpKind::AMR)).await?;
+            let ip = event.requester.ip;
+            Box::pin(self.add_factor_to_session(&mut work, token_user, &user, TotpKind::AMR, ip)).await?;
         }
         let (change, by) = (
             FactorChange::SetTotp(&enrolment, step),

@@ -1,5 +1,6 @@
 //! Starts, checks and describes API keys.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,7 +24,7 @@ use crate::access::{
 use crate::authenticator::invalid_token;
 use crate::tokens::AuthorizedGrant;
 use crate::tokens::rights_claims::RightsClaims;
-use crate::{Code, Result, client_ip};
+use crate::{Code, Result};
 
 /// The last use of a key is written at most this often.
 const NOTE_USE_EVERY: Duration = Duration::from_secs(60);
@@ -78,7 +79,7 @@ impl Sessions {
         Ok(CreatedApiKey { key: describe(work, tenant, key, now).await?, secret: secret.text() })
     }
 
-    /// The caller must still check that the key is for it.
+    /// The caller must still check that the key is for it. `ip` is as in [`AccessRequest`].
     ///
     /// # Errors
     /// `invalid_token`, `storage_unavailable`.
@@ -86,8 +87,9 @@ impl Sessions {
         &self,
         secret: &ApiKeySecret,
         point: AccessPoint,
+        ip: Option<IpAddr>,
     ) -> Result<LiveApiKey> {
-        let checked = self.find_live_api_key(secret, point).await;
+        let checked = self.find_live_api_key(secret, point, ip).await;
         let outcome = match &checked {
             Ok(_) => "valid",
             Err(error) if error.code() == Code::InvalidToken => "refused",
@@ -97,7 +99,12 @@ impl Sessions {
         checked
     }
 
-    async fn find_live_api_key(&self, secret: &ApiKeySecret, point: AccessPoint) -> Result<LiveApiKey> {
+    async fn find_live_api_key(
+        &self,
+        secret: &ApiKeySecret,
+        point: AccessPoint,
+        ip: Option<IpAddr>,
+    ) -> Result<LiveApiKey> {
         let refused = |refusal: AccessRefusal| invalid_token(refusal.explanation());
         let entry = self.0.plane.view().tenant(secret.tenant()).cloned();
         let entry = entry.filter(|entry| offers_api_keys(entry));
@@ -114,7 +121,6 @@ impl Sessions {
         let user = work.users().find_by_id(family.user_id).await?;
         let user = user.ok_or_else(|| invalid_token("the account is gone"))?;
         let grant = Grant::of_api_key(&stored, find_pause(&mut work, &entry.tenant, family).await?);
-        let ip = client_ip::current().filter(|_| point == AccessPoint::ForwardAuth);
         let request = AccessRequest { point, entry: &entry, client: Some(&client), user: &user, grant, ip };
         let allowed = self.0.access.check(FactSource::Work(&mut work), request).await?.map_err(refused)?;
         Ok(LiveApiKey { entry, client, user, grant: allowed.grant, stored })

@@ -3,6 +3,7 @@
 //! Every login creates a new session, to prevent session fixation. It ends the browser's former session in that tenant; sessions in
 //! other tenants stay.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,7 +30,7 @@ use crate::second_factors::both_factors::has_both_factors;
 use crate::sessions::Sessions;
 use crate::sessions::logout::logout_event;
 use crate::sessions::start::attach_provider_login;
-use crate::{Code, Principal, Result, client_ip};
+use crate::{Code, Principal, Result};
 
 /// The last use of a session is updated at most once in this time (milliseconds), so that most reads need no write.
 const NOTED_EVERY_MILLIS: i64 = 60_000;
@@ -71,6 +72,8 @@ pub struct BrowserUser {
     pub user: User,
     /// When the session was checked.
     pub at: Timestamp,
+    /// The IP address of the request that has presented the session.
+    pub ip: IpAddr,
 }
 
 impl BrowserUser {
@@ -105,7 +108,7 @@ impl BrowserUser {
             client,
             user: &self.user,
             grant: Grant::of_browser(&self.session),
-            ip: client_ip::current(),
+            ip: Some(self.ip),
         }
     }
 
@@ -323,14 +326,15 @@ impl Sessions {
     ///
     /// # Errors
     /// `storage_unavailable`: the caller must treat it as no session.
-    pub async fn browser_user(&self, token: &OpaqueToken) -> Result<Option<BrowserUser>> {
-        Ok(self.browser_user_and_roles(token, false).await?.map(|(login, _)| login))
+    pub async fn browser_user(&self, token: &OpaqueToken, ip: IpAddr) -> Result<Option<BrowserUser>> {
+        Ok(self.browser_user_and_roles(token, ip, false).await?.map(|(login, _)| login))
     }
 
     /// As [`Self::browser_user`]. The same statement reads the user's roles, if they are wanted.
     pub(crate) async fn browser_user_and_roles(
         &self,
         token: &OpaqueToken,
+        ip: IpAddr,
         with_roles: bool,
     ) -> Result<Option<(BrowserUser, Option<UnlockedRoles>)>> {
         let Some(entry) = self.0.plane.view().tenant(token.tenant()).cloned() else { return Ok(None) };
@@ -339,7 +343,9 @@ impl Sessions {
         let found = database.find_browser_session(&entry.tenant.slug, hash, now, with_roles).await?;
         let Some(SessionWithUser { session, user, roles }) = found else { return Ok(None) };
         let source = FactSource::Stores(&self.0.stores);
-        let Some(login) = Box::pin(self.admit_user(source, session, user)).await? else { return Ok(None) };
+        let Some(login) = Box::pin(self.admit_user(source, session, user, ip)).await? else {
+            return Ok(None);
+        };
         if let Some(noted_before) = login.due_note()
             && !database.touch_browser_session(&login.session, login.at).await?
         {
@@ -370,9 +376,10 @@ impl Sessions {
         &self,
         work: &mut UnitOfWork,
         session: BrowserSession,
+        ip: IpAddr,
     ) -> Result<Option<BrowserUser>> {
         let Some(user) = work.users().find_by_id(session.user_id).await? else { return Ok(None) };
-        Box::pin(self.admit_user(FactSource::Work(work), session, user)).await
+        Box::pin(self.admit_user(FactSource::Work(work), session, user, ip)).await
     }
 
     async fn admit_user(
@@ -380,11 +387,12 @@ impl Sessions {
         source: FactSource<'_>,
         session: BrowserSession,
         user: User,
+        ip: IpAddr,
     ) -> Result<Option<BrowserUser>> {
         let Ok(BrowserTarget { entry, client, .. }) = self.target_of_session(&session) else {
             return Ok(None);
         };
-        let login = BrowserUser { session, user, at: self.0.clock.now() };
+        let login = BrowserUser { session, user, at: self.0.clock.now(), ip };
         if idle_limit(&entry.tenant).is_some_and(|limit| login.at.since(login.session.last_used_at) >= limit)
         {
             return Ok(None);
@@ -442,7 +450,7 @@ impl Sessions {
         let admitted = Box::new(AdmittedBrowser {
             entry: Arc::clone(&browser.entry),
             client: browser.client.clone(),
-            login: BrowserUser { session, user: user.clone(), at: now },
+            login: BrowserUser { session, user: user.clone(), at: now, ip: requester.ip },
             facts: None,
         });
         Ok(NewBrowserSession { token, way, return_to: browser.return_to.clone(), admitted })

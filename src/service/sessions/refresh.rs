@@ -32,7 +32,7 @@ use crate::sessions::Sessions;
 use crate::sessions::start::may_refresh;
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, TokenSet, allowed_scopes};
-use crate::{Code, Error, Result, client_ip};
+use crate::{Code, Error, Result};
 
 /// The request to exchange a refresh token.
 #[derive(Debug, Clone)]
@@ -178,7 +178,7 @@ impl Sessions {
             client: Some(client),
             user,
             grant,
-            ip: client_ip::current(),
+            ip: Some(requester.ip),
         };
         let mut grant = match self.0.access.check(FactSource::Roles(&self.0.stores, roles), request).await? {
             Ok(allowed) => allowed.grant,

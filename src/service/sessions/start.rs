@@ -1,5 +1,7 @@
 //! Starts the session of a login: a family of refresh tokens with its first tokens, or a browser session.
 
+use std::net::IpAddr;
+
 use hellojohn_control::documents::{Client, ClientType, GrantType, Tenant};
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_crypto::opaque_token::OpaqueToken;
@@ -21,7 +23,7 @@ use crate::sessions::{NewBrowserSession, Sessions};
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, RoleClaims, TokenSet};
 use crate::usernames::{AddressSource, give_usernames};
-use crate::{Code, Error, Result, client_ip};
+use crate::{Code, Error, Result};
 
 /// A new session.
 #[derive(Debug)]
@@ -95,6 +97,7 @@ impl Sessions {
         user: &'a User,
         amr: Vec<String>,
         shown_at: Option<Timestamp>,
+        ip: IpAddr,
     ) -> AccessRequest<'a> {
         let auth_time = shown_at.unwrap_or_else(|| self.0.clock.now());
         let (shown, end) = (Authentication { amr, auth_time }, self.end_of_new_session(target));
@@ -130,14 +133,7 @@ impl Sessions {
                 )
             }
         };
-        AccessRequest {
-            point,
-            entry: target.entry(),
-            client: target.client(),
-            user,
-            grant,
-            ip: client_ip::current(),
-        }
+        AccessRequest { point, entry: target.entry(), client: target.client(), user, grant, ip: Some(ip) }
     }
 
     /// Starts a session. Takes effect when `work` is committed.

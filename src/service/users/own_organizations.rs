@@ -59,7 +59,7 @@ impl UserService {
         let user = self.0.stores.read(&entry.tenant).await?.users().find_by_id(user).await?;
         Ok(MemberSession {
             by,
-            login: MemberLogin::of_token(entry, user.ok_or(Code::InvalidToken)?, principal)?,
+            login: MemberLogin::of_token(entry, user.ok_or(Code::InvalidToken)?, principal, requester.ip)?,
         })
     }
 

@@ -97,7 +97,11 @@ pub(crate) fn write_context() -> WriteContext {
 }
 
 impl Authorizer for TestAuthorizers {
-    fn authorize_admin<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<Principal>> {
+    fn authorize_admin<'a>(
+        &'a self,
+        bearer: &'a str,
+        _: std::net::IpAddr,
+    ) -> BoxFuture<'a, Result<Principal>> {
         let answer = match bearer {
             "admin" => Ok(principal("admin")),
             "user" => Err(Error::new(Code::Forbidden)),
@@ -106,7 +110,7 @@ impl Authorizer for TestAuthorizers {
         std::future::ready(answer).boxed()
     }
 
-    fn authenticate<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<Principal>> {
+    fn authenticate<'a>(&'a self, _: &'a str, _: std::net::IpAddr) -> BoxFuture<'a, Result<Principal>> {
         std::future::ready(Err(Error::new(Code::InvalidToken))).boxed()
     }
 }

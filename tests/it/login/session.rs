@@ -1,5 +1,6 @@
 //! Browser sessions.
 
+use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
 use axum::http::{HeaderName, HeaderValue};
@@ -63,9 +64,13 @@ impl World {
     }
 
     pub(crate) async fn browser_session(&self, cookie: &str) -> Option<BrowserSession> {
+        self.browser_session_from(cookie, Ipv4Addr::UNSPECIFIED.into()).await
+    }
+
+    pub(crate) async fn browser_session_from(&self, cookie: &str, ip: IpAddr) -> Option<BrowserSession> {
         let held = CookieTokens::parse(TokenKind::Browser, cookie);
         let newest = held.iter().next()?;
-        self.state.login_service.sessions().browser_user(newest).await.unwrap().map(|login| login.session)
+        self.state.login_service.sessions().browser_user(newest, ip).await.unwrap().map(|login| login.session)
     }
 }
 

@@ -1,5 +1,6 @@
 //! How browser sessions end, and how they are listed.
 
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use hellojohn_crypto::cookie_tokens::CookieTokens;
@@ -98,8 +99,8 @@ async fn what_ends_the_sessions_of_an_account_ends_its_browsers() {
         assert_eq!(world.get("/v1/me", &ann.access).await.status, 401, "{what}");
         assert_eq!(world.refresh(&ann.refresh).await.status, 401, "{what}");
         let held = CookieTokens::parse(TokenKind::Browser, &cookie);
-        let elsewhere =
-            twin.state.login_service.sessions().browser_user(held.iter().next().unwrap()).await.unwrap();
+        let (token, ip) = (held.iter().next().unwrap(), Ipv4Addr::UNSPECIFIED.into());
+        let elsewhere = twin.state.login_service.sessions().browser_user(token, ip).await.unwrap();
         assert!(elsewhere.is_none(), "{what}");
         if what != "client" {
             assert!(world.browser_session(&eve).await.is_some(), "{what}");

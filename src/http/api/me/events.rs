@@ -14,7 +14,7 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::events::{ListenerEnd, SessionListener, WaitingSocket};
-use hellojohn_service::{Code, Error, client_ip};
+use hellojohn_service::{Code, Error};
 use hellojohn_tasks::TaskContext;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -57,14 +57,14 @@ pub(super) async fn connect(
         "this route is a WebSocket over HTTP/1.1; a proxy must pass on the headers Upgrade and Connection";
     let upgrade = upgrade.map_err(|_| Error::bad_input(Code::InvalidHeader, detail))?;
     let waiting = state.listeners.admit(client.ip)?;
-    let (context, ip) = (TaskContext::current().without_request(), Some(client.ip));
+    let context = TaskContext::current().without_request();
     Ok(upgrade
         .read_buffer_size(READ_BUFFER)
         .write_buffer_size(0)
         .max_write_buffer_size(MAX_MESSAGE)
         .max_frame_size(MAX_MESSAGE)
         .max_message_size(MAX_MESSAGE)
-        .on_upgrade(move |socket| context.enter(client_ip::scope(ip, serve(socket, waiting)))))
+        .on_upgrade(move |socket| context.enter(serve(socket, waiting))))
 }
 
 /// The socket holds a place of the hub until it is closed.

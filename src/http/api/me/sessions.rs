@@ -13,13 +13,14 @@ use hellojohn_service::own_account::OwnAccountService;
 use crate::ApiResult;
 use crate::api::sessions::session_body;
 use crate::server::cookies::CookieRules;
-use crate::server::extract::{Caller, Extracted, Page, PathParam as _, Segment};
+use crate::server::extract::{Caller, ClientInfo, Extracted, Page, PathParam as _, Segment};
 
 pub(super) async fn list(
     State(login_service): State<LoginService>,
     State(account): State<OwnAccountService>,
     State(rules): State<CookieRules>,
     Caller(principal): Caller,
+    client: ClientInfo,
     headers: HeaderMap,
     page: Page,
 ) -> ApiResult<Json<PageOf<OwnSession>>> {
@@ -28,7 +29,9 @@ pub(super) async fn list(
     let current = principal.session_id.as_deref();
     let held = rules.sessions_in(&headers);
     let browser = match held.iter().find(|token| token.tenant().as_str() == principal.tenant) {
-        Some(token) => login_service.sessions().browser_user(token).await?.map(|login| login.session.id),
+        Some(token) => {
+            login_service.sessions().browser_user(token, client.ip).await?.map(|login| login.session.id)
+        }
         None => None,
     };
     let items = sessions.into_iter().map(|session| {

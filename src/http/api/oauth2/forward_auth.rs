@@ -22,7 +22,7 @@ use super::proxied_request::{OWN_PATHS, ProxiedRequest};
 use crate::pages::{ErrorPlace, error_page, is_outage, outage_page};
 use crate::server::bearer::bearer_of;
 use crate::server::cookies::{header_of, value_of};
-use crate::server::extract::{Extracted, Segment};
+use crate::server::extract::{ClientInfo, Extracted, Segment};
 use crate::server::redirect::redirect;
 use crate::{ApiError, ApiResult, AppState};
 
@@ -76,7 +76,8 @@ pub(super) async fn check(
     let Some(proxied) = read_proxied(&parts.method, &parts.uri, &parts.headers) else {
         return Err(ApiError::from(Code::RouteNotFound));
     };
-    let site = app.oauth.protected_site(tenant, &client_id, &proxied.origin)?;
+    let ip = ClientInfo::of(&parts.extensions).ip;
+    let site = app.oauth.protected_site(tenant, &client_id, &proxied.origin, ip)?;
     answer(&app, &site, &proxied, &parts).await.or_else(|error| {
         match repeatable_page(&proxied, &parts.headers) {
             Some(uri) if is_outage(&error) => Ok(outage_page(&uri, &parts.headers, error)),

@@ -1,5 +1,7 @@
 //! POST /oauth2/introspect (RFC 7662).
 
+use std::net::IpAddr;
+
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::HeaderMap;
@@ -9,7 +11,7 @@ use hellojohn_service::{Code, Error};
 use super::token::{error_of_client, tenant_hint};
 use super::{client_credentials, parameters};
 use crate::ApiResult;
-use crate::server::extract::PathTenant;
+use crate::server::extract::{ClientInfo, PathTenant};
 
 pub(super) fn missing_token() -> Error {
     let detail = "the parameter token is missing: send the token in the form";
@@ -19,6 +21,7 @@ pub(super) fn missing_token() -> Error {
 /// The operator, or a client whose credentials are still to be checked.
 pub(crate) fn read_caller(
     oauth: &OAuthService,
+    ip: IpAddr,
     headers: &HeaderMap,
     params: &Params,
 ) -> Result<IntrospectionCaller, Error> {
@@ -26,19 +29,20 @@ pub(crate) fn read_caller(
     Ok(if oauth.is_operator(&presented) {
         IntrospectionCaller::Operator
     } else {
-        IntrospectionCaller::Client(Box::new(presented))
+        IntrospectionCaller::Client { presented: Box::new(presented), ip }
     })
 }
 
 pub(super) async fn introspect(
     State(oauth): State<OAuthService>,
     PathTenant(path): PathTenant,
+    client: ClientInfo,
     request: Request,
 ) -> ApiResult<Json<Introspection>> {
     let (headers, params) = parameters::read_form(request).await?;
     let whereabouts = tenant_hint(path, &params);
     let told = async {
-        let introspector = read_caller(&oauth, &headers, &params)?;
+        let introspector = read_caller(&oauth, client.ip, &headers, &params)?;
         let token = params.get("token").ok_or_else(missing_token)?;
         oauth.introspect(&whereabouts, &introspector, token).await
     };

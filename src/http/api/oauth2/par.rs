@@ -4,16 +4,18 @@ use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::OAuthService;
 use serde_json::json;
 
 use super::token::{error_of_client, tenant_hint};
 use super::{client_credentials, parameters};
 use crate::ApiResult;
-use crate::server::extract::PathTenant;
+use crate::server::extract::{Extracted, PathTenant};
 
 pub(super) async fn push(
     State(oauth): State<OAuthService>,
+    Extracted(requester): Extracted<Requester>,
     PathTenant(path): PathTenant,
     request: Request,
 ) -> ApiResult<Response> {
@@ -22,7 +24,7 @@ pub(super) async fn push(
     let hint = tenant_hint(path, &params);
     let pushed = async {
         let presented = client_credentials::read_client(&headers, &params)?;
-        oauth.push_request(&hint, &presented, &params).await
+        oauth.push_request(&requester, &hint, &presented, &params).await
     };
     let pushed = pushed.await.map_err(|error| error_of_client(&oauth, &headers, &params, &hint, error))?;
     let body = json!({"request_uri": pushed.request_uri, "expires_in": pushed.expires_in.as_secs()});

@@ -11,19 +11,21 @@ use serde_json::{Map, Value};
 use super::parameters;
 use crate::ApiResult;
 use crate::server::bearer::bearer_of;
-use crate::server::extract::PathTenant;
+use crate::server::extract::{ClientInfo, PathTenant};
 
 pub(super) async fn get(
     State(oauth): State<OAuthService>,
     PathTenant(path): PathTenant,
+    client: ClientInfo,
     headers: HeaderMap,
 ) -> ApiResult<Json<Map<String, Value>>> {
-    Ok(Json(oauth.userinfo(path.as_ref(), bearer_of(&headers)?.expose()).await?))
+    Ok(Json(oauth.userinfo(path.as_ref(), bearer_of(&headers)?.expose(), client.ip).await?))
 }
 
 pub(super) async fn post(
     State(oauth): State<OAuthService>,
     PathTenant(path): PathTenant,
+    client: ClientInfo,
     request: Request,
 ) -> ApiResult<Json<Map<String, Value>>> {
     if request.headers().contains_key(header::AUTHORIZATION) {
@@ -34,9 +36,9 @@ pub(super) async fn post(
                 Error::bad_input(Code::InvalidParameter, "the token is sent in two ways at once").into()
             );
         }
-        return Ok(Json(oauth.userinfo(path.as_ref(), bearer.expose()).await?));
+        return Ok(Json(oauth.userinfo(path.as_ref(), bearer.expose(), client.ip).await?));
     }
     let (_, params) = parameters::read_form(request).await?;
     let token = params.get("access_token").ok_or_else(Error::no_credentials)?;
-    Ok(Json(oauth.userinfo(path.as_ref(), token).await?))
+    Ok(Json(oauth.userinfo(path.as_ref(), token, client.ip).await?))
 }

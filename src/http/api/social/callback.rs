@@ -73,7 +73,7 @@ pub(super) async fn callback(
         }
     };
     let choice = account_choice::after(&rules, &login.tenant, &login.outcome)?.filter(|_| !program);
-    let mut response = answer((oauth, rules), (&uri, &headers), login)?;
+    let mut response = answer(oauth, rules, &requester, &uri, &headers, login)?;
     response.headers_mut().extend(choice.map(|cookie| (header::SET_COOKIE, cookie)));
     Ok(TypedResponse::other(response))
 }
@@ -93,8 +93,11 @@ pub(super) async fn relay(Extracted(params): Extracted<Params>) -> ApiResult<Res
 }
 
 fn answer(
-    (oauth, rules): (OAuthService, CookieRules),
-    (uri, headers): (&Uri, &HeaderMap),
+    oauth: OAuthService,
+    rules: CookieRules,
+    requester: &Requester,
+    uri: &Uri,
+    headers: &HeaderMap,
     login: SocialLogin,
 ) -> ApiResult<Response> {
     let SocialLogin { tenant, client_id, aim, outcome: reached } = login;
@@ -121,7 +124,7 @@ fn answer(
             let visit = pages::LoginPageQuery::new(uri.path(), &tenant, client_id.as_ref(), &aim);
             Ok(match reached {
                 Ok(SocialOutcome::Browser(reached)) => {
-                    pages::social_login_succeeded(oauth, rules, headers, &visit, reached)?
+                    pages::social_login_succeeded(oauth, rules, requester, headers, &visit, reached)?
                 }
                 Ok(_) => return Err(mismatch().into()),
                 Err(error) => pages::social_login_failed(headers, &visit, &error)?,

@@ -86,7 +86,8 @@ impl FromRequestParts<AppState> for AccountPage {
         for token in
             sessions.iter().filter(|token| meant.as_ref().is_none_or(|meant| meant == token.tenant()))
         {
-            let Some(browser_user) = state.login_service.sessions().browser_user(token).await? else {
+            let Some(browser_user) = state.login_service.sessions().browser_user(token, visit.ip).await?
+            else {
                 continue;
             };
             // From here on all links name the tenant, also after the session ends.

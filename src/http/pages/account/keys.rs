@@ -107,7 +107,7 @@ fn key_error(error: &Error) -> Option<FormError> {
 async fn values(account: &OwnAccountService, page: &AccountPage) -> Result<Value> {
     let (principal, date) = (page.principal(), |at| day(page.request.language, at));
     let keys = account.list_own_api_keys(&principal).await?;
-    let offers = match account.list_api_key_offers(&principal).await {
+    let offers = match account.list_api_key_offers(&principal, page.login.ip).await {
         Err(error) if error.code() == Code::ReauthenticationRequired => None,
         offers => Some(offers?),
     };

@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 use axum::extract::{MatchedPath, Request};
 use axum::http::{Extensions, HeaderMap, Method};
 use axum::response::Response;
-use hellojohn_service::client_ip;
 use hellojohn_tasks::TaskContext;
 use tracing::{Instrument as _, Span};
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;
@@ -135,8 +134,7 @@ where
     };
     // Pinned, because each wrapper would copy the whole future.
     let work = pin!(next(request));
-    let mut response =
-        context.enter(client_ip::scope(Some(observed.ip), work)).instrument(observed.span.clone()).await;
+    let mut response = context.enter(work).instrument(observed.span.clone()).await;
     observed.end(&mut response);
     response
 }

@@ -22,8 +22,8 @@ impl LoginService {
         sessions: &CookieTokens,
     ) -> Result<()> {
         let (tenant, identity, now) = (&arrival.entry.tenant, arrival.identity, self.0.clock.now());
-        let login =
-            self.0.sessions.browser_user(sessions.of(&tenant.slug).ok_or(Code::InvalidLoginState)?).await?;
+        let cookie = sessions.of(&tenant.slug).ok_or(Code::InvalidLoginState)?;
+        let login = self.0.sessions.browser_user(cookie, arrival.event.requester.ip).await?;
         login.filter(|login| login.user.id == id).ok_or(Code::InvalidLoginState)?;
         let mut work = self.0.stores.begin(tenant).await?;
         let mut user = work.users().find_for_update(id).await?.ok_or(Code::InvalidLoginState)?;

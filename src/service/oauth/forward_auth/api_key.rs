@@ -19,7 +19,7 @@ impl ProtectedSite<'_> {
         if *secret.tenant() != entry.tenant.slug {
             return Err(elsewhere());
         }
-        let key = parts.sessions.check_api_key(secret, AccessPoint::ForwardAuth).await?;
+        let key = parts.sessions.check_api_key(secret, AccessPoint::ForwardAuth, Some(self.ip)).await?;
         let is_for_site = key.grant.audience().iter().any(|url| is_same_resource(url, self.origin));
         let api = entry.tenant.settings.find_api(self.origin);
         let (_, api) = api.filter(|_| is_for_site && key.client.id == client.id).ok_or_else(elsewhere)?;

@@ -7,6 +7,8 @@ mod api_key;
 mod headers;
 mod login;
 
+use std::net::IpAddr;
+
 use hellojohn_control::documents::ClaimSource;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::api_key::ApiKeySecret;
@@ -28,7 +30,7 @@ use crate::dpop::check_bearer_use;
 use crate::login_target::TenantClient;
 use crate::sessions::role_claims::read_session_rights;
 use crate::tokens::RoleClaims;
-use crate::{Code, Error, Result, client_ip};
+use crate::{Code, Error, Result};
 
 /// The purpose of a sealed [`SiteSession`].
 const SESSION: &str = "session";
@@ -42,6 +44,8 @@ pub struct ProtectedSite<'a> {
     oauth: &'a OAuthService,
     tenant_client: TenantClient,
     origin: &'a str,
+    /// The IP address of the request to the site, after trusted proxies.
+    ip: IpAddr,
 }
 
 /// A user who may pass.
@@ -59,6 +63,7 @@ impl OAuthService {
         tenant: Slug,
         client_id: &ClientId,
         origin: &'a str,
+        ip: IpAddr,
     ) -> Result<ProtectedSite<'a>> {
         let tenant_client =
             self.find_client(&TenantHint { path: Some(tenant), ..TenantHint::default() }, client_id)?;
@@ -67,7 +72,7 @@ impl OAuthService {
                 proxy.origins: correct it in the proxy, or add the origin to the client";
             return Err(Error::bad_input(Code::InvalidHeader, detail));
         }
-        Ok(ProtectedSite { oauth: self, tenant_client, origin })
+        Ok(ProtectedSite { oauth: self, tenant_client, origin, ip })
     }
 }
 
@@ -162,7 +167,7 @@ impl ProtectedSite<'_> {
             client: Some(client),
             user: &user,
             grant,
-            ip: client_ip::current(),
+            ip: Some(self.ip),
         };
         let source = FactSource::Roles(&parts.stores, Some(&held));
         let allowed = parts.access.check(source, request).await?.map_err(refused)?;

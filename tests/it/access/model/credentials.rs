@@ -1,7 +1,6 @@
 //! Keeps the credentials that the steps have given, and compares what they open with the model.
 
 use futures::future::join;
-use hellojohn_service::client_ip;
 use serde_json::Value;
 
 use super::accounts::Author;
@@ -231,8 +230,7 @@ impl Stage<'_> {
 
     /// `None` if the session is refused.
     async fn terms_of_browser(&mut self, cookie: &str) -> Option<Terms> {
-        let session = Box::pin(self.world.browser_session(cookie));
-        let session = client_ip::scope(Some(Network::Office.ip()), session).await?;
+        let session = Box::pin(self.world.browser_session_from(cookie, Network::Office.ip())).await?;
         let statement = sqlx::query_scalar("SELECT ip FROM browser_sessions WHERE id = $1");
         let ip: Option<String> = statement.bind(session.id.0).fetch_one(&mut self.connection).await.unwrap();
         Some(Terms {
