@@ -1,12 +1,11 @@
 //! Checks the bearer tokens of the API: access tokens, and the tokens with which the console calls it.
 
-use std::net::IpAddr;
-
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 
 use crate::authenticator::Authenticator;
 use crate::console::ConsoleService;
+use crate::presenter::Presenter;
 use crate::{Authorizer, Principal, Result};
 
 /// Every node takes the console's tokens, because writes go to the leader.
@@ -17,15 +16,23 @@ pub struct ApiAuthorizer {
 }
 
 impl Authorizer for ApiAuthorizer {
-    fn authenticate<'a>(&'a self, bearer: &'a str, ip: IpAddr) -> BoxFuture<'a, Result<Principal>> {
-        self.authenticator.authenticate(bearer, ip)
+    fn authenticate<'a>(
+        &'a self,
+        bearer: &'a str,
+        presenter: &'a Presenter,
+    ) -> BoxFuture<'a, Result<Principal>> {
+        self.authenticator.authenticate(bearer, presenter)
     }
 
-    fn authorize_admin<'a>(&'a self, bearer: &'a str, ip: IpAddr) -> BoxFuture<'a, Result<Principal>> {
+    fn authorize_admin<'a>(
+        &'a self,
+        bearer: &'a str,
+        presenter: &'a Presenter,
+    ) -> BoxFuture<'a, Result<Principal>> {
         async move {
-            match Box::pin(self.console.principal_of_token(bearer, ip)).await? {
+            match Box::pin(self.console.principal_of_token(bearer, presenter.ip)).await? {
                 Some(principal) => Ok(principal),
-                None => self.authenticator.authorize_admin(bearer, ip).await,
+                None => self.authenticator.authorize_admin(bearer, presenter).await,
             }
         }
         .boxed()

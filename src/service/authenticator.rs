@@ -38,6 +38,7 @@ use crate::access::{
 };
 use crate::break_glass;
 use crate::dpop::check_possession;
+use crate::presenter::Presenter;
 
 /// The user that a verified access token speaks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -231,7 +232,7 @@ impl Authenticator {
         &self,
         bearer: &str,
         point: AccessPoint,
-        ip: IpAddr,
+        presenter: &Presenter,
     ) -> Result<TokenOwner> {
         let view = self.plane.view();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
@@ -242,8 +243,8 @@ impl Authenticator {
             check_is_for_us(&verified.claims)?;
         }
         let LiveToken { user, delegated, grant, .. } =
-            self.check_live(&mut verified, point, Some(ip)).await?;
-        check_possession(&self.stores, &verified.entry, &verified.claims, bearer).await?;
+            self.check_live(&mut verified, point, Some(presenter.ip)).await?;
+        check_possession(&self.stores, &verified.entry, &verified.claims, bearer, &presenter.dpop).await?;
         let VerifiedToken { mut claims, entry, .. } = verified;
         let (rights, amr) = (mem::take(&mut claims.rights), mem::take(&mut claims.amr));
         let principal = Principal { grant, ..principal_of(claims, delegated) };
@@ -270,7 +271,7 @@ impl Authenticator {
         );
     }
 
-    async fn find_administrator(&self, bearer: &str, ip: IpAddr) -> Result<Principal> {
+    async fn find_administrator(&self, bearer: &str, presenter: &Presenter) -> Result<Principal> {
         let view = self.plane.view();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         if token.tid() == break_glass::TENANT {
@@ -280,11 +281,11 @@ impl Authenticator {
         }
         let mut verified = verify_for_us(&view, token, self.clock.now())?;
         if verified.claims.sid.is_none() {
-            return self.find_service_account(verified, bearer, ip).await;
+            return self.find_service_account(verified, bearer, presenter).await;
         }
         let LiveToken { user, delegated, rights, rights_expire_at, .. } =
-            self.check_live(&mut verified, AccessPoint::AdminApi, Some(ip)).await?;
-        check_possession(&self.stores, &verified.entry, &verified.claims, bearer).await?;
+            self.check_live(&mut verified, AccessPoint::AdminApi, Some(presenter.ip)).await?;
+        check_possession(&self.stores, &verified.entry, &verified.claims, bearer, &presenter.dpop).await?;
         if delegated && !verified.claims.scope.split(' ').any(|scope| scope == ADMIN_SCOPE) {
             return forbidden("the token is for an application, which was not given the scope sys:admin");
         }
@@ -309,7 +310,7 @@ impl Authenticator {
         &self,
         mut verified: VerifiedToken,
         bearer: &str,
-        ip: IpAddr,
+        presenter: &Presenter,
     ) -> Result<Principal> {
         let (claims, slug) = (&verified.claims, &verified.entry.tenant.slug);
         let role = verified.entry.clients.get(claims.client_id.as_str()).and_then(|client| client.admin_role);
@@ -321,10 +322,10 @@ impl Authenticator {
             &verified.entry,
             &mut verified.claims,
             AccessPoint::AdminApi,
-            Some(ip),
+            Some(presenter.ip),
         )
         .await?;
-        check_possession(&self.stores, &verified.entry, &verified.claims, bearer).await?;
+        check_possession(&self.stores, &verified.entry, &verified.claims, bearer, &presenter.dpop).await?;
         let rights = AdminRights::Tenant(slug.clone(), vec![role]);
         Ok(Principal { rights, ..principal_of(verified.claims, false) })
     }
@@ -357,12 +358,21 @@ fn forbidden<T>(why: &'static str) -> Result<T> {
 }
 
 impl Authorizer for Authenticator {
-    fn authenticate<'a>(&'a self, bearer: &'a str, ip: IpAddr) -> BoxFuture<'a, Result<Principal>> {
-        async move { Ok(self.find_owner(bearer, AccessPoint::AccountApi, ip).await?.principal) }.boxed()
+    fn authenticate<'a>(
+        &'a self,
+        bearer: &'a str,
+        presenter: &'a Presenter,
+    ) -> BoxFuture<'a, Result<Principal>> {
+        async move { Ok(self.find_owner(bearer, AccessPoint::AccountApi, presenter).await?.principal) }
+            .boxed()
     }
 
-    fn authorize_admin<'a>(&'a self, bearer: &'a str, ip: IpAddr) -> BoxFuture<'a, Result<Principal>> {
-        self.find_administrator(bearer, ip).boxed()
+    fn authorize_admin<'a>(
+        &'a self,
+        bearer: &'a str,
+        presenter: &'a Presenter,
+    ) -> BoxFuture<'a, Result<Principal>> {
+        self.find_administrator(bearer, presenter).boxed()
     }
 }
 

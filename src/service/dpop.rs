@@ -1,72 +1,25 @@
 //! DPoP (RFC 9449): tokens that work only with a proof of the key to which they are bound.
 //!
-//! The HTTP edge notes what a request has sent. The proof is read only for a client with `require_dpop`,
-//! and for a bound token. It is used up after the grant or token has passed, so strangers cannot fill the table.
+//! The HTTP edge notes what a request has sent in a [`SentDpop`]. The proof is read only for a client with
+//! `require_dpop`, and for a bound token. It is used up after the grant or token has passed, so strangers cannot fill
+//! the table.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use hellojohn_control::documents::{Client, Tenant};
 use hellojohn_control::{TenantEntry, Timestamp, View};
-use hellojohn_crypto::jwt::{AccessClaims, DpopError, DpopProof, UsedAssertion, dpop_hash};
+use hellojohn_crypto::jwt::{AccessClaims, DpopProof, UsedAssertion, dpop_hash};
 use hellojohn_store::UnitOfWork;
 use url::Url;
-use uuid::Uuid;
 
+use crate::presenter::{DpopRequest, DpopState, SentDpop};
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 
-tokio::task_local! {
-    static CURRENT: Option<Arc<DpopState>>;
-}
-
 const NEEDS_PROOF: &str = "the token is bound to a DPoP key, so it is no Bearer token";
 
-/// A request with the header `DPoP`, or with that scheme in `Authorization`.
-#[derive(Debug)]
-pub struct DpopRequest {
-    /// The header `DPoP`. Several values are joined by commas, which no proof has.
-    pub proof: Option<String>,
-    /// The [`dpop_hash`] of the token in `Authorization: DPoP`.
-    pub token_hash: Option<String>,
-    /// The HTTP method.
-    pub method: String,
-    /// The path of the route, with its values.
-    pub path: String,
-    /// For a request at a realm's URL: the path below the realm.
-    pub realm_endpoint: Option<String>,
-    /// `SERVER_PUBLIC_URL`.
-    pub public_url: String,
-    /// Whether another node has forwarded the request. That node has used the proof up.
-    pub is_forwarded: bool,
-}
-
-struct DpopState {
-    request: DpopRequest,
-    verified: OnceLock<std::result::Result<DpopProof, DpopError>>,
-    /// One request can need its proof twice: for its access token, and for new tokens.
-    is_used_up: AtomicBool,
-}
-
-/// Runs `work` for this request. Outside such a scope, every bound token is refused.
-pub fn scope<F: Future>(request: Option<DpopRequest>, work: F) -> impl Future<Output = F::Output> {
-    let state = request.map(|request| {
-        let is_used_up = AtomicBool::new(request.is_forwarded);
-        Arc::new(DpopState { request, verified: OnceLock::new(), is_used_up })
-    });
-    CURRENT.scope(state, work)
-}
-
-fn current() -> Option<Arc<DpopState>> {
-    CURRENT.try_with(Clone::clone).ok().flatten()
-}
-
-/// Whether the running request has the header `DPoP`.
-pub(crate) fn has_proof() -> bool {
-    current().is_some_and(|state| state.request.proof.is_some())
-}
-
-/// The key of a proof that fits the running request. The proof is not used up yet.
+/// The key of a proof that fits its request. The proof is not used up yet.
 pub(crate) struct ProvenKey {
     /// The key's thumbprint.
     pub(crate) jkt: String,
@@ -80,21 +33,27 @@ impl ProvenKey {
     /// # Errors
     /// `invalid_dpop_proof`.
     pub(crate) fn of_client(
+        dpop: &SentDpop,
         view: &View,
         entry: &TenantEntry,
         client: &Client,
         now: Timestamp,
     ) -> Result<Option<Self>> {
-        client.require_dpop.then(|| Self::of_request(view, entry, now)).transpose()
+        client.require_dpop.then(|| Self::of_request(dpop, view, entry, now)).transpose()
     }
 
-    /// Checks the proof of the running request (RFC 9449 §4.3).
+    /// Checks the proof of a request (RFC 9449 §4.3).
     ///
     /// # Errors
     /// `invalid_dpop_proof`.
-    pub(crate) fn of_request(view: &View, entry: &TenantEntry, now: Timestamp) -> Result<Self> {
+    pub(crate) fn of_request(
+        dpop: &SentDpop,
+        view: &View,
+        entry: &TenantEntry,
+        now: Timestamp,
+    ) -> Result<Self> {
         let missing = || refusal("missing", "the header DPoP is missing: switch on DPoP in the application");
-        let state = current().ok_or_else(missing)?;
+        let state = dpop.0.as_ref().ok_or_else(missing)?;
         let request = &state.request;
         let text = request.proof.as_deref().ok_or_else(missing)?;
         let verified = state.verified.get_or_init(|| DpopProof::verify(text, now));
@@ -112,7 +71,7 @@ impl ProvenKey {
         if request.token_hash.is_some() && proof.ath != request.token_hash {
             return Err(refusal("invalid", "ath of the DPoP proof must be the hash of the access token"));
         }
-        Ok(Self { jkt: proof.jkt.clone(), used: proof.used, state: Arc::clone(&state) })
+        Ok(Self { jkt: proof.jkt.clone(), used: proof.used, state: Arc::clone(state) })
     }
 
     /// Uses the proof up for all nodes. Takes effect when `work` is committed.
@@ -123,8 +82,7 @@ impl ProvenKey {
         if self.state.is_used_up.load(Ordering::Relaxed) {
             return Ok(());
         }
-        // No client has the nil id. A proof is good once, whichever client sends it.
-        if !work.client_assertions().use_up(Uuid::nil(), &self.used.jti_hash, self.used.until).await? {
+        if !work.dpop_proofs().use_up(&self.used.jti_hash, self.used.until).await? {
             return Err(refusal("replayed", "the DPoP proof was used before: each request needs a new one"));
         }
         self.state.is_used_up.store(true, Ordering::Relaxed);
@@ -177,7 +135,7 @@ pub(crate) fn check_bearer_use(is_bound: bool) -> Result<()> {
     if is_bound { Err(as_invalid_token(refusal("missing", NEEDS_PROOF))) } else { Ok(()) }
 }
 
-/// Decides whether the sender of the running request may use this verified token (RFC 9449 §7).
+/// Decides whether the sender of `dpop` may use this verified token (RFC 9449 §7).
 ///
 /// # Errors
 /// `invalid_token`, `storage_unavailable`.
@@ -186,8 +144,11 @@ pub(crate) async fn check_possession(
     entry: &TenantEntry,
     claims: &AccessClaims,
     token: &str,
+    dpop: &SentDpop,
 ) -> Result<()> {
-    let has_scheme = current()
+    let has_scheme = dpop
+        .0
+        .as_ref()
         .is_some_and(|state| state.request.token_hash.as_ref().is_some_and(|hash| *hash == dpop_hash(token)));
     if !has_scheme {
         return check_bearer_use(claims.cnf.is_some());
@@ -196,7 +157,7 @@ pub(crate) async fn check_possession(
         let Some(cnf) = &claims.cnf else {
             return Err(refusal("invalid", "the token is bound to no DPoP key: send it as Bearer"));
         };
-        let key = ProvenKey::of_request(&stores.view(), entry, stores.now())?;
+        let key = ProvenKey::of_request(dpop, &stores.view(), entry, stores.now())?;
         if key.jkt != cnf.jkt {
             return Err(another_key());
         }

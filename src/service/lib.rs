@@ -38,6 +38,7 @@ pub mod organizations;
 pub mod own_account;
 pub mod passkey_ceremonies;
 pub mod pictures;
+pub mod presenter;
 pub mod principal;
 pub mod provisioning;
 pub mod quorum_watch;

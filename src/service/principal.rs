@@ -2,13 +2,13 @@
 
 use std::fmt::Debug;
 use std::future::ready;
-use std::net::IpAddr;
 
 use futures::future::BoxFuture;
 use hellojohn_control::Timestamp;
 
 use super::access::Grant;
 use super::error::Result;
+use super::presenter::Presenter;
 use super::{AdminRights, Code};
 
 /// The verified holder of an access token.
@@ -74,20 +74,28 @@ impl Principal {
     }
 }
 
-/// Verifies bearer tokens for the HTTP edge. `ip` is the IP address of the request, after trusted proxies.
+/// Verifies bearer tokens for the HTTP edge.
 pub trait Authorizer: Send + Sync + Debug {
     /// The user or client behind a live access token.
     ///
     /// # Errors
     /// `invalid_token` if the token is not a live access token, `storage_unavailable` if the deny-list cannot be
     /// read.
-    fn authenticate<'a>(&'a self, bearer: &'a str, ip: IpAddr) -> BoxFuture<'a, Result<Principal>>;
+    fn authenticate<'a>(
+        &'a self,
+        bearer: &'a str,
+        presenter: &'a Presenter,
+    ) -> BoxFuture<'a, Result<Principal>>;
 
     /// The administrator behind a live access token: of the installation, or of one tenant.
     ///
     /// # Errors
     /// As [`Self::authenticate`], and `forbidden` if the token is not an administrator's.
-    fn authorize_admin<'a>(&'a self, bearer: &'a str, ip: IpAddr) -> BoxFuture<'a, Result<Principal>>;
+    fn authorize_admin<'a>(
+        &'a self,
+        bearer: &'a str,
+        presenter: &'a Presenter,
+    ) -> BoxFuture<'a, Result<Principal>>;
 }
 
 /// Whether this node may take control-plane writes now. This check only spares work: Raft refuses a write at a

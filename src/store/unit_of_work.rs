@@ -24,7 +24,7 @@ use super::pg::api_keys::ApiKeys;
 use super::pg::audit::AuditEvents;
 use super::pg::authorization_codes::AuthorizationCodes;
 use super::pg::browser_sessions::BrowserSessions;
-use super::pg::client_assertions::ClientAssertions;
+use super::pg::client_assertions::{ClientAssertions, DpopProofs};
 use super::pg::consents::Consents;
 use super::pg::deferred_writes::DeferredWrites;
 use super::pg::denied_jtis::DeniedJtis;
@@ -161,6 +161,7 @@ repositories! {
     device_requests: DeviceRequests,
     pushed_requests: PushedRequests,
     client_assertions: ClientAssertions,
+    dpop_proofs: DpopProofs,
     sessions: UserSessions,
     denied_jtis: DeniedJtis,
     client_revocations: ClientRevocations,

@@ -12,10 +12,11 @@ use axum::response::{IntoResponse, Response};
 use hellojohn_api::CredentialFlow;
 pub use hellojohn_api::{Auth, Plane, Verb};
 use hellojohn_service::principal::ACCOUNT_SCOPE;
-use hellojohn_service::{Code, Error, IdempotencyKey, WriteContext, dpop};
+use hellojohn_service::{Code, Error, IdempotencyKey, WriteContext};
 use hellojohn_store::RequestScope;
 
 use crate::server::bearer::bearer_of;
+use crate::server::dpop::{presenter_of, read_dpop};
 use crate::server::edge::Edge;
 use crate::server::error::{ApiError, ApiResult, oauth};
 use crate::server::extract::{Caller, ClientInfo, Extracted, idempotency, precondition_of};
@@ -127,7 +128,10 @@ pub(crate) async fn guard<F: Future<Output = Response>>(
     }
     let limit = edge.settings().request_timeout;
     let left = limit.saturating_sub(failover::time_before(request.extensions()).unwrap_or_default());
-    let sent_dpop = super::dpop::read_dpop(edge, &request);
+    // Here, so that a run that is repeated after a failover uses the proof up again.
+    if let Some(dpop) = read_dpop(edge, &request) {
+        request.extensions_mut().insert(dpop);
+    }
     let mut past_gate = false;
     let work = async {
         if let Err(error) = admit(edge, spec, &mut request).await {
@@ -167,7 +171,7 @@ pub(crate) async fn guard<F: Future<Output = Response>>(
         }
         response
     };
-    match tokio::time::timeout(left, dpop::scope(sent_dpop, work)).await {
+    match tokio::time::timeout(left, work).await {
         Ok(response) => response,
         // The handler may have written already, so the outcome is unknown.
         Err(_) if past_gate => ApiError::from(
@@ -189,16 +193,16 @@ async fn admit(edge: &Edge, spec: &RouteSpec, request: &mut Request) -> Result<(
     if spec.path.starts_with("/v1/") || oauth::speaks_at(spec.path) {
         edge.gate().check_knows()?;
     }
-    let ip = ClientInfo::of(request.extensions()).ip;
+    let presenter = presenter_of(request.extensions());
     let principal = match spec.auth {
         Auth::Public(_) | Auth::ScimSource | Auth::SetupLink | Auth::Console { .. } => None,
         Auth::User => {
             let bearer = bearer_of(request.headers())?;
-            Some(edge.authorizer().authenticate(bearer.expose(), ip).await?)
+            Some(edge.authorizer().authenticate(bearer.expose(), &presenter).await?)
         }
         Auth::Owner => {
             let bearer = bearer_of(request.headers())?;
-            let principal = edge.authorizer().authenticate(bearer.expose(), ip).await?;
+            let principal = edge.authorizer().authenticate(bearer.expose(), &presenter).await?;
             if !principal.acts_as_owner() {
                 return Err(Error::insufficient_scope(ACCOUNT_SCOPE));
             }
@@ -208,7 +212,7 @@ async fn admit(edge: &Edge, spec: &RouteSpec, request: &mut Request) -> Result<(
             let headers = request.headers();
             let bearer =
                 bearer_of(headers).map_err(|error| super::older_routes::without_bearer(headers, error))?;
-            let principal = edge.authorizer().authorize_admin(bearer.expose(), ip).await?;
+            let principal = edge.authorizer().authorize_admin(bearer.expose(), &presenter).await?;
             match spec.auth {
                 Auth::TenantAdmin(task) => principal.rights.check_task(task)?,
                 _ => principal.rights.check_installation()?,

@@ -1,6 +1,5 @@
 //! For tests of the middleware and the routes: fake services, and a client for routers.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -14,6 +13,7 @@ use hellojohn_domain::clock::ManualClock;
 use hellojohn_domain::rng::OsRng;
 use hellojohn_service::explain::RecentRefusals;
 use hellojohn_service::limits::RateLimiter;
+use hellojohn_service::presenter::Presenter;
 use hellojohn_service::{Authorizer, Code, Error, LeaderGate, Principal};
 use http_body_util::BodyExt as _;
 use tower::ServiceExt as _;
@@ -67,7 +67,11 @@ pub(crate) fn principal(subject: &str) -> Principal {
 }
 
 impl Authorizer for FakeTokens {
-    fn authorize_admin<'a>(&'a self, bearer: &'a str, _: IpAddr) -> BoxFuture<'a, Result<Principal, Error>> {
+    fn authorize_admin<'a>(
+        &'a self,
+        bearer: &'a str,
+        _: &'a Presenter,
+    ) -> BoxFuture<'a, Result<Principal, Error>> {
         async move {
             match bearer {
                 "admin" => Ok(principal("admin")),
@@ -78,7 +82,11 @@ impl Authorizer for FakeTokens {
         .boxed()
     }
 
-    fn authenticate<'a>(&'a self, bearer: &'a str, _: IpAddr) -> BoxFuture<'a, Result<Principal, Error>> {
+    fn authenticate<'a>(
+        &'a self,
+        bearer: &'a str,
+        _: &'a Presenter,
+    ) -> BoxFuture<'a, Result<Principal, Error>> {
         async move {
             match bearer {
                 "admin" | "user" => Ok(principal(bearer)),

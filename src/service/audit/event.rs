@@ -13,9 +13,10 @@ use hellojohn_texts::Language;
 use uuid::Uuid;
 
 use crate::AdminRights;
+use crate::presenter::{Presenter, SentDpop};
 
-/// The origin of a request, for audit records.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// The origin of a request, for audit records, login rules and new tokens.
+#[derive(Debug, Clone)]
 pub struct Requester {
     /// The request id, which all log lines of the request have.
     pub request_id: String,
@@ -25,6 +26,8 @@ pub struct Requester {
     pub user_agent: Option<String>,
     /// The language that the request asks for.
     pub language: Language,
+    /// What the request has sent of DPoP.
+    pub dpop: SentDpop,
 }
 
 impl Requester {
@@ -34,12 +37,17 @@ impl Requester {
             ip: IpAddr::from([0; 4]),
             user_agent: None,
             language: Language::default(),
+            dpop: SentDpop::default(),
         }
+    }
+
+    pub(crate) fn presenter(&self) -> Presenter {
+        Presenter { ip: self.ip, dpop: self.dpop.clone() }
     }
 }
 
 /// An administrator who makes a request.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct Administrator {
     /// Tenant and subject of the token, as in the envelopes of control-plane writes.
     pub actor: String,
@@ -292,6 +300,7 @@ mod tests {
             request_id: request_id.to_owned(),
             ip: IpAddr::V4(Ipv4Addr::LOCALHOST),
             user_agent: Some(user_agent.to_owned()),
+            dpop: SentDpop::default(),
         }
     }
 

@@ -50,7 +50,7 @@ impl LoginService {
 
     /// As [`Self::request_verification`], for the account of an access token.
     pub async fn request_verification_by_token(&self, requester: &Requester, bearer: &str) -> Result<()> {
-        let principal = self.0.authenticator.authenticate(bearer, requester.ip).await?;
+        let principal = self.0.authenticator.authenticate(bearer, &requester.presenter()).await?;
         self.request_own_verification(requester, &principal).await
     }
 

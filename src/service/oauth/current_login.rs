@@ -80,8 +80,9 @@ impl OAuthService {
         tenant: &Tenant,
         bearer: &str,
     ) -> Result<Option<CurrentLogin>> {
+        let presenter = requester.presenter();
         let TokenOwner { principal, user, .. } =
-            match self.0.authenticator.find_owner(bearer, AccessPoint::AccountApi, requester.ip).await {
+            match self.0.authenticator.find_owner(bearer, AccessPoint::AccountApi, &presenter).await {
                 Err(error) if error.code() == Code::InvalidToken => return Ok(None),
                 owner => owner?,
             };

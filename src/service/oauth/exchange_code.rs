@@ -25,6 +25,7 @@ use crate::access::{
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::dpop::ProvenKey;
 use crate::login_target::TenantClient;
+use crate::presenter::SentDpop;
 use crate::sessions::start::NewTokenFamily;
 use crate::tokens::TokenSet;
 use crate::{Code, Error, Result};
@@ -127,7 +128,7 @@ impl OAuthService {
         let locked = work.authorization_codes().lock(&hash).await?.ok_or_else(|| invalid_code("unknown"))?;
         let LockedCode { code, user, .. } = &*locked;
         let now = self.0.clock.now();
-        check_redeemer(tenant_client, code, redemption, now)?;
+        check_redeemer(tenant_client, code, redemption, &requester.dpop, now)?;
         let event = redemption_event(requester, tenant_client, user.id);
         if let Redemption::Used(yielded) = locked.used {
             return Err(self.revoke_reused_code(work, &event, yielded, now).await?);
@@ -144,8 +145,11 @@ impl OAuthService {
                 }
             };
         let opening = standing.into_family(code, params, redemption);
-        let (family, set) =
-            self.0.sessions.start_token_family(&mut work, tenant_client, user, opening, now).await?;
+        let (family, set) = self
+            .0
+            .sessions
+            .start_token_family(&mut work, tenant_client, user, opening, &requester.dpop, now)
+            .await?;
         if redemption == CodeRedemption::Trial {
             work.rollback();
             return Ok(set);
@@ -248,6 +252,7 @@ pub(super) fn check_redeemer(
     TenantClient { view, entry, client }: &TenantClient,
     code: &AuthorizationCode,
     redemption: CodeRedemption,
+    dpop: &SentDpop,
     now: Timestamp,
 ) -> Result<()> {
     if code.client.uuid != client.id {
@@ -261,7 +266,7 @@ pub(super) fn check_redeemer(
     }
     // Without the key, a stolen code can neither be spent nor end the session that it has started.
     if let Some(jkt) = &code.dpop_jkt
-        && ProvenKey::of_request(view, entry, now)?.jkt != *jkt
+        && ProvenKey::of_request(dpop, view, entry, now)?.jkt != *jkt
     {
         return Err(invalid_code(OF_ANOTHER_KEY));
     }

@@ -19,7 +19,7 @@ use super::authorization_request::invalid_parameter;
 use super::authorize::BEGAN_PARAM;
 use super::{OAuthService, Params, PresentedClient, TenantHint};
 use crate::audit::Requester;
-use crate::dpop::{ProvenKey, another_key, has_proof};
+use crate::dpop::{ProvenKey, another_key};
 use crate::login_target::TenantClient;
 use crate::{Code, Error, Result};
 
@@ -112,7 +112,8 @@ impl OAuthService {
         }
         let (id, now) = (Uuid::from_bytes(rng::bytes(self.0.rng.as_ref())), self.0.clock.now());
         // A proof stands for `dpop_jkt`, and both must name one key (RFC 9449 §10.1).
-        let key = if has_proof() { ProvenKey::of_client(view, entry, client, now)? } else { None };
+        let dpop = &requester.dpop;
+        let key = if dpop.has_proof() { ProvenKey::of_client(dpop, view, entry, client, now)? } else { None };
         let proven = key.as_ref().map(|key| key.jkt.as_str());
         let unnamed_jkt = match params.get("dpop_jkt") {
             Some(named) if proven.is_some_and(|proven| proven != named) => return Err(another_key()),

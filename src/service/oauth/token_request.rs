@@ -83,6 +83,7 @@ impl OAuthService {
         let tenant_client = self.authenticate_client(&whereabouts, presented, requester.ip).await?;
         // Before the grant, so that a wrong proof costs no password hash, and a polling device learns of it at once.
         let key = ProvenKey::of_client(
+            &requester.dpop,
             &tenant_client.view,
             &tenant_client.entry,
             &tenant_client.client,

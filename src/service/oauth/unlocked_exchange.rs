@@ -42,7 +42,7 @@ impl OAuthService {
             return Ok(None);
         };
         let (read, now) = (&code.read, self.0.clock.now());
-        check_redeemer(tenant_client, &read.code, CodeRedemption::Real, now)?;
+        check_redeemer(tenant_client, &read.code, CodeRedemption::Real, &requester.dpop, now)?;
         let session = check_usable(client, read, params, now).ok().and_then(|()| browser_grant(read, now));
         let Some((parent, browser_session)) = session else { return Ok(None) };
         let request = self.exchange_request(tenant_client, read, parent, requester.ip, now);

@@ -1,13 +1,12 @@
 //! The userinfo endpoint (OpenID Connect Core §5.3).
 
-use std::net::IpAddr;
-
 use hellojohn_control::{ScopeName, Slug};
 use serde_json::{Map, Value};
 
 use super::OAuthService;
 use crate::access::AccessPoint;
 use crate::authenticator::TokenOwner;
+use crate::presenter::Presenter;
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::user_claims;
 use crate::{Code, Error, Result};
@@ -24,10 +23,10 @@ impl OAuthService {
         &self,
         path: Option<&Slug>,
         bearer: &str,
-        ip: IpAddr,
+        presenter: &Presenter,
     ) -> Result<Map<String, Value>> {
         let TokenOwner { principal, rights, amr, entry, user } =
-            self.0.authenticator.find_owner(bearer, AccessPoint::Userinfo, ip).await?;
+            self.0.authenticator.find_owner(bearer, AccessPoint::Userinfo, presenter).await?;
         if path.is_some_and(|path| path.as_str() != principal.tenant) {
             return Err(Error::new(Code::InvalidToken).context("the token is of another tenant"));
         }

@@ -222,8 +222,9 @@ impl OwnAccountService {
                     nonce: None,
                     is_for_client: true,
                 };
+                let dpop = &event.requester.dpop;
                 NewSession::Tokens(
-                    self.0.sessions.start_token_family(&mut work, place, &user, opening, now).await?.1,
+                    self.0.sessions.start_token_family(&mut work, place, &user, opening, dpop, now).await?.1,
                 )
             }
         };

@@ -380,7 +380,7 @@ fn check_refresh_key(
     if family.dpop_jkt.is_none() && client.is_none_or(|client| !client.require_dpop) {
         return Ok(None);
     }
-    let key = ProvenKey::of_request(case.view, case.entry, case.now)?;
+    let key = ProvenKey::of_request(&event.requester.dpop, case.view, case.entry, case.now)?;
     let is_authenticated = client.zip(exchange.at_token_endpoint.as_ref()).is_some_and(|(client, sender)| {
         client.client_type == ClientType::Confidential && sender.client_uuid == client.id
     });

@@ -19,6 +19,7 @@ use crate::access::{AccessPoint, AccessRequest, AllowedGrant, Grant, GrantWideni
 use crate::audit::Requester;
 use crate::dpop::ProvenKey;
 use crate::login_target::{LoginTarget, RequestedTokens, TenantClient};
+use crate::presenter::SentDpop;
 use crate::sessions::{NewBrowserSession, Sessions};
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, RoleClaims, TokenSet};
@@ -172,7 +173,8 @@ impl Sessions {
             nonce: None,
             is_for_client: true,
         };
-        let (family, tokens) = self.start_token_family(work, tenant_client, user, opening, now).await?;
+        let (family, tokens) =
+            self.start_token_family(work, tenant_client, user, opening, &requester.dpop, now).await?;
         attach_provider_login(work, &entry.tenant, (user.id, &amr), (family, end)).await?;
         Ok(NewSession::Tokens(tokens))
     }
@@ -207,6 +209,7 @@ impl Sessions {
         tenant_client: &TenantClient,
         user: &User,
         opening: NewTokenFamily,
+        dpop: &SentDpop,
         now: Timestamp,
     ) -> Result<(FamilyId, TokenSet)> {
         let TenantClient { view, entry, client } = tenant_client;
@@ -215,7 +218,8 @@ impl Sessions {
             None => Some(Box::pin(self.with_username(work, entry, user)).await?),
         };
         let user = named.as_ref().unwrap_or(user);
-        let key = if opening.is_for_client { ProvenKey::of_client(view, entry, client, now)? } else { None };
+        let key =
+            if opening.is_for_client { ProvenKey::of_client(dpop, view, entry, client, now)? } else { None };
         if let Some(key) = &key {
             Box::pin(key.use_up_in(work)).await?;
         }

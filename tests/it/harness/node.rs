@@ -17,6 +17,7 @@ use hellojohn_control::{FORMAT, Timestamp};
 use hellojohn_domain::rng::OsRng;
 use hellojohn_http::{Edge, EdgeParts, EdgeSettings};
 use hellojohn_service::limits::RateLimiter;
+use hellojohn_service::presenter::Presenter;
 use hellojohn_service::{
     Authorizer, Code, Error, LeaderGate, Principal, Result, WriteCondition, WriteContext,
 };
@@ -97,11 +98,7 @@ pub(crate) fn write_context() -> WriteContext {
 }
 
 impl Authorizer for TestAuthorizers {
-    fn authorize_admin<'a>(
-        &'a self,
-        bearer: &'a str,
-        _: std::net::IpAddr,
-    ) -> BoxFuture<'a, Result<Principal>> {
+    fn authorize_admin<'a>(&'a self, bearer: &'a str, _: &'a Presenter) -> BoxFuture<'a, Result<Principal>> {
         let answer = match bearer {
             "admin" => Ok(principal("admin")),
             "user" => Err(Error::new(Code::Forbidden)),
@@ -110,7 +107,7 @@ impl Authorizer for TestAuthorizers {
         std::future::ready(answer).boxed()
     }
 
-    fn authenticate<'a>(&'a self, _: &'a str, _: std::net::IpAddr) -> BoxFuture<'a, Result<Principal>> {
+    fn authenticate<'a>(&'a self, _: &'a str, _: &'a Presenter) -> BoxFuture<'a, Result<Principal>> {
         std::future::ready(Err(Error::new(Code::InvalidToken))).boxed()
     }
 }

@@ -5,10 +5,12 @@ use std::convert::Infallible;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use hellojohn_service::audit::{Administrator, Requester};
+use hellojohn_service::presenter::Presenter;
 use hellojohn_texts::Language;
 
 use super::{Caller, ClientInfo, Extracted};
 use crate::pages::language::RequestLanguage as _;
+use crate::server::dpop::{presenter_of, sent_dpop_of};
 use crate::server::error::ApiError;
 use crate::server::request_id::RequestId;
 
@@ -23,7 +25,16 @@ impl<S: Sync> FromRequestParts<S> for Extracted<Requester> {
             ip,
             user_agent,
             language,
+            dpop: sent_dpop_of(&parts.extensions),
         }))
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Extracted<Presenter> {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+        Ok(Self(presenter_of(&parts.extensions)))
     }
 }
 
