@@ -6,7 +6,7 @@ pub mod boot;
 pub mod commands;
 pub mod jobs;
 
-use hellojohn_domain::build_info::BuildInfo;
+use hellojohn_domain::runtime::build_info::BuildInfo;
 
 /// This build. `build.rs` finds the commit.
 pub const BUILD: BuildInfo = BuildInfo {

@@ -1,7 +1,7 @@
 //! Parameters of paths, and the query parameters and headers that many operations share.
 
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use schemars::{JsonSchema, json_schema};
 use serde::Deserialize;
 

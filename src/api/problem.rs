@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use hellojohn_control::named_schema;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::organization::OrganizationChoice;
+use hellojohn_domain::organizations::OrganizationChoice;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 

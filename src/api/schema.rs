@@ -3,7 +3,7 @@
 use hellojohn_control::documents::{ClientJwks, MemberSchemas, SchemaSide, Schemas, WorkloadJwks};
 use hellojohn_control::{ClientId, ScopeName, Timestamp, named_schema};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Serialize as _, Serializer};
 

@@ -9,7 +9,7 @@ use hellojohn_config::value::net::ListenAddr;
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::{Issuer, Timestamp};
 use hellojohn_crypto::sealed::Sealer;
-use hellojohn_domain::clock::Clock;
+use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_host::node::node_name;
 use hellojohn_raft::network::{AddressBook, NodeList, PeerTls};
 use hellojohn_raft::{

@@ -7,7 +7,7 @@ use std::time::Duration;
 use hellojohn_cluster::{ControlPlane, HandoverError};
 use hellojohn_config::Config;
 use hellojohn_console::{with_debug_mails, with_node_report};
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_http::api::admin;
 use hellojohn_http::api::health::metrics_surface;
 use hellojohn_http::grpc;

@@ -6,7 +6,7 @@ use hellojohn_api::operations::changes::{
     ChangeFilter, GetChange, ListChanges, RevertChange, ShownChange, ShownMember,
 };
 use hellojohn_control::audit::DocumentFate;
-use hellojohn_domain::change_id::ChangeId;
+use hellojohn_domain::control_plane::change_id::ChangeId;
 use serde_json::Value;
 
 use super::connection::ApiConnection;

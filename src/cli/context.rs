@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use hellojohn_config::{self as config, Inputs, Options};
-use hellojohn_domain::build_info::BuildInfo;
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::build_info::BuildInfo;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::rng::Rng;
 
 use super::error::CommandError;
 use super::terminal::Terminal;

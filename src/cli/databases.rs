@@ -6,7 +6,7 @@ use hellojohn_api::operations::databases::{
     LostTimeDecision, LostTimeOfDatabase, SessionsDecision,
 };
 use hellojohn_control::Slug;
-use hellojohn_domain::lost_time::OlderSessions;
+use hellojohn_domain::databases::lost_time::OlderSessions;
 
 use super::connection::ApiConnection;
 use super::context::CommandContext;

@@ -4,7 +4,7 @@ use clap::Args;
 use hellojohn_api::operations::events::{EventQuery, EventsResponse, ListEvents};
 use hellojohn_api::page::MAX_LIMIT;
 use hellojohn_control::field;
-use hellojohn_domain::event::TenantEvent;
+use hellojohn_domain::events::TenantEvent;
 use serde_json::Value;
 
 use super::connection::ApiConnection;

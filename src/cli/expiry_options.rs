@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use hellojohn_config::value::duration;
 use hellojohn_control::Timestamp;
-use hellojohn_domain::expiry::TypedExpiry;
+use hellojohn_domain::roles::expiry::TypedExpiry;
 
 #[derive(Debug, Args)]
 pub(crate) struct ExpiryOptions {

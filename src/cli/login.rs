@@ -6,7 +6,7 @@ use clap::Args;
 use hellojohn_client::{ApiClient, CallError, TokenClient, secret_in};
 use hellojohn_control::documents::client::DEVICE_GRANT;
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_domain::consent::ADMIN_SCOPE;
+use hellojohn_domain::oauth::consent::ADMIN_SCOPE;
 use serde_json::{Value, json};
 
 use super::connection::NodeAddress;

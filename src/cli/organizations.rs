@@ -16,11 +16,10 @@ use hellojohn_api::operations::organizations::{
     PutOrganizationMember, RemoveOrganizationMember, UserOrganization,
 };
 use hellojohn_client::ApiAnswer;
-use hellojohn_control::ClientId;
-use hellojohn_control::Slug;
 use hellojohn_control::documents::Patch;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::organization::{OrganizationRef, OrganizationStatus};
+use hellojohn_control::{ClientId, Slug};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::organizations::{OrganizationRef, OrganizationStatus};
 use serde_json::{Value, json};
 
 use crate::connection::ApiConnection;

@@ -3,8 +3,8 @@
 use hellojohn_api::operations::users::{SearchUsers, UserFilter};
 use hellojohn_client::ApiClient;
 use hellojohn_control::Slug;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::UserId;
 
 use super::error::CommandError;
 

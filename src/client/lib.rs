@@ -30,7 +30,7 @@ pub use error::{ApiRefusal, CallError};
 use hellojohn_api::{UntypedCall, Verb};
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 pub use hosts::AllowedHosts;
 pub use login::PasswordLogin;
 pub use oauth::{TokenClient, secret_in};

@@ -3,7 +3,7 @@
 use hellojohn_api::operations::accounts::{Login, LoginBody, LoginResponse, TokensBody};
 use hellojohn_control::{ClientId, Slug, field};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::TotpCode;
+use hellojohn_domain::factors::mfa::TotpCode;
 use serde_json::json;
 
 use super::ApiClient;

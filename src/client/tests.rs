@@ -15,7 +15,7 @@ use hellojohn_api::operations::keys::RotateGlobalKeys;
 use hellojohn_api::operations::me::GetMe;
 use hellojohn_api::operations::tenants::{DeleteTenant, GetTenant, ListTenants, PutTenant};
 use hellojohn_config::value::url::HostPattern;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;

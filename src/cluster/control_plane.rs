@@ -9,8 +9,8 @@ use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{
     Command, Envelope, Idempotency, Outcome, Precondition, Sealed, Slug, Timestamp, View,
 };
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_raft::{Node, ProposeError};
 use hellojohn_tasks::TaskContext;
 use tracing::Instrument as _;

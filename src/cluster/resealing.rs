@@ -4,9 +4,9 @@ use hellojohn_control::documents::KeySet;
 use hellojohn_control::{FinishedReseal, ResealedValue, Sealed, Slug, TenantEntry, View};
 use hellojohn_crypto::keys::sealed_field;
 use hellojohn_crypto::sealed::{Aad, Sealer};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::mfa::SealedTotpSecret;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::SealedTotpSecret;
 use uuid::Uuid;
 
 use crate::sealing::{SealFailure, Sealing, purpose_and_field};

@@ -7,7 +7,7 @@ use hellojohn_control::{Sealed, Slug, View};
 use hellojohn_crypto::keys::{KeyError, UnsealedKey};
 use hellojohn_crypto::sealed::{Aad, OpenError, Purpose, SealError, Sealer};
 use hellojohn_crypto::secret::{SecretBytes, SecretString};
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 

@@ -27,8 +27,8 @@ use hellojohn_cli::error::{CommandError, ExitKind};
 use hellojohn_cli::runtime::block_on;
 use hellojohn_cli::terminal::Terminal;
 use hellojohn_config::env;
-use hellojohn_domain::clock::SystemClock;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::clock::SystemClock;
+use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_host::admin::mint_on_host;
 use tree::{Cli, TopCommand};
 

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use hellojohn_domain::user::HINTS_DURING_LOCKOUT;
+use hellojohn_domain::accounts::user::HINTS_DURING_LOCKOUT;
 
 use super::layers::Resolved;
 use super::section_reader::SectionReader;
-use super::setting::RawValue;
-use super::setting::section;
+use super::setting::{RawValue, section};
 use super::value::net::Host;
 use super::value::url::BaseUrl;
 use super::value::{Invalid, duration, quoted, switch, whole};

@@ -8,8 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use hellojohn_domain::pasted;
-use hellojohn_domain::suggest;
+use hellojohn_domain::values::{pasted, suggest};
 
 use super::error::{ConfigError, ConfigErrors, ErrorKind, Warning};
 use super::setting::{Exposure, Fallback, RawValue, Setting};

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use hellojohn_domain::pasted;
+use hellojohn_domain::values::pasted;
 
 use super::error::{ConfigError, ErrorKind};
 use super::layers::{LayerEntry, Resolved, Source};

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use hellojohn_domain::pasted;
+use hellojohn_domain::values::pasted;
 
 use super::layers::{Resolved, Source};
 use super::value::{Invalid, dsn, redis_addr};

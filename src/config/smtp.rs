@@ -1,7 +1,7 @@
 //! `smtp`: the mail server of tenants without their own.
 
 use hellojohn_control::documents::SmtpTls;
-use hellojohn_domain::sender::Sender;
+use hellojohn_domain::delivery::sender::Sender;
 
 use super::secret::Secret;
 use super::section_reader::SectionReader;

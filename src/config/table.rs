@@ -1,6 +1,6 @@
 //! The one table of all settings, in the order of the documentation.
 
-use hellojohn_domain::suggest;
+use hellojohn_domain::values::suggest;
 
 use super::backup::BackupConfig;
 use super::cluster::ClusterSettings;

@@ -8,7 +8,7 @@ use axum::response::IntoResponse as _;
 use hellojohn_api::operations::audit::{AuditItem, AuditListQuery, ListAuditEvents};
 use hellojohn_api::page::{DEFAULT_LIMIT, MAX_LIMIT};
 use hellojohn_control::Slug;
-use hellojohn_domain::spreadsheet::as_text;
+use hellojohn_domain::values::spreadsheet::as_text;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::Serialize;
 use serde_json::{Value, json};

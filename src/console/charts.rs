@@ -1,6 +1,6 @@
 //! The geometry of the overview's charts. Lengths are percentages, so that a chart fits any width.
 
-use hellojohn_domain::stats::DayStats;
+use hellojohn_domain::users::stats::DayStats;
 use hellojohn_texts::Language;
 use serde::Serialize;
 

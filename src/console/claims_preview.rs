@@ -2,8 +2,8 @@
 
 use hellojohn_api::operations::rbac::{ClaimsPreview, ClaimsPreviewQuery, PreviewUserClaims};
 use hellojohn_control::documents::ClientOrganizations;
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::explain::DecodedJwt;
 use hellojohn_service::{Code, Error};
 use serde_json::{Map, Value, json};

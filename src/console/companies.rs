@@ -4,8 +4,8 @@ use hellojohn_api::operations::sources::GetSourceActivity;
 use hellojohn_control::documents::{Directory, FieldPath, ScimSource, SetupLink, Tenant, TenantSettings};
 use hellojohn_control::field;
 use hellojohn_crypto::pkce::new_verifier;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::source_activity::SourceFailure;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::sources::activity::SourceFailure;
 use hellojohn_service::Error;
 use serde_json::{Value, json};
 

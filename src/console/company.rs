@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use hellojohn_api::operations::sources::GetSourceActivity;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SocialKind, SourceKind, TenantSettings};
-use hellojohn_domain::source_activity::SourceActivity;
+use hellojohn_domain::sources::activity::SourceActivity;
 use hellojohn_service::Error;
 use hellojohn_service::console::link_covers_its_parts;
 use hellojohn_store::pg::source_activity::{MAX_COUNTED_MEMBERS, MAX_COUNTED_USERS};

@@ -11,9 +11,9 @@ use hellojohn_control::{TenantEntry, field};
 use hellojohn_domain::applications::{
     APPLICATIONS, Application, ApplicationValues, SAML_PRESETS, SamlPreset, proxy_client,
 };
-use hellojohn_domain::config_warnings::find_warnings;
-use hellojohn_domain::derived_slug::derive_slug;
-use hellojohn_domain::first_factor::PASSWORD;
+use hellojohn_domain::control_plane::config_warnings::find_warnings;
+use hellojohn_domain::login::first_factor::PASSWORD;
+use hellojohn_domain::values::derived_slug::derive_slug;
 use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use serde_json::{Map, Value, json};
 

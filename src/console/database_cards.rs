@@ -1,6 +1,6 @@
 //! The servers of the global database on the cluster page.
 
-use hellojohn_domain::database_servers::DatabaseServers;
+use hellojohn_domain::databases::servers::DatabaseServers;
 use serde::Serialize;
 
 use super::node_report::NodeReport;

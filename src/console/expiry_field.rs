@@ -1,7 +1,7 @@
 //! Reads the field of a form in which an administrator types an expiry.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::expiry::TypedExpiry;
+use hellojohn_domain::roles::expiry::TypedExpiry;
 use hellojohn_service::Error;
 
 use super::visit::VisitParts;

@@ -2,7 +2,7 @@
 
 use hellojohn_api::operations::users::{SearchUsers, UserBody};
 use hellojohn_control::TenantEntry;
-use hellojohn_domain::stats::TenantStats;
+use hellojohn_domain::users::stats::TenantStats;
 use serde::Serialize;
 
 use super::api::ApiProblem;

@@ -1,7 +1,7 @@
 //! Warns of pasted keys after a change, if their issuer publishes its keys.
 
 use hellojohn_api::operations::tenants::ListDiscoverableIssuers;
-use hellojohn_domain::config_warnings::ConfigWarning;
+use hellojohn_domain::control_plane::config_warnings::ConfigWarning;
 use serde_json::{Value, json};
 
 use super::visit::Visit;

@@ -90,7 +90,7 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 pub use debug_mails::with_debug_mails;
 use futures::FutureExt as _;
-use hellojohn_domain::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_http::server::same_origin::OwnOrigins;
 use hellojohn_http::server::state::AppState;
 use hellojohn_http::{Auth, Credential, CredentialFlow, Plane, Surface, Verb};

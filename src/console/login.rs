@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hellojohn_control::Slug;
 use hellojohn_crypto::pkce::{CodeChallenge, new_verifier};
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde_json::json;
 

@@ -2,8 +2,8 @@
 
 use hellojohn_control::documents::{SocialKind, Tenant, TenantSettings};
 use hellojohn_control::{TenantEntry, field};
-use hellojohn_domain::config_warnings::find_warnings;
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::control_plane::config_warnings::find_warnings;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_texts::text;
 use serde::Serialize;
 use serde_json::json;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Client;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_service::AdminTask;
 use hellojohn_texts::{fill, text};
 

@@ -6,7 +6,7 @@ use axum::body::to_bytes;
 use axum::routing::get;
 use axum::{Json, Router};
 use hellojohn_api::operations::databases::LostTimeOfDatabase;
-use hellojohn_domain::database_servers::DatabaseServers;
+use hellojohn_domain::databases::servers::DatabaseServers;
 use hellojohn_http::api::health::readiness;
 use hellojohn_http::server::forward::{ask_node, ask_readiness};
 use hellojohn_http::server::state::AppState;

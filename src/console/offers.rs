@@ -7,7 +7,7 @@ use hellojohn_api::operations::tenants::{PutTenant, PutTenantQuery};
 use hellojohn_control::documents::Client;
 use hellojohn_control::format::CLAIMS_FORMAT;
 use hellojohn_control::{TenantEntry, field};
-use hellojohn_domain::client_kind::is_service;
+use hellojohn_domain::applications::client_kind::is_service;
 use hellojohn_service::WriteCondition;
 use serde::Serialize;
 use serde_json::{Value, json};

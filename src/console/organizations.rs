@@ -12,7 +12,7 @@ use hellojohn_api::operations::organizations::{
 use hellojohn_api::operations::users::{SearchUsers, UserFilter};
 use hellojohn_api::page::MAX_LIMIT;
 use hellojohn_control::documents::Patch;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_service::organizations::organization_settings;
 use hellojohn_service::{AdminTask, Error};
 use serde_json::json;

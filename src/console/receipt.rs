@@ -5,7 +5,7 @@ use axum::response::IntoResponse as _;
 use hellojohn_api::operations::api_keys::ApiKeyBody;
 use hellojohn_api::operations::receipt::{GetUserReceipt, LeaverReceipt, ReceiptEntry};
 use hellojohn_control::Timestamp;
-use hellojohn_domain::spreadsheet::write_csv;
+use hellojohn_domain::values::spreadsheet::write_csv;
 use serde_json::json;
 
 use super::Shown;
@@ -68,7 +68,7 @@ fn csv_row(receipt: &LeaverReceipt, entry: &ReceiptEntry) -> [String; 10] {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::leaver_receipt::ReceiptState;
+    use hellojohn_domain::users::leaver_receipt::ReceiptState;
     use hellojohn_texts::{Language, text};
 
     #[test]

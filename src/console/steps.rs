@@ -22,8 +22,8 @@ use hellojohn_api::operations::users::{
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::documents::{FieldPath, Patch, Tenant};
 use hellojohn_control::field;
-use hellojohn_domain::organization::OrganizationStatus;
-use hellojohn_domain::user_origin::UserOrigin;
+use hellojohn_domain::accounts::user_origin::UserOrigin;
+use hellojohn_domain::organizations::OrganizationStatus;
 use hellojohn_service::control_plane::tenant_presets::secure_tenant;
 use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
 use serde_json::{Value, json};

@@ -6,7 +6,7 @@ use hellojohn_api::operations::tenants::{ListTenants, PutTenant, TenantFilter};
 use hellojohn_control::documents::{DiscoveryEndpoints, IssuerMode, Tenant, TenantStatus};
 use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{Slug, Timestamp, field};
-use hellojohn_domain::derived_slug::derive_slug;
+use hellojohn_domain::values::derived_slug::derive_slug;
 use hellojohn_service::WriteCondition;
 use hellojohn_service::control_plane::tenant_presets::add_passkeys;
 use serde::Serialize;

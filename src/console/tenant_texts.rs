@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hellojohn_api::operations::tenants::PutTenant;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{field, limits};
-use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_http::pages::sample_page;
 use hellojohn_service::WriteCondition;
 use hellojohn_texts::{Language, PAGE_TEXTS, TenantTexts, fill, tenant_placeholders, text};

@@ -3,7 +3,7 @@
 use hellojohn_api::operations::help_desk::ListUserMails;
 use hellojohn_connectors::mail::MailBranding;
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::mail_log::LoggedMail;
+use hellojohn_domain::delivery::mail_log::LoggedMail;
 use hellojohn_texts::fill;
 use serde::Serialize;
 

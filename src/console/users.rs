@@ -9,8 +9,8 @@ use hellojohn_api::operations::users::{
     UserSummary,
 };
 use hellojohn_control::documents::{Patch, SourceKind, source_name};
-use hellojohn_domain::user::{UserId, UserStatus};
-use hellojohn_domain::user_origin::UserOrigin;
+use hellojohn_domain::accounts::user::{UserId, UserStatus};
+use hellojohn_domain::accounts::user_origin::UserOrigin;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::Serialize;
 use serde_json::{Value, json};

@@ -12,7 +12,7 @@ use axum::response::Response;
 use futures::future::BoxFuture;
 use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_http::CredentialFlow;
 use hellojohn_http::pages::language::console_language;
 use hellojohn_http::server::cookies::value_of;

@@ -7,8 +7,8 @@ use hellojohn_api::operations::webhooks::{
 };
 use hellojohn_control::documents::{ShownObject, Tenant};
 use hellojohn_control::field;
-use hellojohn_domain::event::EventType;
-use hellojohn_domain::webhook::WebhookDelivery;
+use hellojohn_domain::events::EventType;
+use hellojohn_domain::events::webhook::WebhookDelivery;
 use hellojohn_service::{AdminTask, Code, Error};
 use hellojohn_texts::{self as texts, Language};
 use serde::Serialize;

@@ -1,8 +1,8 @@
 //! The mailed code that confirms an address. Unlike a link it works only in a session of the account.
 
-use hellojohn_domain::rng::{Rng, bytes};
-use hellojohn_domain::typed_code::code_characters;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::typed_code::code_characters;
+use hellojohn_domain::runtime::rng::{Rng, bytes};
 use sha2::{Digest as _, Sha256};
 
 use super::secret::SecretString;

@@ -5,7 +5,7 @@
 
 use aes_gcm::aead::{Aead, Payload};
 use aes_gcm::{Aes256Gcm, KeyInit};
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 use hkdf::Hkdf;
 use sha2::Sha256;
 use zeroize::Zeroizing;

@@ -2,7 +2,7 @@
 
 use data_encoding::HEXLOWER;
 use hellojohn_control::Slug;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::rng::Rng;
 
 use crate::opaque_token::{OpaqueToken, TokenKind};
 use crate::secret::SecretString;
@@ -48,7 +48,7 @@ impl ApiKeySecret {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
     use proptest::prelude::*;
 
     use super::*;

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use aes_gcm::Aes256Gcm;
 use hellojohn_control::Sealed;
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 use zeroize::Zeroizing;
 
 use super::aead::{self, CipherFailure};
@@ -150,7 +150,7 @@ impl fmt::Debug for BackupDecryptor {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
     use proptest::collection::vec;
     use proptest::prelude::{any, prop_assert, prop_assert_eq, proptest};
     use proptest::sample::Index;

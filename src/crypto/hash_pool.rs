@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::SecretHash;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::rng::Rng;
 use tokio::sync::oneshot;
 
 use self::fair_queue::FairQueue;

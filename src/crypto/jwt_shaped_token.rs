@@ -38,7 +38,7 @@ pub(crate) fn opaque_text(text: &str) -> Option<Zeroizing<String>> {
 #[cfg(test)]
 mod tests {
     use hellojohn_control::Slug;
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
     use proptest::prelude::*;
 
     use super::*;

@@ -51,7 +51,7 @@ impl<T> DerivedKeys<T> {
 #[cfg(test)]
 mod tests {
     use hellojohn_control::Timestamp;
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::*;
     use crate::sealed_state::StateSealer;

@@ -15,7 +15,7 @@ mod stored;
 use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};
 use argon2::{Algorithm, Argon2, Params, Version};
 pub use firebase::FirebaseProject;
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 pub(crate) use kept_memory::release_memory;
 use stored::StoredHash;
 use unicode_normalization::UnicodeNormalization as _;

@@ -5,7 +5,7 @@ use std::fmt;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 
@@ -72,7 +72,7 @@ mod tests {
     fn the_example_of_the_rfc_holds() {
         assert!(CodeChallenge::parse(CHALLENGE).unwrap().is_met_by(VERIFIER));
         assert_eq!(CodeChallenge::of(VERIFIER).text(), CHALLENGE);
-        let verifier = new_verifier(&hellojohn_domain::rng::OsRng);
+        let verifier = new_verifier(&hellojohn_domain::runtime::rng::OsRng);
         assert!(CodeChallenge::of(verifier.expose()).is_met_by(verifier.expose()));
     }
 

@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::documents::PublicJwk;
-use hellojohn_domain::pem_blocks::pem_blocks;
+use hellojohn_domain::values::pem_blocks::pem_blocks;
 use x509_parser::oid_registry::{OID_EC_P256, OID_SIG_ED25519};
 use x509_parser::prelude::FromDer as _;
 use x509_parser::public_key::PublicKey;

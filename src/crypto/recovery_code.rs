@@ -8,9 +8,9 @@ use std::str::FromStr;
 
 use data_encoding::BASE32_NOPAD;
 use hellojohn_control::Slug;
-use hellojohn_domain::rng::{self, Rng};
-use hellojohn_domain::typed_code::code_characters;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::typed_code::code_characters;
+use hellojohn_domain::runtime::rng::{self, Rng};
 use serde::{Deserialize, Deserializer, de};
 use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
@@ -151,7 +151,7 @@ impl<'de> Deserialize<'de> for RecoveryCode {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
     use proptest::prelude::*;
     use uuid::Uuid;
 

@@ -22,7 +22,7 @@ use aes_gcm::Aes256Gcm;
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD_PAD_INDIFFERENT, URL_SAFE_NO_PAD};
 use hellojohn_control::{Sealed, Slug};
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::rng::Rng;
 use zeroize::Zeroizing;
 
 use super::aead::{self, CipherFailure};

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use aes_gcm::Aes256Gcm;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::rng::Rng;
 
 use super::aead::{self, CipherFailure};
 use super::secret::SecretBytes;
@@ -51,7 +51,7 @@ impl fmt::Debug for FormKey {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::*;
 

@@ -9,7 +9,7 @@ use std::fmt;
 use aes_gcm::Aes256Gcm;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::rng::Rng;
 
 use super::aead::{self, CipherFailure};
 use super::master_keys::{DerivedKeys, MasterKeys};
@@ -65,7 +65,7 @@ impl fmt::Debug for StateSealer {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::*;
 

@@ -7,7 +7,7 @@
 //! Layout: version byte `1` ‖ nonce (12) ‖ AES-256-GCM of R2's text ‖ tag (16).
 //! Key: HKDF-SHA256 of R1's text, info `hellojohn/refresh-overlap/v1`. Associated data: the same label.
 
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::rng::Rng;
 
 use super::aead::{self, CipherFailure};
 use super::opaque_token::OpaqueToken;
@@ -38,7 +38,7 @@ pub fn open_successor(r1: &OpaqueToken, blob: &[u8]) -> Option<OpaqueToken> {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::*;
     use crate::opaque_token::tests::fresh;

@@ -209,7 +209,7 @@ impl KeyOpener {
 #[cfg(test)]
 mod tests {
     use hellojohn_control::Sealed;
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::super::keys::generate_eddsa_key;
     use super::super::keys::tests::{document, sealer};

@@ -8,8 +8,8 @@ use std::fmt;
 
 use data_encoding::BASE32_NOPAD;
 use hellojohn_control::Timestamp;
-use hellojohn_domain::mfa::TotpCode;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::factors::mfa::TotpCode;
+use hellojohn_domain::runtime::rng::Rng;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use sha1::Sha1;

@@ -1,7 +1,7 @@
 //! The code that a device shows and its user types (RFC 8628 §6.1).
 
-use hellojohn_domain::rng::Rng;
-use hellojohn_domain::typed_code::code_characters;
+use hellojohn_domain::factors::typed_code::code_characters;
+use hellojohn_domain::runtime::rng::Rng;
 use sha2::{Digest as _, Sha256};
 
 use super::address_code;

@@ -10,7 +10,7 @@ use aws_lc_rs::{aead, iv};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hellojohn_control::Timestamp;
-use hellojohn_domain::pem_blocks::pem_blocks;
+use hellojohn_domain::values::pem_blocks::pem_blocks;
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use time::{Duration, OffsetDateTime};
 use zeroize::Zeroizing;

@@ -3,7 +3,7 @@
 //! Must never hold a password, a token or an e-mail address. A user is named by the account's id; somebody without an
 //! account is not named.
 
-use super::pasted::is_invisible;
+use crate::values::pasted::is_invisible;
 
 mod action;
 mod changes;

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use hellojohn_config::value::pem_reader::{PemKind, read_pem};
 use hellojohn_control::Timestamp;
-use hellojohn_domain::clock::Clock;
+use hellojohn_domain::runtime::clock::Clock;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
     KeyPair, KeyUsagePurpose,

@@ -9,7 +9,7 @@ use hellojohn_cli::context::CommandContext;
 use hellojohn_cli::error::CommandError;
 use hellojohn_config::{Config, Loaded, text_file};
 use hellojohn_crypto::sealed::{MasterKeyError, Sealer};
-use hellojohn_domain::password_policy::Blacklist;
+use hellojohn_domain::accounts::password_policy::Blacklist;
 use zeroize::Zeroizing;
 
 use crate::derived_key::load_config;

@@ -12,7 +12,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use hellojohn_cluster::ControlPlane;
 use hellojohn_control::{TenantEntry, View};
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_host::heartbeat_file::HeartbeatFile;
 use hellojohn_host::identity_file::IdentityFile;
 use hellojohn_http::api::health::HealthState;

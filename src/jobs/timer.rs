@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_control::View;
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -107,7 +107,7 @@ fn tell(job: &'static str, before: Option<&str>, now: Option<&str>) {
 mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};
 
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::*;
 

@@ -2,10 +2,10 @@
 
 use hellojohn_control::documents::{PasswordRules, Tenant};
 use hellojohn_crypto::password::Password;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::password_policy::{PasswordContext, PasswordPolicy};
-use hellojohn_domain::pasted;
-use hellojohn_domain::personal_name::check_name;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::password_policy::{PasswordContext, PasswordPolicy};
+use hellojohn_domain::accounts::personal_name::check_name;
+use hellojohn_domain::values::pasted;
 use serde_json::{Map, Value};
 use url::Url;
 
@@ -169,7 +169,7 @@ pub fn password_policy_of(base: &PasswordPolicy, own: Option<&PasswordRules>) ->
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::personal_name::MAX_NAME;
+    use hellojohn_domain::accounts::personal_name::MAX_NAME;
 
     use super::*;
 

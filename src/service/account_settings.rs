@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use hellojohn_config::Config;
-use hellojohn_domain::consent::ConsentPolicy;
-use hellojohn_domain::password_policy::{Blacklist, PasswordPolicy};
+use hellojohn_domain::accounts::password_policy::{Blacklist, PasswordPolicy};
+use hellojohn_domain::oauth::consent::ConsentPolicy;
 
 /// The part of the configuration that accounts use.
 #[derive(Debug, Clone)]

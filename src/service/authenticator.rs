@@ -18,10 +18,10 @@ use hellojohn_control::{KeyRing, Slug, TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::{AccessClaims, ExpectedClaims, TokenError, UnverifiedToken, keys_of};
 use hellojohn_crypto::paseto::{UnverifiedPaseto, is_paseto};
 use hellojohn_crypto::signer::KeyOpener;
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
 use serde_json::{Map, Value};
 

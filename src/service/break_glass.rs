@@ -14,7 +14,7 @@ use hellojohn_crypto::keys::KeyError;
 use hellojohn_crypto::sealed::Sealer;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::signer::{KeyOpener, SignError};
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 use serde_json::{Map, json};
 
 use super::authenticator::{claimed_rights, invalid_token, principal_of, token_refused};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use hellojohn_control::documents::{
     AttributeAccess, AttributeKind, SourceKey, SourceKind, Tenant, UserAttribute, source_name,
 };
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
 use hellojohn_store::UnitOfWork;
 use serde_json::{Map, Value};
 

@@ -1,7 +1,7 @@
 //! Who gets the default groups. A customer gives no right in the tenant that its user could not get by registering.
 
 use hellojohn_control::documents::{SourceKind, Tenant};
-use hellojohn_domain::email::Email;
+use hellojohn_domain::accounts::email::Email;
 
 /// Whether `registrationDomains` allows this email address. A subdomain is another domain.
 pub(crate) fn is_in_registration_domains(tenant: &Tenant, email: &Email) -> bool {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use hellojohn_api::json::JsonError;
 use hellojohn_control::documents::TenantTerms;
 use hellojohn_crypto::opaque_token::OpaqueToken;
-use hellojohn_domain::organization::OrganizationChoice;
+use hellojohn_domain::organizations::OrganizationChoice;
 
 use super::{Code, FieldError};
 

@@ -10,7 +10,7 @@ use arc_swap::ArcSwapOption;
 use hellojohn_cluster::{ControlPlane, NodeStatus, Role, Sealing};
 use hellojohn_control::View;
 use hellojohn_crypto::signer::KeyOpener;
-use hellojohn_domain::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_store::{Database, Outage, Pools, StoreError};
 use hellojohn_tasks::TaskContext;
 use tokio::sync::{Semaphore, oneshot};

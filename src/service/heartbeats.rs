@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hellojohn_cluster::ProposeError;
 use hellojohn_control::Slug;
-use hellojohn_domain::clock::Clock;
+use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_store::Database;
 use hellojohn_store::pg::node_heartbeats::NodeHeartbeat;
 use serde::{Deserialize, Serialize};

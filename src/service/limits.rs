@@ -18,10 +18,10 @@ use hellojohn_config::{CacheKind, Config, RateConfig};
 use hellojohn_control::{ClientId, Slug, Timestamp};
 use hellojohn_crypto::CipherFailure;
 use hellojohn_crypto::subject_key::SubjectHasher;
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::fixed_window::FixedWindow;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::fixed_window::FixedWindow;
 use hellojohn_store::RequestScope;
 use hellojohn_store::limiter::{
     Counter, CounterStatus, Counters as _, LimitDecision, MemoryCounters, RedisCounters, RequestCounters,

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ScopeName, TenantEntry, View};
 use hellojohn_domain::audit::truncate_visible;
-use hellojohn_domain::browser_session::ClientRef;
-use hellojohn_domain::mfa::PendingTarget;
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::factors::mfa::PendingTarget;
+use hellojohn_domain::login::return_to::ReturnTo;
+use hellojohn_domain::organizations::OrganizationRef;
+use hellojohn_domain::sessions::browser_session::ClientRef;
 
 use crate::{Code, Error, Result};
 

@@ -10,7 +10,7 @@ use hellojohn_api::operations::databases::{
     LostTimeDecision, LostTimeOfDatabase, LostTimes, SessionsDecision,
 };
 use hellojohn_control::Slug;
-use hellojohn_domain::lost_time::{LostTime, OlderSessions};
+use hellojohn_domain::databases::lost_time::{LostTime, OlderSessions};
 use hellojohn_store::Database;
 use tokio::time::timeout;
 

@@ -4,7 +4,7 @@
 //! without an entry stays as it is.
 
 use hellojohn_control::documents::{AttributeKind, AttributeMisfit, Tenant, TenantSettings, UserAttribute};
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
 use serde_json::{Map, Value};
 
 use crate::account_fields::FieldErrors;

@@ -3,10 +3,10 @@
 use std::collections::HashSet;
 
 use hellojohn_control::{Slug, Timestamp};
-use hellojohn_domain::rng::{self, Rng};
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::{User, UserId};
-use hellojohn_domain::user_origin::UserOrigin;
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::accounts::user_origin::UserOrigin;
+use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::runtime::rng::{self, Rng};
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::pg::import::{ImportDigest, ImportedAccount};
 use hellojohn_store::{StoreError, UnitOfWork};

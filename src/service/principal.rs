@@ -53,7 +53,7 @@ impl PrincipalGrant {
     }
 }
 
-pub use hellojohn_domain::consent::{ACCOUNT_SCOPE, ADMIN_SCOPE};
+pub use hellojohn_domain::oauth::consent::{ACCOUNT_SCOPE, ADMIN_SCOPE};
 
 impl Principal {
     /// Whether the token carries `scope`.

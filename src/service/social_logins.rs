@@ -13,8 +13,8 @@ use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::CipherFailure;
 use hellojohn_crypto::sealed_state::StateSealer;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::runtime::clock::Clock;
 
 use crate::{Code, Error, Result};
 

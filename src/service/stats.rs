@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
-use hellojohn_domain::stats::{DayTallies, TenantStats, UserCounts, days_until, start_of_day};
+use hellojohn_domain::users::stats::{DayTallies, TenantStats, UserCounts, days_until, start_of_day};
 use hellojohn_tasks::TaskContext;
 
 use crate::user_store::UserStores;

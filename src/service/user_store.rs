@@ -9,9 +9,9 @@ use hellojohn_cluster::{ControlPlane, Sealing};
 use hellojohn_control::databases::TenantMove;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Sealed, Slug, TenantEntry, Timestamp, View};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::opaque_arc::OpaqueArc;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::roles::held_roles::HeldRoles;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_store::migrate::{self, MigrationError, TestedConnection};
 use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
 use hellojohn_store::{

@@ -8,9 +8,9 @@ use std::collections::HashMap;
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::SourceKey;
-use hellojohn_domain::rng::Rng;
-use hellojohn_domain::user::{User, UserId};
-use hellojohn_domain::username::UsernameStem;
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::accounts::username::UsernameStem;
+use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_store::pg::usernames::ProposedUsername;
 use hellojohn_store::{StoreError, UnitOfWork};
 

@@ -5,13 +5,12 @@
 //! only the callers that find no open one.
 
 use std::collections::VecDeque;
-use std::fmt;
-use std::mem;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
+use std::{fmt, mem};
 
 use futures::future::join_all;
-use hellojohn_domain::rng::{OsRng, bytes};
+use hellojohn_domain::runtime::rng::{OsRng, bytes};
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 use tokio::sync::oneshot::{self, error::RecvError};

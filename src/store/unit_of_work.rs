@@ -12,7 +12,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use hellojohn_control::Slug;
 use hellojohn_domain::audit::AuditChanges;
-use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::delivery::mail::MailKind;
 use sqlx::Executor as _;
 use tracing::Instrument as _;
 use uuid::Uuid;

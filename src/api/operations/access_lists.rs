@@ -1,7 +1,7 @@
 //! Who may open an application, and which applications a user may open.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::spreadsheet::write_csv;
+use hellojohn_domain::values::spreadsheet::write_csv;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

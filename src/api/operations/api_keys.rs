@@ -2,7 +2,7 @@
 
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::organization::OrganizationChoice;
+use hellojohn_domain::organizations::OrganizationChoice;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

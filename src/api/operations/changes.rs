@@ -6,7 +6,7 @@ use std::ops::Range;
 use hellojohn_control::audit::{AuditRecord, ChangedMember, DocumentFate};
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::audit::SYSTEM;
-use hellojohn_domain::change_id::ChangeId;
+use hellojohn_domain::control_plane::change_id::ChangeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

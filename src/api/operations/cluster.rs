@@ -1,6 +1,6 @@
 //! The cluster and its members. Commands read these responses from nodes of every version.
 
-use hellojohn_domain::database_servers::DatabaseServers;
+use hellojohn_domain::databases::servers::DatabaseServers;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

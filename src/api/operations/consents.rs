@@ -1,7 +1,7 @@
 //! The scopes that users have granted to clients.
 
 use hellojohn_control::{ClientId, ScopeName, Slug, Timestamp};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

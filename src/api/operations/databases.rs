@@ -4,7 +4,7 @@ use hellojohn_control::databases::MovePhase;
 use hellojohn_control::image::TenantImage;
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::lost_time::LostTime;
+use hellojohn_domain::databases::lost_time::LostTime;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! A tenant's events.
 
-use hellojohn_domain::event::TenantEvent;
+use hellojohn_domain::events::TenantEvent;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

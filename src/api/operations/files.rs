@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use hellojohn_control::{Slug, limits};
-use hellojohn_domain::tenant_files::{PLANS_PER_REQUEST, TenantFiles, TenantPlan};
+use hellojohn_domain::control_plane::tenant_files::{PLANS_PER_REQUEST, TenantFiles, TenantPlan};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -4,8 +4,8 @@ use std::borrow::Cow;
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Group;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::roles::role::Role;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 

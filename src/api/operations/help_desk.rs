@@ -2,8 +2,8 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mail_log::{MailFailures, UserMails};
-use hellojohn_domain::terms::UserTerms;
+use hellojohn_domain::accounts::terms::UserTerms;
+use hellojohn_domain::delivery::mail_log::{MailFailures, UserMails};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

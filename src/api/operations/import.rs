@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use hellojohn_control::{Slug, Timestamp};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::{UserId, UserStatus};
-use hellojohn_domain::user_origin::UserOrigin;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{UserId, UserStatus};
+use hellojohn_domain::accounts::user_origin::UserOrigin;
+use hellojohn_domain::organizations::OrganizationRef;
+use hellojohn_domain::roles::role::Role;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};

@@ -2,7 +2,7 @@
 
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::email::Email;
+use hellojohn_domain::accounts::email::Email;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -3,7 +3,7 @@
 use hellojohn_control::{Timestamp, named_schema};
 use hellojohn_crypto::recovery_code::RecoveryCode;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::TotpCode;
+use hellojohn_domain::factors::mfa::TotpCode;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 

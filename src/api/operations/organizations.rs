@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::documents::{LoginRequirement, LoginRequirementPatch, Patch};
 use hellojohn_control::{Slug, Timestamp};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::organization::{Organization, OrganizationId, OrganizationRef, OrganizationStatus};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::organizations::{Organization, OrganizationId, OrganizationRef, OrganizationStatus};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};

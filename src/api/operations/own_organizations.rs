@@ -1,6 +1,6 @@
 //! The caller's organizations. An owner's session must meet the organization's login rules.
 
-use hellojohn_domain::organization::{OrganizationId, OrganizationStatus};
+use hellojohn_domain::organizations::{OrganizationId, OrganizationStatus};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

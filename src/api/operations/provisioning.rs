@@ -1,8 +1,8 @@
 //! The state, the dry run and the start of outbound SCIM. Its settings are part of the tenant.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::provisioning::{ProvisioningCounts, ProvisioningResult};
-use hellojohn_domain::user::UserId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use hellojohn_control::{ClientId, Timestamp};
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::role::{Permission, Role};
+use hellojohn_domain::organizations::OrganizationRef;
+use hellojohn_domain::roles::role::{Permission, Role};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};

@@ -1,7 +1,7 @@
 //! The receipt of a leaver.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::user::{UserId, UserStatus};
+use hellojohn_domain::accounts::user::{UserId, UserStatus};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -3,8 +3,8 @@
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::recovery_code::RecoveryCode;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::TotpCode;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::factors::mfa::TotpCode;
+use hellojohn_domain::login::return_to::ReturnTo;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

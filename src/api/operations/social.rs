@@ -2,7 +2,7 @@
 
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::organization::OrganizationRef;
+use hellojohn_domain::organizations::OrganizationRef;
 use schemars::{JsonSchema, json_schema};
 use serde::{Deserialize, Serialize};
 

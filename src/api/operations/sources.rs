@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use hellojohn_control::documents::SourceField;
-use hellojohn_domain::source_activity::SourceActivity;
+use hellojohn_domain::sources::activity::SourceActivity;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};

@@ -1,6 +1,6 @@
 //! The statistics of a tenant.
 
-use hellojohn_domain::stats::TenantStats;
+use hellojohn_domain::users::stats::TenantStats;
 
 use crate::Auth;
 use crate::operation::operations;

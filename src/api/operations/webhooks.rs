@@ -3,8 +3,8 @@
 use hellojohn_control::documents::{CollectorFormat, WebhookKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::webhook_signature::new_webhook_secret;
-use hellojohn_domain::rng::Rng;
-use hellojohn_domain::webhook::{WebhookDelivery, WebhookHealth};
+use hellojohn_domain::events::webhook::{WebhookDelivery, WebhookHealth};
+use hellojohn_domain::runtime::rng::Rng;
 use schemars::{JsonSchema, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

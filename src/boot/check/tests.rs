@@ -2,7 +2,7 @@ use std::path::Path;
 
 use hellojohn_config::{Inputs, load};
 use hellojohn_control::Timestamp;
-use hellojohn_domain::clock::{ManualClock, SystemClock};
+use hellojohn_domain::runtime::clock::{ManualClock, SystemClock};
 use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
 use super::*;

@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
-use hellojohn_domain::rng::{OsRng, bytes};
+use hellojohn_domain::runtime::rng::{OsRng, bytes};
 use nix::unistd::{Gid, Pid, Uid, User, chown};
 
 use super::{PrivatePostgresError, file};

@@ -7,7 +7,7 @@ use hellojohn_api::operations::tenants::{GetTenant, PutTenant};
 use hellojohn_client::ApiClient;
 use hellojohn_control::documents::{Alg, Tenant, TenantApi};
 use hellojohn_control::{ClientId, ScopeName, Slug, field};
-use hellojohn_domain::role::Role;
+use hellojohn_domain::roles::role::Role;
 use serde_json::{Value, json};
 
 use super::{report_removal, scopes};

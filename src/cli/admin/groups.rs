@@ -14,7 +14,7 @@ use hellojohn_client::ApiAnswer;
 use hellojohn_config::value::duration;
 use hellojohn_control::documents::Group;
 use hellojohn_control::{Slug, Timestamp, field};
-use hellojohn_domain::role::Role;
+use hellojohn_domain::roles::role::Role;
 use serde_json::{Value, json};
 
 use super::{report_removal, report_warnings};

@@ -27,7 +27,7 @@ use hellojohn_api::operations::tenants::{CleanupPending, ListDiscoverableIssuers
 use hellojohn_client::ApiClient;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{FieldPath, Scope};
-use hellojohn_domain::config_warnings::{ConfigWarning, find_warnings};
+use hellojohn_domain::control_plane::config_warnings::{ConfigWarning, find_warnings};
 pub use links::LinksCommand;
 pub use ping::PingArgs;
 pub use provisioning::ProvisioningCommand;

@@ -3,7 +3,7 @@
 use clap::Args;
 use hellojohn_api::operations::sources::GetSourceActivity;
 use hellojohn_control::Slug;
-use hellojohn_domain::source_activity::SourceActivity;
+use hellojohn_domain::sources::activity::SourceActivity;
 
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;

@@ -3,7 +3,7 @@
 use clap::Args;
 use hellojohn_api::operations::stats::GetStats;
 use hellojohn_control::Slug;
-use hellojohn_domain::stats::{LoginCounts, TenantStats};
+use hellojohn_domain::users::stats::{LoginCounts, TenantStats};
 
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;

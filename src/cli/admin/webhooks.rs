@@ -13,7 +13,7 @@ use hellojohn_api::operations::webhooks::{
 use hellojohn_api::{ApiCall, Operation};
 use hellojohn_control::documents::{SchemaSide, Schemas, Tenant, Webhook, WebhookKind};
 use hellojohn_control::{Slug, field};
-use hellojohn_domain::webhook::WebhookDelivery;
+use hellojohn_domain::events::webhook::WebhookDelivery;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -260,7 +260,7 @@ fn message_table(items: &[WebhookDelivery]) -> String {
 #[cfg(test)]
 mod tests {
     use hellojohn_control::documents::CollectorFormat;
-    use hellojohn_domain::webhook::WebhookHealth;
+    use hellojohn_domain::events::webhook::WebhookHealth;
 
     use super::*;
 

@@ -3,7 +3,7 @@
 use clap::Args;
 use hellojohn_api::operations::cluster::{ClusterResponse, GetCluster};
 use hellojohn_control::field;
-use hellojohn_domain::database_servers::DatabaseServers;
+use hellojohn_domain::databases::servers::DatabaseServers;
 
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;

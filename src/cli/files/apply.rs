@@ -10,7 +10,7 @@ use hellojohn_config::text_file::MIB;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, field, limits};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::tenant_files::{TenantFiles, TenantPlan};
+use hellojohn_domain::control_plane::tenant_files::{TenantFiles, TenantPlan};
 use serde_json::json;
 
 use super::plan::plan_directory;

@@ -5,7 +5,7 @@ use hellojohn_api::operations::files::ExportTenantFiles;
 use hellojohn_api::operations::tenants::ListTenants;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, field};
-use hellojohn_domain::tenant_files::{FileField, TENANT_FILE};
+use hellojohn_domain::control_plane::tenant_files::{FileField, TENANT_FILE};
 use serde_json::json;
 
 use super::read::documents_in;

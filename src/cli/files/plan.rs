@@ -8,7 +8,7 @@ use hellojohn_api::ApiCall;
 use hellojohn_api::operations::files::{PlanRequest, PlanTenantFiles, TenantPlans};
 use hellojohn_client::{ApiAnswer, ApiClient, CallError};
 use hellojohn_control::Slug;
-use hellojohn_domain::tenant_files::{PLANS_PER_REQUEST, TenantFiles, TenantPlan};
+use hellojohn_domain::control_plane::tenant_files::{PLANS_PER_REQUEST, TenantFiles, TenantPlan};
 use serde_json::json;
 
 use super::plan_text::plan_text;

@@ -1,8 +1,8 @@
 //! Plans as text.
 
 use hellojohn_control::audit::{ChangedMember, DocumentFate};
-use hellojohn_domain::predicted_access::PredictedAccess;
-use hellojohn_domain::tenant_files::{RemovedGroup, TenantPlan};
+use hellojohn_domain::control_plane::predicted_access::PredictedAccess;
+use hellojohn_domain::control_plane::tenant_files::{RemovedGroup, TenantPlan};
 use serde_json::Value;
 
 use crate::terminal::printable;

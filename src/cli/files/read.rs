@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use hellojohn_config::text_file::{self, MIB};
 use hellojohn_config::yaml;
 use hellojohn_control::Slug;
-use hellojohn_domain::tenant_files::{
+use hellojohn_domain::control_plane::tenant_files::{
     CLIENT_FILE, CLIENTS_DIRECTORY, DocumentProblem, FileField, ROLES_DOCUMENT, SCOPES_DOCUMENT,
     TENANT_DOCUMENT, TENANT_FILE, TenantFiles, client_document,
 };

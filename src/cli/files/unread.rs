@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use hellojohn_domain::tenant_files::{CLIENTS_DIRECTORY, ROLES_DOCUMENT, SCOPES_DOCUMENT, client_document};
+use hellojohn_domain::control_plane::tenant_files::{
+    CLIENTS_DIRECTORY, ROLES_DOCUMENT, SCOPES_DOCUMENT, client_document,
+};
 
 use super::read::{is_yaml, visible_entries};
 use crate::error::CommandError;

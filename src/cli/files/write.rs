@@ -6,7 +6,7 @@ use std::path::Path;
 
 use hellojohn_config::yaml;
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_domain::tenant_files::{
+use hellojohn_domain::control_plane::tenant_files::{
     ROLES_DOCUMENT, SCOPES_DOCUMENT, TENANT_DOCUMENT, TenantFiles, client_document, file_schemas,
 };
 use serde_json::{Value, json};

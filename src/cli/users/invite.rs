@@ -3,7 +3,7 @@
 use clap::Args;
 use hellojohn_api::operations::users::{CreateUser, Invitation, InviteUser, NewUser};
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_domain::role::Role;
+use hellojohn_domain::roles::role::Role;
 use serde_json::json;
 
 use crate::connection::ApiConnection;

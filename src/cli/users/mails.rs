@@ -3,7 +3,7 @@
 use clap::Args;
 use hellojohn_api::operations::help_desk::{GetMailFailures, ListUserMails};
 use hellojohn_control::Slug;
-use hellojohn_domain::mail_log::{LoggedMail, MailFailures};
+use hellojohn_domain::delivery::mail_log::{LoggedMail, MailFailures};
 
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;

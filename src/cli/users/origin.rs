@@ -4,7 +4,7 @@ use clap::Args;
 use hellojohn_api::operations::users::{EditUser, GetUser, UserPatch};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Patch;
-use hellojohn_domain::user_origin::UserOrigin;
+use hellojohn_domain::accounts::user_origin::UserOrigin;
 
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;

@@ -3,7 +3,7 @@
 use clap::Args;
 use hellojohn_api::operations::receipt::{GetUserReceipt, ReceiptEntry};
 use hellojohn_control::Slug;
-use hellojohn_domain::user::UserStatus;
+use hellojohn_domain::accounts::user::UserStatus;
 
 use super::devices::api_key_table;
 use crate::connection::ApiConnection;

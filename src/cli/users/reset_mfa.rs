@@ -3,7 +3,7 @@
 use clap::Args;
 use hellojohn_api::operations::users::ResetUserMfa;
 use hellojohn_control::Slug;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use serde_json::json;
 
 use crate::connection::ApiConnection;

@@ -3,7 +3,7 @@
 use clap::Args;
 use hellojohn_api::operations::rbac::{ChangeUserRoles, GetUserRoles, RoleChange, RolesAnswer};
 use hellojohn_control::Slug;
-use hellojohn_domain::role::Role;
+use hellojohn_domain::roles::role::Role;
 
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;

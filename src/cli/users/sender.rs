@@ -7,7 +7,7 @@ use hellojohn_api::operations::import::{ImportBody, ImportUsers, LineResult};
 use hellojohn_api::{ApiCall, Operation};
 use hellojohn_client::{ApiAnswer, ApiClient, CallError};
 use hellojohn_control::Slug;
-use hellojohn_domain::rng;
+use hellojohn_domain::runtime::rng;
 use serde_json::Value;
 
 use crate::connection::{ApiConnection, CODE};

@@ -3,7 +3,7 @@
 use clap::Args;
 use hellojohn_api::operations::help_desk::ListUserTerms;
 use hellojohn_control::Slug;
-use hellojohn_domain::terms::TermsAcceptance;
+use hellojohn_domain::accounts::terms::TermsAcceptance;
 
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;

@@ -12,7 +12,7 @@ use hellojohn_cli::document;
 use hellojohn_cli::error::CommandError;
 use hellojohn_config::{Inputs, TextFile};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 use hellojohn_host::seed::generate_password;
 
 const SIGNING: &str = "SIGNING_MASTER_KEY";
@@ -122,7 +122,7 @@ impl DataDirectory {
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::*;
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use ::url::Url;
-use hellojohn_domain::host_list;
+use hellojohn_domain::databases::host_list;
 
 use super::Invalid;
 use crate::secret::Secret;

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use hellojohn_domain::host_list;
+use hellojohn_domain::databases::host_list;
 use url::Url;
 use zeroize::Zeroizing;
 

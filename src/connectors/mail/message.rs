@@ -3,8 +3,8 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::sender::{HeaderLine, Sender};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::delivery::sender::{HeaderLine, Sender};
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
 use lettre::{Address, Message as Letter};

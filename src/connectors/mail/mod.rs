@@ -1,7 +1,7 @@
 //! Mails: templates, messages and SMTP.
 //!
 //! Must never decide who gets a mail or when it is tried again, and never
-//! put a link, an address or a password into an error. Headers are built only from a [`hellojohn_domain::sender::HeaderLine`]
+//! put a link, an address or a password into an error. Headers are built only from a [`hellojohn_domain::delivery::sender::HeaderLine`]
 //! or a parsed address.
 
 mod access_token;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use hellojohn_control::documents::SmtpTls;
 use hellojohn_crypto::opaque_token::TokenKind;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::sender::Sender;
+use hellojohn_domain::delivery::sender::Sender;
 use lettre::transport::smtp::Error as SmtpError;
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS, Mechanism};
 use lettre::transport::smtp::client::{AsyncSmtpConnection, Certificate, TlsParameters};

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hellojohn_control::Slug;
 use hellojohn_control::validate::DocumentErrors;
-use hellojohn_domain::clock::Clock;
+use hellojohn_domain::runtime::clock::Clock;
 use serde::Deserialize;
 
 use super::issuer_documents::DocumentCache;

@@ -1,9 +1,9 @@
 //! What a provider says of a user, and whether its word on their address counts.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::mfa::AMR_MFA;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::saml_subject::SamlSubject;
+use hellojohn_domain::factors::mfa::AMR_MFA;
+use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::saml::SamlSubject;
 use serde_json::{Map, Value};
 
 use super::mapped_claims::mapped_claims;

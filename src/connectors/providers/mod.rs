@@ -26,7 +26,7 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::{SocialKind, SocialProvider};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::clock::Clock;
+use hellojohn_domain::runtime::clock::Clock;
 pub use identity::{ProviderAddress, ProviderIdentity};
 pub use saml::SamlLogin;
 use url::form_urlencoded::Serializer;

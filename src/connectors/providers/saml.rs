@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::SamlProvider;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::saml_subject::SamlSubject;
+use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::saml::SamlSubject;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 

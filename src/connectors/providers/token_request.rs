@@ -6,7 +6,7 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::shared_cache::SharedCache;
+use hellojohn_domain::runtime::shared_cache::SharedCache;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 

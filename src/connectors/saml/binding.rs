@@ -9,7 +9,7 @@ use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 use hellojohn_control::limits;
 use hellojohn_crypto::x509::{CertifiedKey, PinnedCertificate};
-use hellojohn_domain::any_base64;
+use hellojohn_domain::values::any_base64;
 use url::form_urlencoded::{self, Serializer};
 
 use super::signature::{self, RSA_SHA256};

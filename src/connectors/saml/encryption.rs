@@ -2,7 +2,7 @@
 //! are broken.
 
 use hellojohn_crypto::x509::{CertifiedKey, OaepHash, open_cbc, open_gcm};
-use hellojohn_domain::saml_subject::NameId;
+use hellojohn_domain::saml::NameId;
 use zeroize::Zeroizing;
 
 use super::signature::algorithm_of;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SamlSigning, SamlValue};
 use hellojohn_crypto::x509::CertifiedKey;
-use hellojohn_domain::saml_subject::SamlSubject;
+use hellojohn_domain::saml::SamlSubject;
 use serde::{Deserialize, Serialize};
 
 use super::binding::SamlMessage;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::x509::CertifiedKey;
-use hellojohn_domain::saml_subject::SamlSubject;
+use hellojohn_domain::saml::SamlSubject;
 
 use super::binding::SamlMessage;
 use super::context_class::ContextClass;

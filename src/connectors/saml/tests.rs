@@ -8,7 +8,7 @@ use std::time::Duration;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::SamlSigning;
 use hellojohn_crypto::x509::CertifiedKey;
-use hellojohn_domain::saml_subject::{NameId, SamlSubject};
+use hellojohn_domain::saml::{NameId, SamlSubject};
 use proptest::prelude::*;
 
 use super::binding::{self, SamlMessage};

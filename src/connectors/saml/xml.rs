@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use bergshamra_xml::uppsala::Parser;
 use bergshamra_xml::{Document, NodeId};
 use hellojohn_control::{Timestamp, limits};
-use hellojohn_domain::any_base64;
-use hellojohn_domain::saml_subject::NameId;
+use hellojohn_domain::saml::NameId;
+use hellojohn_domain::values::any_base64;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 

@@ -1,6 +1,6 @@
 use std::time::{Duration, Instant};
 
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 
 use super::*;
 use crate::password::Hasher;

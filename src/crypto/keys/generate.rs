@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ed25519_dalek::pkcs8::{EncodePrivateKey as _, KeypairBytes};
 use hellojohn_control::documents::{Alg, NewKey};
 use hellojohn_control::{Kid, Slug};
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 use zeroize::Zeroizing;
 
 use super::{KeyError, PrivateKey, sealed_field};

@@ -5,8 +5,8 @@ use aws_lc_rs::rsa::{KeyPairComponents, PublicKeyComponents};
 use aws_lc_rs::signature::{Ed25519KeyPair, RsaKeyPair};
 use hellojohn_control::Kid;
 use hellojohn_control::documents::Alg;
-use hellojohn_domain::pem_blocks::pem_blocks;
-use hellojohn_domain::{any_base64, pasted};
+use hellojohn_domain::values::pem_blocks::pem_blocks;
+use hellojohn_domain::values::{any_base64, pasted};
 use serde_json::Value;
 use zeroize::Zeroizing;
 
@@ -137,7 +137,7 @@ fn encode_ed25519(pair: &Ed25519KeyPair) -> Option<UnsealedKey> {
 mod tests {
     use base64::Engine as _;
     use base64::engine::general_purpose::STANDARD;
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
     use serde_json::json;

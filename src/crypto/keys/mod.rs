@@ -60,7 +60,7 @@ pub enum KeyError {
 /// Makes an Ed25519 key for `tenant`, or for the global set when there is none.
 #[cfg(test)]
 pub(crate) fn generate_eddsa_key(
-    rng: &dyn hellojohn_domain::rng::Rng,
+    rng: &dyn hellojohn_domain::runtime::rng::Rng,
     sealer: &Sealer,
     tenant: Option<&Slug>,
 ) -> Result<hellojohn_control::documents::NewKey, KeyError> {

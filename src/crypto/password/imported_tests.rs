@@ -1,6 +1,6 @@
 //! Vectors say by which program they were made; the password is [`WORD`] unless another one is named.
 
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 
 use crate::password::{HashError, HashParams, Hasher, MAX_MEMORY_KIB, Password, PasswordCheck, check_stored};
 

@@ -9,9 +9,9 @@
 //! u32. A secret that is copied to another account or tenant does not open there.
 
 use hellojohn_control::Slug;
-use hellojohn_domain::mfa::SealedTotpSecret;
-use hellojohn_domain::rng::Rng;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::SealedTotpSecret;
+use hellojohn_domain::runtime::rng::Rng;
 
 use super::{OpenError, Sealer, associated};
 use crate::aead::CipherFailure;
@@ -59,7 +59,7 @@ fn aad(tenant: &Slug, user: UserId) -> Result<Vec<u8>, CipherFailure> {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
     use uuid::Uuid;
 
     use super::*;

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use hellojohn_control::Sealed;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::rng::Rng;
 
 use super::{Aad, Purpose, SealError, Sealer};
 use crate::subject_key::SubjectHasher;
@@ -55,7 +55,7 @@ fn recovery_aad(former_id: &str) -> Aad<'_> {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::*;
 

@@ -1,4 +1,4 @@
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use proptest::prelude::*;
 
 use super::*;

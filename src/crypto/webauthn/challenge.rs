@@ -4,7 +4,7 @@
 //! 16 random bytes, the end of its life, and a keyed hash of both and of what it is for.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 use subtle::ConstantTimeEq as _;
 
 use crate::subject_key::SubjectHasher;

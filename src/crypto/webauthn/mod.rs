@@ -8,7 +8,7 @@ pub mod challenge;
 mod cose_key;
 
 pub use cose_key::ALGORITHMS;
-use hellojohn_domain::any_base64;
+use hellojohn_domain::values::any_base64;
 use serde::Deserialize;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};

@@ -1,7 +1,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hellojohn_control::Timestamp;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::json;

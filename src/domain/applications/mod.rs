@@ -1,8 +1,11 @@
 //! Well-known applications: the document of their client, and what to enter there. `--for` and the console offer them.
 
+pub mod client_kind;
+pub mod client_secret;
 mod files;
 mod proxy_presets;
 mod saml_presets;
+pub mod start_url;
 
 use std::sync::LazyLock;
 

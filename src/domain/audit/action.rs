@@ -1,6 +1,6 @@
 //! The actions of audit events, with their stable names.
 
-use crate::stable_names::stable_names;
+use crate::values::stable_names::stable_names;
 
 stable_names! {
     /// An action of a user or a client.

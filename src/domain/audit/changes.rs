@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{MAX_NAME, truncate_visible};
-use crate::user::User;
+use crate::accounts::user::User;
 
 /// Most bytes of the names in one row. Log collectors limit the size of a line.
 const MAX_BYTES: usize = 2048;

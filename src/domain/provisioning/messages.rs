@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::RemoteAttributes;
 use crate::audit::truncate_visible;
-use crate::scim::member;
+use crate::sources::scim::member;
 
 const USER: &str = "urn:ietf:params:scim:schemas:core:2.0:User";
 const GROUP: &str = "urn:ietf:params:scim:schemas:core:2.0:Group";

@@ -14,8 +14,8 @@ use hellojohn_config::value::duration;
 use hellojohn_config::{Config, yaml};
 use hellojohn_control::documents::{Alg, KeySet, KeyState, SigningKey};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_service::break_glass::{self, BreakGlassRequest, mint_break_glass};
 use serde_json::json;
 
@@ -137,8 +137,8 @@ mod tests {
     use hellojohn_crypto::jwt::{ExpectedClaims, UnverifiedToken, keys_of};
     use hellojohn_crypto::keys::generate_key;
     use hellojohn_crypto::sealed::Sealer;
-    use hellojohn_domain::clock::ManualClock;
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::clock::ManualClock;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::*;
 

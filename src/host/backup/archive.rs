@@ -13,7 +13,7 @@ use hellojohn_cluster::offline::{Archive, ArchiveSummary};
 use hellojohn_config::Config;
 use hellojohn_crypto::backup_stream::{BackupDecryptor, BackupEncryptor, BackupStreamError, MAX_FRAME};
 use hellojohn_crypto::secret::SecretBytes;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::rng::Rng;
 use tokio::io::{AsyncWrite, AsyncWriteExt as _};
 
 use super::failed;

@@ -9,7 +9,7 @@ use hellojohn_cluster::offline::Archive;
 use hellojohn_config::Config;
 use hellojohn_connectors::outbound::S3Bucket;
 use hellojohn_control::Timestamp;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_store::maintenance::DumpSchema;
 
 use super::archive::BackupWriter;

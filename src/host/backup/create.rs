@@ -12,7 +12,7 @@ use hellojohn_cli::terminal::pairs;
 use hellojohn_cluster::offline::Archive;
 use hellojohn_config::Config;
 use hellojohn_config::backup::BackupLocation;
-use hellojohn_domain::rng;
+use hellojohn_domain::runtime::rng;
 use serde_json::json;
 
 use super::archive::verify_archive;

@@ -5,7 +5,7 @@ use hellojohn_cli::error::CommandError;
 use hellojohn_config::Config;
 use hellojohn_connectors::outbound::{S3Bucket, S3Error};
 use hellojohn_control::Slug;
-use hellojohn_domain::rng::{OsRng, retry_pause};
+use hellojohn_domain::runtime::rng::{OsRng, retry_pause};
 use hellojohn_service::pictures::object_key;
 use hellojohn_store::maintenance::DumpSchema;
 use serde::{Deserialize, Serialize};

@@ -12,7 +12,7 @@ use hellojohn_cluster::offline::{is_disk_in_use, restore_with_peers};
 use hellojohn_config::Config;
 use hellojohn_config::value::net::HostPort;
 use hellojohn_control::Slug;
-use hellojohn_domain::rng;
+use hellojohn_domain::runtime::rng;
 use serde_json::json;
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};

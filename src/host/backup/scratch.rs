@@ -7,7 +7,7 @@ use hellojohn_cli::context::CommandContext;
 use hellojohn_cli::document;
 use hellojohn_cli::error::CommandError;
 use hellojohn_config::Config;
-use hellojohn_domain::rng;
+use hellojohn_domain::runtime::rng;
 use hellojohn_store::Dsn;
 use hellojohn_store::maintenance::{DumpSchema, ScratchDatabase};
 

@@ -1,6 +1,6 @@
 //! The peer network of `hellojohn-raft` checks the certificates, because it will use them.
 
-use hellojohn_domain::clock::ManualClock;
+use hellojohn_domain::runtime::clock::ManualClock;
 use hellojohn_raft::network::{PeerTls, PeerTlsError, TlsMaterial};
 
 use super::*;

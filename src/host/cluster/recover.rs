@@ -6,7 +6,7 @@ use clap::Args;
 use hellojohn_cli::context::CommandContext;
 use hellojohn_cli::error::{CommandError, ExitKind};
 use hellojohn_cluster::offline::{RecoveredMember, recover};
-use hellojohn_domain::rng;
+use hellojohn_domain::runtime::rng;
 use serde_json::json;
 
 use super::disk::{lines, refused, scratch, state, to_json};

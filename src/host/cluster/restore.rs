@@ -7,7 +7,7 @@ use hellojohn_cli::context::CommandContext;
 use hellojohn_cli::error::{CommandError, ExitKind};
 use hellojohn_cluster::offline::{Archive, Disk, restore};
 use hellojohn_config::cluster::NodeName;
-use hellojohn_domain::rng;
+use hellojohn_domain::runtime::rng;
 use serde_json::json;
 
 use super::disk::{lines, refused, refused_archive, scratch, state, to_json};

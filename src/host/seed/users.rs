@@ -8,10 +8,10 @@ use hellojohn_cli::error::{CommandError, ExitKind};
 use hellojohn_control::Slug;
 use hellojohn_crypto::password::{Hasher, Password};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::password_policy::{Blacklist, PasswordContext, PasswordPolicy};
-use hellojohn_domain::rng::{self, Rng};
-use hellojohn_domain::user::{PasswordHash, User, UserId};
+use hellojohn_domain::accounts::password_policy::{Blacklist, PasswordContext, PasswordPolicy};
+use hellojohn_domain::accounts::user::{PasswordHash, User, UserId};
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::rng::{self, Rng};
 use hellojohn_service::new_accounts::create_seeded_account;
 use hellojohn_store::{self as store, Database, MigrationState, TenantGeneration};
 use tokio::task::spawn_blocking;
@@ -215,8 +215,8 @@ fn unavailable(error: &store::StoreError) -> CommandError {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::email::Email;
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::accounts::email::Email;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::*;
 

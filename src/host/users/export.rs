@@ -13,8 +13,8 @@ use hellojohn_cli::response_field::read_field;
 use hellojohn_cli::users::sender::BulkClient;
 use hellojohn_client::CallError;
 use hellojohn_control::{Slug, field};
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::organizations::OrganizationRef;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 

@@ -1,7 +1,7 @@
 //! The response body of a live session, for its owner and for administrators.
 
 use hellojohn_api::operations::users::SessionBody;
-use hellojohn_domain::refresh_token::Session;
+use hellojohn_domain::sessions::refresh_token::Session;
 
 pub(crate) fn session_body(session: Session) -> SessionBody {
     SessionBody {

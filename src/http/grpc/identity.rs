@@ -6,7 +6,7 @@ use axum::http::HeaderMap;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::is_same_resource;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_service::oauth::{OAuthService, Params, UserRights};
 use hellojohn_service::{Code, Error, Result};
 

@@ -6,8 +6,8 @@ use axum::http::{StatusCode, Uri};
 use axum::response::Response;
 use hellojohn_control::documents::ResponseMode;
 use hellojohn_control::{ScopeName, Slug};
-use hellojohn_domain::organization::OrganizationId;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::login::return_to::ReturnTo;
+use hellojohn_domain::organizations::OrganizationId;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::{
     AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentButton, ConsentPrompt, Params,

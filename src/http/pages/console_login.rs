@@ -3,7 +3,7 @@
 use axum::extract::{RawQuery, State};
 use axum::response::Response;
 use hellojohn_crypto::pkce::CodeChallenge;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::access::AccessRefusal;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::{Code, Error};

@@ -7,7 +7,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::ClientId;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::oauth::{OAuthService, PageTenant, Params, TenantHint};
 use hellojohn_service::{Code, Error, Result};
 use hellojohn_texts::{Language, text};

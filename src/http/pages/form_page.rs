@@ -7,7 +7,7 @@ use axum::http::{StatusCode, header};
 use axum::response::Response;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::login::{BrowserEntry, BrowserLogin, Credentials, LoginMethod};
 use hellojohn_service::oauth::{NamedClient, PageTenant, Params};
 use hellojohn_service::passkey_ceremonies::PasskeyProof;

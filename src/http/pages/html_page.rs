@@ -9,7 +9,7 @@ use axum::response::{IntoResponse as _, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hellojohn_connectors::mail::TemplateTexts;
-use hellojohn_domain::color::Color;
+use hellojohn_domain::values::color::Color;
 use hellojohn_service::oauth::PageTenant;
 use hellojohn_service::{Error, Payload, Result};
 use hellojohn_texts::{Language, duration, fill, text};

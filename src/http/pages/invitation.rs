@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_crypto::opaque_token::OpaqueToken;
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{InvitationOffer, LoginService, ResetToken};
 use hellojohn_service::oauth::Params;

@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_crypto::opaque_token::OpaqueToken;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::account_linker::StrangerCleanup;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{JoinRegistration, LoginService};

@@ -5,7 +5,7 @@ use axum::http::{StatusCode, header};
 use axum::response::Response;
 use hellojohn_control::documents::SourceKey;
 use hellojohn_crypto::opaque_token::OpaqueToken;
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{LoginOutcome, LoginService};
 use hellojohn_service::oauth::Params;

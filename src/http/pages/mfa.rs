@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::Response;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::DEVICE_TTL;
+use hellojohn_domain::factors::mfa::DEVICE_TTL;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{CompletedLogin, LoginService, PendingLoginAnswer};
 use hellojohn_service::oauth::Params;

@@ -1,7 +1,7 @@
 //! The page on which a member of several organizations chooses one. Each link repeats the request with that choice.
 
 use axum::response::Response;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::Result;
 use hellojohn_service::oauth::{OrganizationPrompt, TenantHint};
 use minijinja::{Value, context};

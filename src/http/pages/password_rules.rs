@@ -1,6 +1,6 @@
 //! The rules for new passwords in words: before one is typed, and when one is refused.
 
-use hellojohn_domain::password_policy::PasswordPolicy;
+use hellojohn_domain::accounts::password_policy::PasswordPolicy;
 use hellojohn_service::FieldError;
 use hellojohn_texts::{Language, fill, list, text};
 

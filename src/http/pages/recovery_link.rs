@@ -6,8 +6,8 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::return_to::ReturnTo;
-use hellojohn_domain::sent_code::CodePurpose;
+use hellojohn_domain::factors::sent_code::CodePurpose;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::{Error, Result};
 use hellojohn_texts::text;
 

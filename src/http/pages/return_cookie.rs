@@ -8,7 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::Result;
 
 use crate::server::cookies::{CookieRules, value_of};

@@ -5,7 +5,7 @@ use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_connectors::saml::binding::{RELAY_STATE, REQUEST, SamlMessage};
 use hellojohn_control::Slug;
-use hellojohn_domain::return_to::{CHOICE_PARAM, ReturnTo};
+use hellojohn_domain::login::return_to::{CHOICE_PARAM, ReturnTo};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::saml::{SamlReturn, SsoOutcome, SsoTicket};

@@ -11,7 +11,7 @@ use axum::response::Response;
 use hellojohn_connectors::saml::binding::RELAY_STATE;
 use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::login::LoginService;
 use url::form_urlencoded::{Serializer, byte_serialize};
 

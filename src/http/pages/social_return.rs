@@ -4,8 +4,8 @@
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::response::Response;
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_domain::mfa::LOA_TWO;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::factors::mfa::LOA_TWO;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{LoginOutcome, SocialTarget};
 use hellojohn_service::oauth::OAuthService;

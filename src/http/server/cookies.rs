@@ -10,7 +10,7 @@ use hellojohn_control::Slug;
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::DEVICE_TTL;
+use hellojohn_domain::factors::mfa::DEVICE_TTL;
 use hellojohn_service::{Error, Result};
 use hellojohn_tasks::TaskContext;
 
@@ -225,7 +225,7 @@ pub fn value_of(headers: &HeaderMap, name: &str) -> Option<SecretString> {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::*;
 

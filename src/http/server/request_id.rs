@@ -1,7 +1,7 @@
 //! Request ids: taken from `X-Request-ID` when bounded and printable, else made.
 
 use axum::http::{Extensions, HeaderMap, HeaderName, HeaderValue};
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 use uuid::Uuid;
 
 /// The header, both ways.
@@ -59,7 +59,7 @@ impl RequestId {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
 
     use super::*;
 

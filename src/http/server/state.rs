@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use axum::extract::FromRef;
 use hellojohn_config::Config;
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::opaque_arc::OpaqueArc;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_service::console::{ConsoleService, NodeHistory};
 use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::delivery::MailSamples;

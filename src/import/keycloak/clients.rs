@@ -1,7 +1,7 @@
 //! The realm's clients: their secrets, grants, tokens and login rules.
 
 use hellojohn_control::{ClientId, limits};
-use hellojohn_domain::client_secret::{check_client_secret, check_short_client_secret};
+use hellojohn_domain::applications::client_secret::{check_client_secret, check_short_client_secret};
 use serde_json::{Value, json};
 
 use super::export::{

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use hellojohn_connectors::providers::directory::filter;
 use hellojohn_control::limits;
-use hellojohn_domain::distinguished_name::DistinguishedName;
+use hellojohn_domain::sources::distinguished_name::DistinguishedName;
 use serde_json::{Value, json};
 
 use super::directories::class_filter;

@@ -1,7 +1,7 @@
 //! Hashes the passwords that a realm file has in plain text, so that no node receives them.
 
 use hellojohn_crypto::password::{HashError, HashParams, Hasher, Password};
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::rng::Rng;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use hellojohn_crypto::x509::PinnedCertificate;
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use serde_json::{Value, json};
 
 use super::export::{compact, find, is_demanded, is_on, is_on_or_absent, label, list, some_text, text};

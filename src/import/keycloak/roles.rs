@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hellojohn_control::{ClientId, limits};
-use hellojohn_domain::role::Role;
+use hellojohn_domain::roles::role::Role;
 use serde_json::{Value, json};
 
 use super::RealmNotes;

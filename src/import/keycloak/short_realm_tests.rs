@@ -3,7 +3,7 @@
 use hellojohn_control::Slug;
 use hellojohn_crypto::password::{HashParams, Hasher, Password};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use serde_json::{Value, json};
 
 use super::tests::{assert_fields, summary};

@@ -4,9 +4,9 @@
 
 use hellojohn_api::operations::import::LineProblem;
 use hellojohn_control::Timestamp;
-use hellojohn_domain::expiry::earlier_expiry;
-use hellojohn_domain::exported_values::{ZERO_DATE, flag, names, status, time};
-use hellojohn_domain::user::UserStatus;
+use hellojohn_domain::accounts::user::UserStatus;
+use hellojohn_domain::roles::expiry::earlier_expiry;
+use hellojohn_domain::values::exported_values::{ZERO_DATE, flag, names, status, time};
 use serde_json::{Map, Value, json};
 
 use super::cells::{Cells, is_blank};

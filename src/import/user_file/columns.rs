@@ -6,7 +6,7 @@ use hellojohn_api::operations::import::LineProblem;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::AttributeKind;
 use hellojohn_crypto::password::FirebaseProject;
-use hellojohn_domain::exported_values::{self, time};
+use hellojohn_domain::values::exported_values::{self, time};
 use serde_json::{Map, Value};
 use uuid::Uuid;
 

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use hellojohn_domain::email::Email;
+use hellojohn_domain::accounts::email::Email;
 
 /// What spreadsheets put between cells.
 const DELIMITERS: [u8; 4] = *b"|\t;,";

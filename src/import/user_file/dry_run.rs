@@ -4,9 +4,9 @@ use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use hellojohn_api::operations::import::{LineProblem, LineResult, LineStatus};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::pasted;
-use hellojohn_domain::username::{PREFERRED_USERNAME, UsernameStem};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::username::{PREFERRED_USERNAME, UsernameStem};
+use hellojohn_domain::values::pasted;
 use serde_json::Value;
 
 /// The lines that would be created, and their unique values. It keeps hashes, so that millions of users fit into memory.

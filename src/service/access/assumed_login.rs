@@ -2,12 +2,12 @@
 
 use hellojohn_control::documents::{Client, source_name};
 use hellojohn_control::{TenantEntry, Timestamp};
-use hellojohn_domain::client_kind::is_service;
-use hellojohn_domain::first_factor::{AMR_PASSKEY, FirstFactor};
-use hellojohn_domain::mfa::{AMR_MFA, RECENT_LOGIN};
-use hellojohn_domain::refresh_token::Authentication;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::applications::client_kind::is_service;
+use hellojohn_domain::factors::mfa::{AMR_MFA, RECENT_LOGIN};
+use hellojohn_domain::login::first_factor::{AMR_PASSKEY, FirstFactor};
+use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::sessions::refresh_token::Authentication;
 
 use super::{AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, AccountFacts, Grant, client_allows};
 

@@ -5,11 +5,9 @@ use std::net::IpAddr;
 use hellojohn_control::documents::{Client, ClientType, LoginRequirement};
 use hellojohn_control::{ScopeName, TenantEntry, Timestamp};
 use hellojohn_crypto::jwt::AccessClaims;
-use hellojohn_domain::held_roles::service_roles;
-use hellojohn_domain::refresh_token::Authentication;
-use hellojohn_domain::rng::{
-    Rng, {self},
-};
+use hellojohn_domain::roles::held_roles::service_roles;
+use hellojohn_domain::runtime::rng::{self, Rng};
+use hellojohn_domain::sessions::refresh_token::Authentication;
 use uuid::{Builder, Uuid, Version};
 
 use super::default_audiences::AllowingAudiences;

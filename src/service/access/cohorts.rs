@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::live_logins::AccountWithLinks;
 use hellojohn_store::pg::user_cohorts::{CohortRow, CohortSplit};

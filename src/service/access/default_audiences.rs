@@ -2,8 +2,8 @@
 
 use hellojohn_control::documents::{Client, TenantApi};
 use hellojohn_control::{TenantEntry, Timestamp};
-use hellojohn_domain::consent::is_privileged_scope;
-use hellojohn_domain::expiry::earlier_expiry;
+use hellojohn_domain::oauth::consent::is_privileged_scope;
+use hellojohn_domain::roles::expiry::earlier_expiry;
 
 use super::login_rules::names_roles;
 use super::{AccessPolicy, AccessRequest, AccountFacts, Grant, passes_tokens_on};

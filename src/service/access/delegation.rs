@@ -3,7 +3,7 @@
 use hellojohn_control::documents::{Client, GrantType, TenantApi};
 use hellojohn_control::{ScopeName, TenantEntry};
 use hellojohn_crypto::jwt::AccessClaims;
-use hellojohn_domain::consent::is_privileged_scope;
+use hellojohn_domain::oauth::consent::is_privileged_scope;
 use hellojohn_store::pg::token_status::SessionOfToken;
 
 use super::AccessRequest;

@@ -1,7 +1,7 @@
 //! How long a decision holds. It is made again with the roles that each expiry leaves, so no rule is repeated here.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::expiry::earlier_expiry;
+use hellojohn_domain::roles::expiry::earlier_expiry;
 
 use super::{AccessPolicy, AccessRequest, AccessVerdict, AccountFacts, AllowedAccess};
 

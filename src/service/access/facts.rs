@@ -2,10 +2,10 @@
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::{Client, Tenant};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::organization::OrganizationMembership;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::organizations::OrganizationMembership;
+use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_store::UnitOfWork;
 
 use super::organizations::{read_memberships, read_memberships_for};

@@ -1,7 +1,7 @@
 //! How old the login behind an authorization request may be.
 
 use hellojohn_control::documents::Client;
-use hellojohn_domain::mfa::RECENT_LOGIN;
+use hellojohn_domain::factors::mfa::RECENT_LOGIN;
 
 /// In seconds. `requested` is `max_age`. A request for a privileged scope needs a recent login.
 ///

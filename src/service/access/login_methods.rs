@@ -2,10 +2,10 @@
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::{Client, SocialProvider, SourceKey, SourceKind, Tenant, source_name};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::first_factor::{FirstFactor, PASSWORD};
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::login::first_factor::{FirstFactor, PASSWORD};
+use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_store::UnitOfWork;
 
 use super::{AccessPolicy, AccessRefusal, AccountFacts, check_client, check_tenant};

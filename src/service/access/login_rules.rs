@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{Client, LoginLevel, LoginRequirement, Tenant, is_same_resource};
-use hellojohn_domain::first_factor::AMR_PASSKEY;
-use hellojohn_domain::provider_mfa::counts_as_mfa;
+use hellojohn_domain::login::first_factor::AMR_PASSKEY;
+use hellojohn_domain::login::provider_mfa::counts_as_mfa;
 
 use super::{AccessPoint, AccessRefusal, AccessRequest};
 

@@ -29,12 +29,12 @@ use std::sync::Arc;
 
 use hellojohn_control::documents::{Client, Tenant, TenantApi, TenantStatus};
 use hellojohn_control::{Slug, TenantEntry, Timestamp};
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::provider_mfa::counts_as_mfa;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_domain::accounts::user::{User, UserId, UserStatus};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::login::provider_mfa::counts_as_mfa;
+use hellojohn_domain::roles::held_roles::HeldRoles;
+use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_store::UnitOfWork;
 
 pub(crate) use self::assumed_login::login_methods_of;

@@ -4,11 +4,11 @@
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::{Client, ClientOrganizations, SourceKey};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::organization::{
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::organizations::{
     OrganizationChoice, OrganizationId, OrganizationMembership, OrganizationRef,
 };
-use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 use uuid::Uuid;
 

@@ -1,8 +1,8 @@
 //! Keeps the accounts that organizations created out of internal applications.
 
 use hellojohn_control::documents::Client;
-use hellojohn_domain::user::User;
-use hellojohn_domain::user_origin::UserOrigin;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::accounts::user_origin::UserOrigin;
 
 use super::AccessRefusal;
 

@@ -2,7 +2,7 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{AuthMethod, Client, ClientType};
-use hellojohn_domain::client_kind::is_grant_of_service;
+use hellojohn_domain::applications::client_kind::is_grant_of_service;
 
 use super::Grant;
 use crate::oauth::client_authentication::has_secret;

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, TenantEntry};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::predicted_access::{PredictedAccess, PredictedClientAccess};
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::control_plane::predicted_access::{PredictedAccess, PredictedClientAccess};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::roles::role::Role;
 use tokio::time::{Instant, timeout_at};
 
 use super::{

@@ -2,8 +2,8 @@
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::{Client, SourceKey};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::login::first_factor::FirstFactor;
 
 use super::{AccessPolicy, AccountFacts, check_account, login_methods_of};
 

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use hellojohn_control::documents::{Client, Tenant};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 
 use super::AccessPoint;
 use crate::{Code, Error};

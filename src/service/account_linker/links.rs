@@ -3,8 +3,8 @@
 use hellojohn_connectors::providers::{ProviderAddress, ProviderIdentity};
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SourceKind, Tenant};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::ProviderLink;
 

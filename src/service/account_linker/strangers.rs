@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 
 use hellojohn_control::documents::{SourceKey, SourceKind, Tenant};
-use hellojohn_domain::browser_session::BrowserSession;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::sessions::browser_session::BrowserSession;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::ProviderLink;
 

@@ -4,10 +4,10 @@
 
 use hellojohn_control::documents::{SourceKind, Tenant};
 use hellojohn_control::format::OWNERS_FORMAT;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 
 use super::AccountChanges;

@@ -3,11 +3,11 @@
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_crypto::totp::TimeStep;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::mfa::TotpEnrolment;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::factors::mfa::TotpEnrolment;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_store::UnitOfWork;
 
 use super::{AccountChanges, LogoutCause, end_logins};

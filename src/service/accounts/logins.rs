@@ -1,9 +1,9 @@
 //! Ends the logins of an account.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::api_key::ApiKeyFate::{Kept, Revoked};
-use hellojohn_domain::refresh_token::{FamilyId, RevocationReason};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sessions::api_key::ApiKeyFate::{Kept, Revoked};
+use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason};
 use hellojohn_store::UnitOfWork;
 
 use crate::Result;

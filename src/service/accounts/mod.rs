@@ -10,7 +10,7 @@ mod notices;
 mod password;
 
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
 use hellojohn_store::UnitOfWork;
 
 pub(crate) use self::email::EmailChanger;

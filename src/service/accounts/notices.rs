@@ -2,8 +2,8 @@
 
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::APPLICATIONS_FORMAT;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_store::UnitOfWork;
 
 use super::AccountChanges;

@@ -1,10 +1,10 @@
 //! Sets or removes the password of an account.
 
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::event::{EventType, NewEvent};
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::user::{PasswordHash, User};
+use hellojohn_domain::accounts::user::{PasswordHash, User};
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::events::{EventType, NewEvent};
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_store::UnitOfWork;
 use serde_json::json;
 

@@ -3,10 +3,10 @@
 use std::net::IpAddr;
 
 use hellojohn_control::{Slug, Timestamp};
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::audit::{
     AccountAction, AdminAction, AuditOutcome, MAX_AGENT, MAX_NAME, MAX_REQUEST_ID, SYSTEM, truncate_visible,
 };
-use hellojohn_domain::user::UserId;
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_tasks::TaskContext;
 use hellojohn_texts::Language;

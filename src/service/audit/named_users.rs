@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use hellojohn_control::{Slug, Timestamp};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::audit::AuditQuery;
 

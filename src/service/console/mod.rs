@@ -17,7 +17,7 @@ use std::time::Duration;
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 pub use history::{LeaderChange, Minute, NodeHistory};
 pub use owner_setup::granted_setup_link;
 pub use setup::{SetupAccess, SetupPart, link_covers_its_parts};

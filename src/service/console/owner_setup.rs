@@ -9,8 +9,8 @@ use std::time::Duration;
 use hellojohn_control::documents::{SetupLink, SourceKey, Tenant};
 use hellojohn_control::{OrganizationId, Slug, TenantEntry, Timestamp};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use serde::{Deserialize, Serialize};
 
 use super::ConsoleService;

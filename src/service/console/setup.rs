@@ -10,7 +10,7 @@ use hellojohn_control::format::{ACCESS_FORMAT, ORIGINS_FORMAT};
 use hellojohn_control::{OrganizationId, Slug, Timestamp};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::organization::Organization;
+use hellojohn_domain::organizations::Organization;
 use serde_json::{Value, json};
 
 use super::tickets::{Holder, TicketPurpose};

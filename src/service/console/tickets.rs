@@ -8,10 +8,8 @@ use hellojohn_crypto::CipherFailure;
 use hellojohn_crypto::master_keys::MasterKeys;
 use hellojohn_crypto::sealed_state::StateSealer;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::rng::{
-    Rng, {self},
-};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::runtime::rng::{self, Rng};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

@@ -2,7 +2,7 @@
 
 use hellojohn_control::documents::SettingsPatch;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::scim::mapping::MappedPath;
+use hellojohn_domain::sources::scim::mapping::MappedPath;
 
 use super::login_settings::changed;
 use crate::{Error, Result};

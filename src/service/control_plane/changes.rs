@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use hellojohn_control::audit::{AuditRecord, RESTORE_ACTION, undone_by};
-use hellojohn_domain::change_id::ChangeId;
+use hellojohn_domain::control_plane::change_id::ChangeId;
 use hellojohn_store::pg::control_audit::ChangeQuery;
 
 use super::ControlPlaneService;

@@ -3,7 +3,7 @@
 use hellojohn_control::documents::{Client, ClientPatch, NewClientSecret, Patch};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::client_secret::{
+use hellojohn_domain::applications::client_secret::{
     check_client_secret, check_short_client_secret, is_short_client_secret,
 };
 

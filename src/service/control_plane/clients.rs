@@ -9,7 +9,7 @@ use hellojohn_control::{
     ClientId, Command, Outcome, Reject, Sealed, Slug, TenantEntry, is_application_origin, is_below_localhost,
 };
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::client_secret::is_short_client_secret;
+use hellojohn_domain::applications::client_secret::is_short_client_secret;
 use hellojohn_store::pg::refresh_tokens::RevokedSessions;
 
 use super::client_secrets::{SECRET, allows_short_secret_after, check_strength};

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::documents::{Client, Patch, SourceKey};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::live_clients::LiveSessions;
 use hellojohn_store::pg::live_logins::{AccountWithLinks, SessionOrigin};

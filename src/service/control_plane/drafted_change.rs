@@ -5,8 +5,8 @@ use std::sync::Arc;
 use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::documents::ClientPatch;
 use hellojohn_control::{ClientId, Reject, Slug, TenantEntry};
-use hellojohn_domain::predicted_access::PredictedAccess;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::control_plane::predicted_access::PredictedAccess;
 use tokio::time::Instant;
 
 use super::ControlPlaneService;

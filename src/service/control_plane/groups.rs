@@ -5,7 +5,7 @@ use std::sync::Arc;
 use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{ClientPatch, GroupPatch, Patch, SettingsPatch, Tenant, TenantApiPatch};
-use hellojohn_domain::role::Role;
+use hellojohn_domain::roles::role::Role;
 use hellojohn_store::UnitOfWork;
 
 use super::login_settings::changed;

@@ -8,8 +8,8 @@ use hellojohn_connectors::providers::directory::{filter, parse_server, trusted_r
 use hellojohn_control::documents::{Patch, SettingsPatch, Tenant};
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::role::Role;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::roles::role::Role;
 use url::{Host, Url};
 
 use crate::user_store::UserStores;

@@ -65,7 +65,7 @@ use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::documents::ClientDefaults;
 use hellojohn_control::{Command, Idempotency, Outcome, Sealed, Slug, TenantEntry};
 use hellojohn_crypto::hash_pool::HashPool;
-use hellojohn_domain::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_store::Pools;
 use hellojohn_tasks::TaskContext;
 pub use keys::FinishedRotation;

@@ -10,7 +10,7 @@ use hellojohn_cluster::WriteOrigin;
 use hellojohn_control::databases::{MovePhase, MoveStep, TenantMove};
 use hellojohn_control::{Command, Outcome, Slug};
 use hellojohn_domain::audit::truncate_visible;
-use hellojohn_domain::rng::{OsRng, retry_pause};
+use hellojohn_domain::runtime::rng::{OsRng, retry_pause};
 use hellojohn_store::maintenance::{TenantCopy, TenantFence};
 use hellojohn_store::{Database, MigrationError, StoreError, TenantGeneration};
 use tokio::time::{sleep, timeout};

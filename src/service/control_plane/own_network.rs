@@ -2,9 +2,9 @@
 
 use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::Slug;
-use hellojohn_domain::held_roles::service_roles;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::roles::held_roles::service_roles;
+use hellojohn_domain::roles::role::Role;
 
 use super::ControlPlaneService;
 use crate::user_store::UserStores;

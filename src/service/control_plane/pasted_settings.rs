@@ -5,7 +5,7 @@
 use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::documents::{DirectoryPatch, Patch, SmtpPatch, SocialProviderPatch};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::pasted::trim;
+use hellojohn_domain::values::pasted::trim;
 
 use super::provisioning_settings::clean_provisioning;
 

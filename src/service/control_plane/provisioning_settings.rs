@@ -2,7 +2,7 @@
 
 use hellojohn_control::documents::{Patch, ProvisioningTargetPatch, SettingsPatch, TenantSettings};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::pasted::trim;
+use hellojohn_domain::values::pasted::trim;
 
 use super::login_settings::changed;
 use crate::{Error, Result};

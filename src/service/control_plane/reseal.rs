@@ -10,7 +10,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_api::operations::keys::{OlderBackup, ResealRequest, ResealStep};
 use hellojohn_control::{Command, ResealedValue, Slug};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_store::Database;
 use hellojohn_store::pg::sealed_columns::{SealedColumn, SealedContent};
 use serde::{Deserialize, Serialize};

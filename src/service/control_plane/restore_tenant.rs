@@ -6,7 +6,7 @@ use hellojohn_api::operations::databases::{RestoredTenant, TenantRestore};
 use hellojohn_control::audit::AuditRecord;
 use hellojohn_control::image::TenantImage;
 use hellojohn_control::{Command, Outcome, Slug};
-use hellojohn_domain::change_id::ChangeId;
+use hellojohn_domain::control_plane::change_id::ChangeId;
 use hellojohn_store::pg::control_audit::ChangeQuery;
 
 use super::replaced_secrets::LaterChanges;

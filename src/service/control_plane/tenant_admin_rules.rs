@@ -10,7 +10,7 @@ use hellojohn_control::documents::{
 };
 use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{ClientId, TenantEntry, View};
-use hellojohn_domain::consent::ADMIN_SCOPE;
+use hellojohn_domain::oauth::consent::ADMIN_SCOPE;
 
 use super::provisioning_settings::moved_provisioning_token;
 use super::webhook_settings::{installation_collectors, moved_webhook_secret};

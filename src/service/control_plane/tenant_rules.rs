@@ -10,7 +10,7 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::{IssuerMode, SettingsPatch, Tenant, TenantStatus};
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::{FirstFactor, PASSWORD};
+use hellojohn_domain::login::first_factor::{FirstFactor, PASSWORD};
 use hellojohn_store::dsn::Dsn;
 use hellojohn_texts::{Language, check_tenant_text};
 use percent_encoding::percent_decode_str;

@@ -3,8 +3,8 @@
 use hellojohn_control::documents::{SettingsPatch, TenantSettings, Webhook, WebhookKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::webhook_signature::WebhookSigner;
-use hellojohn_domain::event::EventType;
-use hellojohn_domain::webhook_headers::parse_headers;
+use hellojohn_domain::events::EventType;
+use hellojohn_domain::events::webhook_headers::parse_headers;
 
 use super::login_settings::changed;
 use crate::{Error, Result};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp, View};
-use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_store::Database;
 use hellojohn_store::pg::outbox::{LogoutNotice, NotifiedClient, Taken};
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hellojohn_control::{Slug, TenantEntry};
-use hellojohn_domain::event::{EventCursor, EventType, TenantEvent};
+use hellojohn_domain::events::{EventCursor, EventType, TenantEvent};
 use hellojohn_tasks::TaskContext;
 use tokio::sync::{Semaphore, broadcast};
 use tokio::time::{sleep, timeout};

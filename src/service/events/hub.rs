@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use hellojohn_control::Slug;
-use hellojohn_domain::shared_limit::SharedLimit;
+use hellojohn_domain::runtime::shared_limit::SharedLimit;
 use tokio_util::sync::CancellationToken;
 
 use super::fan_out::TenantFanOut;

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::event::{EventType, TenantEvent};
-use hellojohn_domain::shared_limit::SharedPermit;
+use hellojohn_domain::events::{EventType, TenantEvent};
+use hellojohn_domain::runtime::shared_limit::SharedPermit;
 use serde_json::{Map, Value, json};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;

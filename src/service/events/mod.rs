@@ -15,7 +15,7 @@ use std::collections::HashMap;
 use std::sync::Mutex;
 
 use hellojohn_control::Slug;
-use hellojohn_domain::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_tasks::KeyedTasks;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use hellojohn_control::databases::TenantMove;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, View};
-use hellojohn_domain::event::{EventType, TenantEvent};
+use hellojohn_domain::events::{EventType, TenantEvent};
 use hellojohn_store::Database;
 use hellojohn_tasks::TaskContext;
 use serde_json::json;

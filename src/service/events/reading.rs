@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::event::{EventCursor, TenantEvent};
+use hellojohn_domain::events::{EventCursor, TenantEvent};
 use tokio::sync::watch::Sender;
 use tokio::time::{Instant, timeout_at};
 

@@ -3,8 +3,8 @@
 use hellojohn_control::audit::{AuditRecord, RESTORE_ACTION};
 use hellojohn_control::documents::Tenant;
 use hellojohn_domain::audit::{MAX_NAME, truncate_visible};
-use hellojohn_domain::change_id::ChangeId;
-use hellojohn_domain::event::{EventType, NewEvent};
+use hellojohn_domain::control_plane::change_id::ChangeId;
+use hellojohn_domain::events::{EventType, NewEvent};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_tasks::TaskContext;

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use hellojohn_api::operations::explain::RefusedRequest;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_domain::audit::truncate_visible;
-use hellojohn_domain::clock::Clock;
+use hellojohn_domain::runtime::clock::Clock;
 
 use crate::{Error, Payload};
 
@@ -80,7 +80,7 @@ fn detail_of(error: &Error) -> String {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::clock::SystemClock;
+    use hellojohn_domain::runtime::clock::SystemClock;
 
     use super::*;
 

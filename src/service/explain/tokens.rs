@@ -4,8 +4,8 @@ use hellojohn_api::operations::explain::{ExplainedState, ExplainedValue, Explana
 use hellojohn_control::{Slug, TenantEntry, Timestamp};
 use hellojohn_crypto::jwt::{DPOP_TYPE, DpopProof, TokenType, UnverifiedToken};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
-use hellojohn_domain::authorization_code::Redemption;
-use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::oauth::authorization_code::Redemption;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_texts::{Language, text};
 use serde_json::Value;
 

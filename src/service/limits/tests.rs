@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
 use hellojohn_config::{Inputs, load};
-use hellojohn_domain::clock::ManualClock;
+use hellojohn_domain::runtime::clock::ManualClock;
 use uuid::Uuid;
 
 use super::*;

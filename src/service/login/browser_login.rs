@@ -3,8 +3,8 @@
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::login::return_to::ReturnTo;
 
 use crate::Result;
 use crate::audit::{AccountEvent, AuditedResult, Requester};

@@ -1,7 +1,7 @@
 //! Mails a code after the password (`logins.mailCodeAfterPassword`). `second_factors::mailed_code` checks it.
 
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mail::MailKind;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 
 use super::LoginService;

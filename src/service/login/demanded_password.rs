@@ -9,9 +9,9 @@ use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::password::Password;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::{PendingLogin, PendingTarget};
-use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::factors::mfa::{PendingLogin, PendingTarget};
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::UnitOfWork;
 use subtle::ConstantTimeEq as _;
 

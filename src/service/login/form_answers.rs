@@ -10,7 +10,7 @@ use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::hash_pool::AdmittedLogin;
 use hellojohn_crypto::sealed_answer::FormKey;
 use hellojohn_crypto::secret::SecretBytes;
-use hellojohn_domain::rng;
+use hellojohn_domain::runtime::rng;
 use hellojohn_store::RequestScope;
 use hellojohn_tasks::TaskContext;
 use tokio::sync::oneshot;

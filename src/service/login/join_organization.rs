@@ -6,11 +6,11 @@
 use hellojohn_control::documents::{Client, Tenant};
 use hellojohn_control::{ClientId, TenantEntry};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::organization::Organization;
-use hellojohn_domain::rng;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::organizations::Organization;
+use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::mail_tokens::NewToken;
 use hellojohn_store::pg::organization_invitations::OrganizationInvitation;

@@ -5,11 +5,11 @@
 
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::sent_code::CodePurpose;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::factors::sent_code::CodePurpose;
+use hellojohn_domain::login::first_factor::FirstFactor;
 
 use super::LoginService;
 use super::constant_time::with_constant_time;

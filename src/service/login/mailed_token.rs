@@ -5,7 +5,7 @@ use std::sync::Arc;
 use hellojohn_control::TenantEntry;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 
 use super::LoginService;
 use crate::access::check_tenant;

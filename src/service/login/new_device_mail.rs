@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_store::UnitOfWork;
 use sha2::{Digest as _, Sha256};
 

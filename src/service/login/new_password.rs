@@ -2,7 +2,7 @@
 
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::password::Password;
-use hellojohn_domain::user::{PasswordHash, User};
+use hellojohn_domain::accounts::user::{PasswordHash, User};
 
 use super::LoginService;
 use crate::Result;

@@ -2,7 +2,7 @@
 
 use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use serde_json::Value;
 
 use super::LoginService;

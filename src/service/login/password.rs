@@ -11,9 +11,9 @@ use hellojohn_control::format::GRANTS_FORMAT;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::password::{Password, PasswordCheck};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::user::{PasswordHash, User};
+use hellojohn_domain::accounts::user::{PasswordHash, User};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::organizations::OrganizationRef;
 use tokio::time::Instant;
 
 use super::constant_time::hide_time_of_statements;

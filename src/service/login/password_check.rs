@@ -4,8 +4,8 @@ use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::hash_pool::{AdmittedLogin, HashPoolError};
 use hellojohn_crypto::password::{Password, PasswordCheck};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use uuid::Uuid;
 

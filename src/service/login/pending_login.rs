@@ -8,10 +8,10 @@ use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind, password_fingerprint};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mfa::{MFA_TOKEN_TTL, PendingLogin, PendingTarget};
-use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::user::{PasswordHash, User};
+use hellojohn_domain::accounts::user::{PasswordHash, User};
+use hellojohn_domain::factors::mfa::{MFA_TOKEN_TTL, PendingLogin, PendingTarget};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::UnitOfWork;
 use subtle::ConstantTimeEq as _;
 

@@ -5,8 +5,8 @@
 use hellojohn_connectors::providers::{ProviderAddress, ProviderIdentity};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::SourceKind;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::UserId;
 
 use super::LoginService;
 use super::constant_time::with_constant_time;

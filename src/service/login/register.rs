@@ -3,11 +3,11 @@
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::return_to::ReturnTo;
-use hellojohn_domain::rng;
-use hellojohn_domain::user::{PasswordHash, User, UserId};
+use hellojohn_domain::accounts::user::{PasswordHash, User, UserId};
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::login::return_to::ReturnTo;
+use hellojohn_domain::runtime::rng;
 use hellojohn_store::RequestScope;
 use serde_json::{Map, Value};
 

@@ -5,10 +5,10 @@
 
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{ClientId, Slug, Timestamp};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 
 use super::LoginService;

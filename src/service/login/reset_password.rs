@@ -3,8 +3,8 @@
 use hellojohn_control::ClientId;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::user::{PasswordHash, User};
+use hellojohn_domain::accounts::user::{PasswordHash, User};
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::mail_tokens::ResetToken;
 

@@ -12,12 +12,12 @@ use hellojohn_control::Timestamp;
 use hellojohn_control::documents::TenantTerms;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::consent::is_privileged_scope;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::mfa::{AMR_MFA, RECENT_LOGIN};
-use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::factors::mfa::{AMR_MFA, RECENT_LOGIN};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::oauth::consent::is_privileged_scope;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::UnitOfWork;
 
 use super::LoginService;

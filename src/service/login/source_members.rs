@@ -1,7 +1,7 @@
 //! The membership that a login at an organization's provider or directory gives.
 
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::roles::role::Role;
 use hellojohn_store::UnitOfWork;
 
 use super::LoginService;

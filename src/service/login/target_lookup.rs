@@ -1,9 +1,9 @@
 //! Finds the tenant and the client that a login names.
 
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_domain::client_kind::is_service;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::applications::client_kind::is_service;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::login::return_to::ReturnTo;
 
 use super::LoginService;
 use crate::login_target::{BrowserTarget, TenantClient};

@@ -9,11 +9,11 @@ use hellojohn_control::documents::{Tenant, TenantTerms};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mfa::{PendingLogin, PendingTarget};
-use hellojohn_domain::provider_mfa::AMR_PROVIDER_MFA;
-use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::factors::mfa::{PendingLogin, PendingTarget};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::login::provider_mfa::AMR_PROVIDER_MFA;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::UnitOfWork;
 
 use super::LoginService;

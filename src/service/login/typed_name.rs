@@ -2,10 +2,10 @@
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::pasted;
-use hellojohn_domain::user::User;
-use hellojohn_domain::username::MAX_PREFERRED_USERNAME;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::accounts::username::MAX_PREFERRED_USERNAME;
+use hellojohn_domain::values::pasted;
 use hellojohn_store::{StoreError, UnitOfWork};
 
 use crate::limits::LimitedAccount;

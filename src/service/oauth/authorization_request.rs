@@ -5,10 +5,10 @@ use hellojohn_control::ScopeName;
 use hellojohn_control::documents::{Client, ClientOrganizations, ClientType, GrantType};
 use hellojohn_crypto::jwt::is_dpop_thumbprint;
 use hellojohn_crypto::pkce::CodeChallenge;
-use hellojohn_domain::consent::is_privileged_scope;
-use hellojohn_domain::mfa::{LOA_ONE, LOA_TWO};
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::{LOA_ONE, LOA_TWO};
+use hellojohn_domain::oauth::consent::is_privileged_scope;
+use hellojohn_domain::organizations::OrganizationRef;
 
 use super::claims_parameter::{LoginConditions, parse_login_conditions};
 use super::device::device_user_code;

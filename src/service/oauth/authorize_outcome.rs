@@ -2,9 +2,9 @@
 
 use hellojohn_control::documents::ResponseMode;
 use hellojohn_control::{ClientId, ScopeName, Slug};
-use hellojohn_domain::organization::{OrganizationChoice, OrganizationId};
-use hellojohn_domain::return_to::ReturnTo;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::login::return_to::ReturnTo;
+use hellojohn_domain::organizations::{OrganizationChoice, OrganizationId};
 use url::form_urlencoded;
 
 use super::NamedClient;

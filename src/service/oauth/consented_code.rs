@@ -1,7 +1,7 @@
 //! The code of a user who returns to an application: one statement, without a transaction around it.
 
-use hellojohn_domain::authorization_code::AuthorizationCode;
-use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::oauth::authorization_code::AuthorizationCode;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::pg::browser_sessions::UnlockedRoles;
 
 use super::OAuthService;

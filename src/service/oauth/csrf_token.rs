@@ -4,7 +4,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::rng;
+use hellojohn_domain::runtime::rng;
 
 use super::OAuthService;
 

@@ -6,11 +6,11 @@ use std::time::Duration;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::cookie_tokens::CookieTokens;
-use hellojohn_domain::authorization_code::AuthorizingSession;
-use hellojohn_domain::browser_session::BrowserSession;
-use hellojohn_domain::provider_mfa::has_trusted_mfa;
-use hellojohn_domain::refresh_token::TokenFamily;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::login::provider_mfa::has_trusted_mfa;
+use hellojohn_domain::oauth::authorization_code::AuthorizingSession;
+use hellojohn_domain::sessions::browser_session::BrowserSession;
+use hellojohn_domain::sessions::refresh_token::TokenFamily;
 use hellojohn_store::pg::browser_sessions::UnlockedRoles;
 
 use super::OAuthService;

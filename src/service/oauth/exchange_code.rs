@@ -11,9 +11,9 @@ use hellojohn_control::documents::client::DEVICE_GRANT;
 use hellojohn_control::documents::{Client, GrantType, RedirectKind};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::pkce::CodeChallenge;
-use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
-use hellojohn_domain::refresh_token::{FamilyGrant, FamilyId, RevocationReason, TokenHash};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::oauth::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
+use hellojohn_domain::sessions::refresh_token::{FamilyGrant, FamilyId, RevocationReason, TokenHash};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::locked_code::LockedCode;
 

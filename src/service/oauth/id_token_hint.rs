@@ -2,9 +2,9 @@
 
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::{IdTokenHint, TokenError, keys_of, parse_id_token_hint, verify_id_token_hint};
-use hellojohn_domain::browser_session::BrowserSession;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sessions::browser_session::BrowserSession;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 
 use super::OAuthService;
 use super::authorization_request::invalid_parameter;

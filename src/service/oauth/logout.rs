@@ -12,9 +12,9 @@
 use hellojohn_control::documents::{RedirectKind, ResponseMode};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
-use hellojohn_domain::browser_session::BrowserSession;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::sessions::browser_session::BrowserSession;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_tasks::TaskContext;
 
 use super::authorization_request::invalid_parameter;

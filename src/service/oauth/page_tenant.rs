@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use hellojohn_control::documents::{Branding, Client, Tenant, TenantStatus};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::start_url::{initiate_login_url, invitation_url};
+use hellojohn_domain::applications::start_url::{initiate_login_url, invitation_url};
+use hellojohn_domain::login::first_factor::FirstFactor;
 
 use super::tenant_lookup::tenant_of_client;
 use super::{NamedClient, OAuthService, TenantHint};

@@ -3,7 +3,7 @@
 //! It is an ordinary login with a password. Its tokens are those of a code exchange, without the privileged scopes.
 
 use hellojohn_control::ClientId;
-use hellojohn_domain::consent::is_privileged_scope;
+use hellojohn_domain::oauth::consent::is_privileged_scope;
 
 use super::authorization_request::{missing_parameter, parse_organization};
 use super::{OAuthService, Params, TenantHint, scope};

@@ -5,7 +5,7 @@ use hellojohn_control::documents::ClientType;
 use hellojohn_crypto::api_key::ApiKeySecret;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::paseto::is_paseto;
-use hellojohn_domain::refresh_token::{RevocationReason, TokenHash};
+use hellojohn_domain::sessions::refresh_token::{RevocationReason, TokenHash};
 
 use super::{OAuthService, PresentedClient, TenantHint};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};

@@ -5,9 +5,9 @@ use std::net::IpAddr;
 
 use hellojohn_control::documents::ClaimSource;
 use hellojohn_control::{ScopeName, Slug};
-use hellojohn_domain::held_roles::{service_roles, visible_roles};
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::roles::held_roles::{service_roles, visible_roles};
+use hellojohn_domain::roles::role::Role;
 use hellojohn_store::UnitOfWork;
 use serde_json::Value;
 

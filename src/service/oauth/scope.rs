@@ -2,7 +2,7 @@
 
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ScopeName, TenantEntry};
-use hellojohn_domain::consent::OFFLINE_SCOPE;
+use hellojohn_domain::oauth::consent::OFFLINE_SCOPE;
 
 use super::Params;
 use crate::control_plane::new_documents::has_usual_scopes;

@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::SecretHash;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::shared_cache::SharedCache;
+use hellojohn_domain::runtime::shared_cache::SharedCache;
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 

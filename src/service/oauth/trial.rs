@@ -6,7 +6,7 @@
 use hellojohn_control::documents::GrantType;
 use hellojohn_control::{ClientId, ScopeName, Slug};
 use hellojohn_crypto::pkce::CodeChallenge;
-use hellojohn_domain::consent::ADMIN_SCOPE;
+use hellojohn_domain::oauth::consent::ADMIN_SCOPE;
 use url::form_urlencoded::Serializer;
 
 use super::authorization_request::invalid_parameter;

@@ -1,8 +1,8 @@
 //! The common exchange of a code: two batched statements, without a transaction around them.
 
 use hellojohn_control::documents::ClientOrganizations;
-use hellojohn_domain::event::NewEvent;
-use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::events::NewEvent;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::pg::code_redemption::RedeemedCode;
 use hellojohn_store::pg::refresh_tokens::event_of_new_family;
 use hellojohn_tasks::TaskContext;

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{OrganizationSettings, SourceKey, Tenant};
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::audit::AuditChanges;
-use hellojohn_domain::event::{EventType, NewEvent};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::organization::{Organization, OrganizationMember, OrganizationRef};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::events::{EventType, NewEvent};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::organizations::{Organization, OrganizationMember, OrganizationRef};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::live_clients::LiveSessions;
 use serde_json::{Value, json};

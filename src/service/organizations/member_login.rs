@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::{Client, OrganizationSettings};
-use hellojohn_domain::organization::{
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::organizations::{
     Organization, OrganizationId, OrganizationMember, OrganizationMembership, OrganizationRef,
 };
-use hellojohn_domain::user::User;
 use hellojohn_store::UnitOfWork;
 
 use super::organization_not_found;

@@ -5,7 +5,7 @@ mod member_login;
 mod sources;
 
 use hellojohn_control::documents::{OrganizationSettings, Tenant};
-use hellojohn_domain::organization::OrganizationRef;
+use hellojohn_domain::organizations::OrganizationRef;
 pub use locked::{LastOwner, LockedOrganization};
 pub(crate) use member_login::MemberLogin;
 pub(crate) use sources::{BoundSource, lock_organizations_first, take_mapped_roles};

@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{OrganizationSettings, SourceKind, Tenant, source_name};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::audit::AdminAction;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::organization::{
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::organizations::{
     Organization, OrganizationId, OrganizationMember, OrganizationMembership,
 };
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::roles::role::Role;
 use hellojohn_store::UnitOfWork;
 
 use super::{LastOwner, LockedOrganization};

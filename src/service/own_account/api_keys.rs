@@ -6,12 +6,12 @@ use std::time::Duration;
 use hellojohn_api::operations::api_keys::{ApiKeyBody, CreatedApiKey, NewApiKey};
 use hellojohn_control::documents::{Client, ClientOrganizations, TenantApi};
 use hellojohn_control::{ClientId, ScopeName, TenantEntry};
-use hellojohn_domain::api_key::{ApiKeyId, MAX_API_KEY_NAME, MAX_API_KEYS};
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::organization::{OrganizationChoice, OrganizationRef};
-use hellojohn_domain::pasted;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::organizations::{OrganizationChoice, OrganizationRef};
+use hellojohn_domain::sessions::api_key::{ApiKeyId, MAX_API_KEY_NAME, MAX_API_KEYS};
+use hellojohn_domain::sessions::refresh_token::FamilyId;
+use hellojohn_domain::values::pasted;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};

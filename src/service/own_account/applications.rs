@@ -1,7 +1,7 @@
 //! The clients that are connected to a user's account.
 
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
-use hellojohn_domain::refresh_token::RevocationReason;
+use hellojohn_domain::sessions::refresh_token::RevocationReason;
 use uuid::Uuid;
 
 use super::OwnAccountService;

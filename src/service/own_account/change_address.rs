@@ -3,9 +3,9 @@
 //! An old address that was never confirmed gets none: it may be mistyped. Whether the new one has an account is told only to
 //! somebody who has read its code.
 
-use hellojohn_domain::email::Email;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::sent_code::CodePurpose;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::factors::sent_code::CodePurpose;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};

@@ -4,10 +4,10 @@ use std::net::IpAddr;
 
 use hellojohn_control::{ClientId, ScopeName};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::browser_session::BrowserSession;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::refresh_token::{Authentication, FamilyGrant};
-use hellojohn_domain::user::{PasswordHash, User};
+use hellojohn_domain::accounts::user::{PasswordHash, User};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::sessions::browser_session::BrowserSession;
+use hellojohn_domain::sessions::refresh_token::{Authentication, FamilyGrant};
 use hellojohn_store::UnitOfWork;
 
 use super::OwnAccountService;

@@ -3,7 +3,7 @@
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
 use super::{OwnAccountService, event};

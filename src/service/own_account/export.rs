@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use data_encoding::BASE64;
-use hellojohn_domain::user_export::UserExport;
+use hellojohn_domain::users::export::UserExport;
 
 use super::OwnAccountService;
 use crate::access::only_organization;

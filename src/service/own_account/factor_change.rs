@@ -6,8 +6,8 @@ use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::recovery_code::RecoveryCodeForm;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::RECENT_LOGIN;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::factors::mfa::RECENT_LOGIN;
 use hellojohn_store::UnitOfWork;
 
 use super::{OwnAccountService, event};

@@ -8,9 +8,9 @@ use std::net::IpAddr;
 use hellojohn_control::documents::{Client, ClientOrganizations};
 use hellojohn_crypto::recovery_code::RecoveryCodeForm;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
-use hellojohn_domain::mfa::{RECENT_LOGIN, TotpCode};
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::factors::mfa::{RECENT_LOGIN, TotpCode};
+use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_store::UnitOfWork;
 
 use super::factor_change::{FreshAccount, NewRecoveryCodes};

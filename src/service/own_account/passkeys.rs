@@ -2,7 +2,7 @@
 
 use hellojohn_crypto::webauthn::PasskeyAnswer;
 use hellojohn_domain::audit::truncate_visible;
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_texts::device;
 use serde_json::Value;
 

@@ -1,7 +1,7 @@
 //! Add and remove the number that gets one's codes by SMS.
 
-use hellojohn_domain::phone_number::PhoneNumber;
-use hellojohn_domain::sent_code::CodePurpose;
+use hellojohn_domain::accounts::phone_number::PhoneNumber;
+use hellojohn_domain::factors::sent_code::CodePurpose;
 
 use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, event};

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use hellojohn_api::operations::me::ProfilePatch;
 use hellojohn_control::documents::Patch;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
 
 use super::{OwnAccountService, event, update_account};
 use crate::audit::{AccountAction, Requester};

@@ -2,8 +2,8 @@
 
 use hellojohn_api::operations::me::ProfilePatch;
 use hellojohn_control::documents::{Patch, Tenant};
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_store::{
     UnitOfWork, {self as store},
 };

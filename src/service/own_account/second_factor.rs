@@ -3,8 +3,8 @@
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::recovery_code::RecoveryCodeForm;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::{RECENT_LOGIN, TotpCode};
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::factors::mfa::{RECENT_LOGIN, TotpCode};
 use hellojohn_store::UnitOfWork;
 
 use super::{OwnAccountService, event};

@@ -1,6 +1,6 @@
 //! List one's own sessions, and end one of them or all others.
 
-use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, Session};
+use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason, Session};
 
 use super::{OwnAccountService, event};
 use crate::accounts::{LogoutCause, end_logins};

@@ -1,7 +1,7 @@
 //! The applications that a user may open.
 
 use hellojohn_control::documents::Client;
-use hellojohn_domain::start_url::{initiate_login_url, start_url};
+use hellojohn_domain::applications::start_url::{initiate_login_url, start_url};
 
 use super::OwnAccountService;
 use crate::access::{AccessPoint, AccessRefusal, AccountFacts, FactSource};

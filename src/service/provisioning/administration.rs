@@ -6,8 +6,8 @@ use hellojohn_api::operations::provisioning::{
     PlannedAccount, PlannedAction, ProvisioningPlan, ProvisioningState, ProvisioningStatus,
 };
 use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::provisioning::{ProvisioningResult, RemoteState};
-use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::provisioning_targets::StartedTarget;
 use uuid::Uuid;

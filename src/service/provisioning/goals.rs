@@ -7,9 +7,9 @@ use hellojohn_control::documents::{
     ClaimSource, Client, LeaveAction, ProvisioningTarget, RemoteUserName, UserField,
 };
 use hellojohn_control::{TenantEntry, Timestamp};
-use hellojohn_domain::held_roles::roles_that_give;
+use hellojohn_domain::accounts::user::{User, UserId, UserStatus};
 use hellojohn_domain::provisioning::{AccountGoal, RemoteAttributes, RemoteState, TrackedAccount};
-use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_domain::roles::held_roles::roles_that_give;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::live_logins::AccountWithLinks;
 use hellojohn_store::pg::provisioning_targets::StartedTarget;

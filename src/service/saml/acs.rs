@@ -3,7 +3,7 @@
 use hellojohn_connectors::saml::SamlError;
 use hellojohn_connectors::saml::login::AuthnRequest;
 use hellojohn_control::TenantEntry;
-use hellojohn_domain::saml_subject::SamlParty;
+use hellojohn_domain::saml::SamlParty;
 
 use super::SamlService;
 use crate::{Code, Error, Result};

@@ -1,8 +1,8 @@
 //! What an assertion says about a user: the NameID and the attributes.
 
 use hellojohn_control::documents::{ClaimSource, Client, SamlApplication, SamlSource, SamlValue, UserField};
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::roles::role::Role;
 
 use crate::tokens::RoleClaims;
 use crate::tokens::source_values::source_texts;

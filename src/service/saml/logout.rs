@@ -10,9 +10,9 @@ use hellojohn_connectors::saml::metadata::SamlPeer;
 use hellojohn_connectors::saml::{MessageHeader, SamlError};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::saml_subject::SamlParty;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::saml::SamlParty;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

@@ -17,7 +17,7 @@ use hellojohn_connectors::saml::metadata::OwnMetadata;
 use hellojohn_control::documents::{SamlKey, SecretField, Tenant};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::x509::{CertifiedKey, PinnedCertificate};
-use hellojohn_domain::rng;
+use hellojohn_domain::runtime::rng;
 pub use provider::SamlReturn;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

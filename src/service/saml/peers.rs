@@ -11,7 +11,7 @@ use hellojohn_connectors::saml::metadata::SamlPeer;
 use hellojohn_connectors::saml::{SamlError, SamlResult};
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::saml_subject::SamlParty;
+use hellojohn_domain::saml::SamlParty;
 
 use super::SamlService;
 use crate::long_work::parse_message;

@@ -2,7 +2,7 @@
 
 use hellojohn_connectors::saml::binding::RELAY_STATE;
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_domain::start_url::invitation_url;
+use hellojohn_domain::applications::start_url::invitation_url;
 use url::Url;
 use url::form_urlencoded::byte_serialize;
 

@@ -16,10 +16,10 @@ use hellojohn_connectors::saml::{MessageHeader, SamlError};
 use hellojohn_control::documents::{SamlBinding, Tenant};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::MFA_TOKEN_TTL;
-use hellojohn_domain::rng;
-use hellojohn_domain::saml_subject::{SamlParty, SamlSubject};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::MFA_TOKEN_TTL;
+use hellojohn_domain::runtime::rng;
+use hellojohn_domain::saml::{SamlParty, SamlSubject};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::saml::NewSamlSession;
 

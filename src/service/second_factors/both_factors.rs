@@ -2,10 +2,10 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mfa::{AMR_MFA, RECENT_LOGIN};
-use hellojohn_domain::refresh_token::Authentication;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::factors::mfa::{AMR_MFA, RECENT_LOGIN};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::sessions::refresh_token::Authentication;
 use hellojohn_store::UnitOfWork;
 
 use super::VerifiedFactor;

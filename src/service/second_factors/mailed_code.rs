@@ -4,8 +4,8 @@
 //! second factor, and its session is that of a password alone. It shares only the count of wrong proofs.
 
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::sent_code::CodePurpose;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::factors::sent_code::CodePurpose;
 
 use super::{FactorAccount, SecondFactorProof, VerifiedFactor};
 use crate::Result;

@@ -23,12 +23,12 @@ use hellojohn_crypto::recovery_code::RecoveryCode;
 use hellojohn_crypto::sealed::Sealer;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::subject_key::SubjectHasher;
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::mfa::{TotpCode, TotpFactor};
-use hellojohn_domain::opaque_arc::OpaqueArc;
-use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::rng::Rng;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::factors::mfa::{TotpCode, TotpFactor};
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::rng::Rng;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::UnitOfWork;
 
 pub use self::offered::OfferedFactors;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use hellojohn_control::TenantEntry;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::UnitOfWork;
 use serde_json::Value;
 

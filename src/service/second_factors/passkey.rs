@@ -2,9 +2,9 @@
 
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
-use hellojohn_domain::first_factor::AMR_PASSKEY;
-use hellojohn_domain::mfa::AMR_MFA;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::AMR_MFA;
+use hellojohn_domain::login::first_factor::AMR_PASSKEY;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::passkeys::Passkey;
 use serde_json::Value;

@@ -3,8 +3,8 @@
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_crypto::recovery_code::{RecoveryCode, RecoveryCodeForm};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::{AMR_MFA, RECOVERY_CODES};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::{AMR_MFA, RECOVERY_CODES};
 use hellojohn_store::UnitOfWork;
 
 use super::{FactorAccount, FactorVerdict, SecondFactor, has_own_factor};

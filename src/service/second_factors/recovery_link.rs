@@ -6,9 +6,9 @@
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
-use hellojohn_domain::mfa::{AMR_MFA, AMR_RECOVERY_LINK};
-use hellojohn_domain::sent_code::CodePurpose;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::factors::mfa::{AMR_MFA, AMR_RECOVERY_LINK};
+use hellojohn_domain::factors::sent_code::CodePurpose;
 use hellojohn_store::UnitOfWork;
 
 use super::{FactorAccount, SecondFactors, VerifiedFactor, has_own_factor};

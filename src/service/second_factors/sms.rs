@@ -2,12 +2,12 @@
 //! because numbers can be taken over at the carrier.
 
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::AMR_SMS;
-use hellojohn_domain::mfa::AMR_MFA;
-use hellojohn_domain::phone_number::PhoneNumber;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::sent_code::CodePurpose;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::phone_number::PhoneNumber;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::AMR_MFA;
+use hellojohn_domain::factors::sent_code::CodePurpose;
+use hellojohn_domain::login::first_factor::AMR_SMS;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_store::UnitOfWork;
 use hellojohn_texts::Language;
 

@@ -3,11 +3,11 @@
 use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::totp::{TimeStep, TotpSecret};
-use hellojohn_domain::mfa::{
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::{
     AMR_MFA, AMR_OTP, ENROLMENT_TTL, FactorId, SealedTotpSecret, TotpCode, TotpEnrolment,
 };
-use hellojohn_domain::rng;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
 
 use super::{FactorAccount, FactorVerdict, SecondFactor, SecondFactors};

@@ -4,9 +4,9 @@ use hellojohn_control::Timestamp;
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::DEVICE_TTL;
-use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::DEVICE_TTL;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::UnitOfWork;
 
 use super::{FactorAccount, VerifiedFactor};

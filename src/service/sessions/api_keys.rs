@@ -9,12 +9,12 @@ use hellojohn_control::documents::{Client, SourceKind, Tenant, source_name};
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_crypto::api_key::ApiKeySecret;
 use hellojohn_crypto::jwt::{API_KEY_CLAIM, AccessClaims};
-use hellojohn_domain::api_key::{ApiKeyId, PROVIDER_LOGIN_LIFE, StoredApiKey};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::organization::OrganizationChoice;
-use hellojohn_domain::refresh_token::{FamilyGrant, FamilyId, TokenFamily, TokenHash};
-use hellojohn_domain::rng;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::organizations::OrganizationChoice;
+use hellojohn_domain::runtime::rng;
+use hellojohn_domain::sessions::api_key::{ApiKeyId, PROVIDER_LOGIN_LIFE, StoredApiKey};
+use hellojohn_domain::sessions::refresh_token::{FamilyGrant, FamilyId, TokenFamily, TokenHash};
 use hellojohn_store::UnitOfWork;
 
 use super::Sessions;

@@ -12,12 +12,12 @@ use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{Slug, TenantEntry, Timestamp};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
-use hellojohn_domain::browser_session::BrowserSession;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
-use hellojohn_domain::return_to::ReturnTo;
-use hellojohn_domain::rng;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::login::return_to::ReturnTo;
+use hellojohn_domain::runtime::rng;
+use hellojohn_domain::sessions::browser_session::BrowserSession;
+use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason, TokenHash};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::browser_sessions::{SessionWithUser, UnlockedRoles};
 

@@ -4,8 +4,8 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason, TokenHash};
 
 use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};

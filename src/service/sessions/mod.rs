@@ -12,9 +12,9 @@ pub(crate) mod start;
 use std::sync::Arc;
 
 use hellojohn_cluster::ControlPlane;
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::opaque_arc::OpaqueArc;
-use hellojohn_domain::rng::Rng;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::rng::Rng;
 
 pub use self::api_keys::offers_api_keys;
 pub use self::browser::{BrowserUser, NewBrowserSession};

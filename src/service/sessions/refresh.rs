@@ -10,14 +10,14 @@ use hellojohn_control::{ClientId, ScopeName, Slug, TenantEntry, Timestamp, View}
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::sealed_successor::{open_successor, seal_successor};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::consent::OFFLINE_SCOPE;
-use hellojohn_domain::event::NewEvent;
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::organization::{OrganizationId, OrganizationRef};
-use hellojohn_domain::refresh_token::{
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::events::NewEvent;
+use hellojohn_domain::oauth::consent::OFFLINE_SCOPE;
+use hellojohn_domain::organizations::{OrganizationId, OrganizationRef};
+use hellojohn_domain::roles::held_roles::HeldRoles;
+use hellojohn_domain::sessions::refresh_token::{
     FamilyGrant, RevocationReason, SealedSuccessor, TokenFamily, TokenHash,
 };
-use hellojohn_domain::user::User;
 use hellojohn_store::Database;
 use hellojohn_store::pg::refresh_rotation::{TokenRotation, TokenWithUser};
 use hellojohn_store::pg::refresh_tokens::PresentedToken;

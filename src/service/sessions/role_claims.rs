@@ -2,8 +2,8 @@
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::{ClaimSource, Client, Tenant};
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_store::UnitOfWork;
 
 use crate::Result;

@@ -6,13 +6,13 @@ use hellojohn_control::documents::{Client, ClientType, GrantType, Tenant};
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::refresh_token::{
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::roles::held_roles::HeldRoles;
+use hellojohn_domain::runtime::rng;
+use hellojohn_domain::sessions::refresh_token::{
     Authentication, FamilyGrant, FamilyId, RefreshToken, RefreshTokenId, TokenFamily, TokenHash,
 };
-use hellojohn_domain::rng;
-use hellojohn_domain::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 
 use crate::access::{AccessPoint, AccessRequest, AllowedGrant, Grant, GrantWidening};

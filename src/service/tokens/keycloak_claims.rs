@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::ClientId;
 use hellojohn_control::documents::KeycloakClaim;
-use hellojohn_domain::role::Role;
+use hellojohn_domain::roles::role::Role;
 use serde_json::{Value, json};
 
 pub(super) fn keycloak_claim(claim: KeycloakClaim, roles: &[Role], client: &ClientId) -> Value {

@@ -6,9 +6,9 @@ use hellojohn_control::documents::Client;
 use hellojohn_control::{TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::{LogoutClaims, TokenType, logout_event};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::rng;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::runtime::rng;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 
 use super::TokenIssuer;
 use super::id_token::id_alg;

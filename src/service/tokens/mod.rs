@@ -27,13 +27,13 @@ use hellojohn_crypto::jwt::{ACT_CLAIM, API_KEY_CLAIM, AccessClaims, KeyConfirmat
 use hellojohn_crypto::jwt_shaped_token;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::signer::{KeyOpener, SignError, SigningKeyHandle};
-use hellojohn_domain::held_roles::visible_roles;
-use hellojohn_domain::mfa::{LOA_ONE, LOA_TWO};
-use hellojohn_domain::provider_mfa::counts_as_mfa;
-use hellojohn_domain::refresh_token::TokenFamily;
-use hellojohn_domain::rng::{self, Rng};
-use hellojohn_domain::role::{Permission, Role};
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::factors::mfa::{LOA_ONE, LOA_TWO};
+use hellojohn_domain::login::provider_mfa::counts_as_mfa;
+use hellojohn_domain::roles::held_roles::visible_roles;
+use hellojohn_domain::roles::role::{Permission, Role};
+use hellojohn_domain::runtime::rng::{self, Rng};
+use hellojohn_domain::sessions::refresh_token::TokenFamily;
 use serde_json::{Map, Value, json};
 
 pub use self::id_token::id_alg;

@@ -3,7 +3,7 @@
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{Client, ClientOrganizations, OrganizationField, OrganizationSettings};
 use hellojohn_crypto::jwt::ACT_CLAIM;
-use hellojohn_domain::organization::{Organization, OrganizationId};
+use hellojohn_domain::organizations::{Organization, OrganizationId};
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::documents::{ClaimSource, Client, ClientOrganizations, OrganizationField, UserField};
 use hellojohn_control::{ScopeName, TenantEntry};
-use hellojohn_domain::held_roles::service_roles;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::roles::held_roles::service_roles;
 use serde_json::{Map, Value};
 
 use super::RoleClaims;

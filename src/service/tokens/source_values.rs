@@ -1,7 +1,7 @@
 //! The value of a source, for tokens, userinfo, SAML attributes and the headers of forward auth.
 
 use hellojohn_control::documents::{ClaimSource, Client, UserField};
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
 use serde_json::{Value, json};
 
 use super::RoleClaims;

@@ -2,7 +2,7 @@
 
 use hellojohn_control::documents::{ClientDefaults, UserField};
 use hellojohn_control::{ScopeName, TenantEntry};
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
 use serde_json::{Map, Value, json};
 
 use super::source_values::user_field;

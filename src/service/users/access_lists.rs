@@ -3,7 +3,7 @@
 use hellojohn_api::operations::access_lists::{AllowedApplication, AllowedUser};
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use uuid::Uuid;
 

@@ -2,8 +2,8 @@
 
 use hellojohn_api::operations::api_keys::ApiKeyBody;
 use hellojohn_control::Slug;
-use hellojohn_domain::api_key::ApiKeyId;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sessions::api_key::ApiKeyId;
 
 use super::{UserService, find_user, lock_user};
 use crate::Result;

@@ -3,11 +3,11 @@
 use hellojohn_api::operations::rbac::{ClaimsPreview, ClaimsPreviewQuery};
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ScopeName, Slug, TenantEntry, Timestamp};
-use hellojohn_domain::first_factor::{AMR_PASSKEY, FirstFactor};
-use hellojohn_domain::mfa::AMR_MFA;
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::refresh_token::{Authentication, FamilyGrant};
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::factors::mfa::AMR_MFA;
+use hellojohn_domain::login::first_factor::{AMR_PASSKEY, FirstFactor};
+use hellojohn_domain::organizations::OrganizationRef;
+use hellojohn_domain::sessions::refresh_token::{Authentication, FamilyGrant};
 use hellojohn_store::UnitOfWork;
 
 use super::client_access::refusal_of_all;

@@ -3,8 +3,8 @@
 use hellojohn_api::operations::rbac::UserAccess;
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug, TenantEntry};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 
 use super::{UserService, find_user};

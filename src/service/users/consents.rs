@@ -1,9 +1,9 @@
 //! Administer consents.
 
 use hellojohn_control::{ClientId, ScopeName, Slug};
-use hellojohn_domain::consent::Consent;
-use hellojohn_domain::refresh_token::RevocationReason;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::oauth::consent::Consent;
+use hellojohn_domain::sessions::refresh_token::RevocationReason;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::consents::{ConsentReach, ConsentsOf};
 use uuid::Uuid;

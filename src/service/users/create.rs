@@ -4,10 +4,11 @@ use hellojohn_api::operations::users::NewUser;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::CLAIMS_FORMAT;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::user::{PasswordHash, User, UserId, UserStatus};
-use hellojohn_domain::username::is_username;
-use hellojohn_domain::{pasted, rng};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{PasswordHash, User, UserId, UserStatus};
+use hellojohn_domain::accounts::username::is_username;
+use hellojohn_domain::runtime::rng;
+use hellojohn_domain::values::pasted;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::usernames::ProposedUsername;
 

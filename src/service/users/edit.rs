@@ -4,8 +4,8 @@ use hellojohn_api::operations::me::ProfilePatch;
 use hellojohn_api::operations::users::UserPatch;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Patch;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId};
 use serde_json::{Map, Value};
 
 use super::expiry::check_account_does_not_outlast;

@@ -8,9 +8,9 @@ use std::time::Duration;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::CLAIMS_FORMAT;
 use hellojohn_control::{Slug, Timestamp};
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::{User, UserStatus};
+use hellojohn_domain::accounts::user::{User, UserStatus};
+use hellojohn_domain::roles::held_roles::HeldRoles;
+use hellojohn_domain::roles::role::Role;
 use hellojohn_store::{Database, UnitOfWork};
 
 use super::UserService;

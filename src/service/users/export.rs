@@ -3,9 +3,9 @@
 use hellojohn_api::operations::import::ExportedUser;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::user::UserId;
-use hellojohn_domain::user_origin::UserOrigin;
-use hellojohn_domain::username::UsernameStem;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::accounts::user_origin::UserOrigin;
+use hellojohn_domain::accounts::username::UsernameStem;
 use hellojohn_store::pg::bulk_export::UserWithRoles;
 use hellojohn_store::pg::user_criteria::UserCriterion;
 

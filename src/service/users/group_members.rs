@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use hellojohn_api::operations::rbac::CountedRole;
 use hellojohn_control::{Slug, TenantEntry, Timestamp};
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::roles::role::Role;
 use hellojohn_store::pg::role_holders::RoleHolder;
 
 use super::expiry::check_added_roles_expire;

@@ -1,7 +1,7 @@
 //! Read the security events of one account. Support may do that, and may read nothing else of the audit.
 
 use hellojohn_control::Slug;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_store::pg::audit::{AuditCursor, AuditQuery, AuditRow};
 use hellojohn_store::pg::scan::ScanResult;
 

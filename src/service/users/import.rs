@@ -12,9 +12,9 @@ use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::password::{check_stored, is_known_to_first_release};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::rng;
-use hellojohn_domain::user::{PasswordHash, User, UserId, UserStatus};
-use hellojohn_domain::username::MAX_PREFERRED_USERNAME;
+use hellojohn_domain::accounts::user::{PasswordHash, User, UserId, UserStatus};
+use hellojohn_domain::accounts::username::MAX_PREFERRED_USERNAME;
+use hellojohn_domain::runtime::rng;
 use hellojohn_store::pg::import::{ExistingAccount, ImportDigest, ImportedAccount};
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -390,7 +390,7 @@ impl std::fmt::Display for ImportCounts {
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_domain::email::Email;
+    use hellojohn_domain::accounts::email::Email;
     use serde_json::json;
 
     use super::*;

@@ -6,7 +6,7 @@ use hellojohn_api::operations::import::ImportedLink;
 use hellojohn_connectors::providers::defaults_of;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SocialKind, SourceKind, Tenant};
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::{NewIdentity, ProviderProfile};
 use hellojohn_store::pg::import::{ImportDigest, ImportedAccount};

@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use hellojohn_domain::email::Email;
-use hellojohn_domain::rng::Rng;
-use hellojohn_domain::user::User;
-use hellojohn_domain::username::{PREFERRED_USERNAME, UsernameStem, is_username};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::accounts::username::{PREFERRED_USERNAME, UsernameStem, is_username};
+use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::import::ImportedAccount;
 use sha2::{Digest as _, Sha256};

@@ -4,10 +4,10 @@ use hellojohn_api::operations::users::Invitation;
 use hellojohn_control::documents::Client;
 use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{ClientId, Reject, Slug, TenantEntry};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::start_url::invitation_url;
-use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_domain::accounts::user::{User, UserId, UserStatus};
+use hellojohn_domain::applications::start_url::invitation_url;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 
 use super::client_access::refusal_of_all;

@@ -3,8 +3,8 @@
 use hellojohn_api::operations::users::AccountLink;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{SourceKind, Tenant, source_name};
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::audit::AdminAction;
-use hellojohn_domain::user::UserId;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::ProviderLink;
 use sha2::{Digest as _, Sha256};

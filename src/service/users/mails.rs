@@ -1,8 +1,8 @@
 //! Read what became of the emails to users.
 
 use hellojohn_control::Slug;
-use hellojohn_domain::mail_log::{MailFailures, UserMails};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::delivery::mail_log::{MailFailures, UserMails};
 
 use super::{UserService, find_user};
 use crate::Result;

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use hellojohn_control::documents::{Client, Group, SourceKind, Tenant};
 use hellojohn_control::{ClientId, TenantEntry, Timestamp};
-use hellojohn_domain::expiry::earlier_expiry;
-use hellojohn_domain::held_roles::{HeldRoles, roles_that_give};
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::rng;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::roles::expiry::earlier_expiry;
+use hellojohn_domain::roles::held_roles::{HeldRoles, roles_that_give};
+use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::membership_requests::MembershipRequest;
 use uuid::Uuid;

@@ -8,10 +8,10 @@ use hellojohn_api::operations::organization_invitations::{
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::organization::{Organization, OrganizationRef};
-use hellojohn_domain::rng;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::organizations::{Organization, OrganizationRef};
+use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::organization_invitations::OrganizationInvitation;
 use hellojohn_texts::Language;

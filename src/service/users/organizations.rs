@@ -5,15 +5,15 @@ use hellojohn_api::operations::organizations::{
     UserOrganization,
 };
 use hellojohn_control::Slug;
-use hellojohn_control::documents::SourceKind;
-use hellojohn_control::documents::{OrganizationSettings, Patch, Tenant, source_name};
-use hellojohn_domain::derived_slug::derive_slug;
-use hellojohn_domain::organization::{
+use hellojohn_control::documents::{OrganizationSettings, Patch, SourceKind, Tenant, source_name};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::organizations::{
     Organization, OrganizationId, OrganizationMember, OrganizationMembership, OrganizationRef,
     OrganizationStatus,
 };
-use hellojohn_domain::user::{User, UserId};
-use hellojohn_domain::{pasted, rng};
+use hellojohn_domain::runtime::rng;
+use hellojohn_domain::values::derived_slug::derive_slug;
+use hellojohn_domain::values::pasted;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::organization_members::OrganizationMemberQuery;
 use hellojohn_store::pg::organizations::OrganizationQuery;

@@ -6,10 +6,13 @@ use hellojohn_api::operations::organizations::OrganizationMemberBody;
 use hellojohn_api::operations::own_organizations::OwnOrganization;
 use hellojohn_control::documents::OrganizationSettings;
 use hellojohn_control::{Slug, TenantEntry};
-use hellojohn_domain::derived_slug::derive_slug;
-use hellojohn_domain::organization::{Organization, OrganizationId, OrganizationMembership, OrganizationRef};
-use hellojohn_domain::user::UserId;
-use hellojohn_domain::{pasted, rng};
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::organizations::{
+    Organization, OrganizationId, OrganizationMembership, OrganizationRef,
+};
+use hellojohn_domain::runtime::rng;
+use hellojohn_domain::values::derived_slug::derive_slug;
+use hellojohn_domain::values::pasted;
 
 use super::UserService;
 use super::organizations::member_body;

@@ -3,9 +3,9 @@
 use hellojohn_api::operations::receipt::{LeaverReceipt, ReceiptEntry};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{Client, ClientType};
-use hellojohn_domain::leaver_receipt::ReceiptState;
+use hellojohn_domain::accounts::user::{UserId, UserStatus};
 use hellojohn_domain::provisioning::{ProvisioningResult, RemoteState};
-use hellojohn_domain::user::{UserId, UserStatus};
+use hellojohn_domain::users::leaver_receipt::ReceiptState;
 use hellojohn_store::pg::leaver_evidence::{ClientLogouts, OpenedClient};
 
 use super::{UserService, find_user};

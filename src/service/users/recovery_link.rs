@@ -3,8 +3,8 @@
 use hellojohn_api::operations::help_desk::NewRecoveryLink;
 use hellojohn_control::Slug;
 use hellojohn_control::format::CLAIMS_FORMAT;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::user::{UserId, UserStatus};
+use hellojohn_domain::accounts::user::{UserId, UserStatus};
+use hellojohn_domain::delivery::mail::MailKind;
 
 use super::{UserService, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};

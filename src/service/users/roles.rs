@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use hellojohn_api::operations::rbac::RolesAnswer;
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{Reject, Slug, TenantEntry, Timestamp};
-use hellojohn_domain::event::{EventType, NewEvent};
-use hellojohn_domain::role::{Permission, Role};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::events::{EventType, NewEvent};
+use hellojohn_domain::roles::role::{Permission, Role};
 use hellojohn_store::UnitOfWork;
 use serde_json::json;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hellojohn_api::operations::users::UserSummary;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::source_name;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_store::pg::scan::ScanResult;
 use hellojohn_store::pg::user_search::{FoundUser, UserCursor, UserQuery};
 use hellojohn_store::pg::user_summaries::UserSummaryRow;

@@ -1,7 +1,7 @@
 //! Tell a user's second factors, and remove them from a user who lost them.
 
 use hellojohn_control::Slug;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 
 use super::{UserService, find_user, lock_user};
 use crate::Result;

@@ -1,8 +1,8 @@
 //! List the sessions of an account, and end one or all of them.
 
 use hellojohn_control::Slug;
-use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, Session};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason, Session};
 
 use super::{UserService, find_user, lock_user};
 use crate::Result;

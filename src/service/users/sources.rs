@@ -2,7 +2,7 @@
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::SourceKind;
-use hellojohn_domain::source_activity::SourceActivity;
+use hellojohn_domain::sources::activity::SourceActivity;
 
 use super::UserService;
 use crate::Result;

@@ -4,7 +4,7 @@
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{SourceKind, Tenant, source_name};
-use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_domain::accounts::user::{User, UserId, UserStatus};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::scim::ScimOwner;
 

@@ -1,8 +1,8 @@
 //! Read which terms a user has accepted.
 
 use hellojohn_control::Slug;
-use hellojohn_domain::terms::UserTerms;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::terms::UserTerms;
+use hellojohn_domain::accounts::user::UserId;
 
 use super::{UserService, find_user};
 use crate::Result;

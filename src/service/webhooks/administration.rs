@@ -3,8 +3,8 @@
 use hellojohn_api::operations::webhooks::WebhookStatus;
 use hellojohn_control::documents::{Tenant, Webhook, WebhookKind};
 use hellojohn_control::{Slug, View};
-use hellojohn_domain::event::TenantEvent;
-use hellojohn_domain::webhook::WebhookDelivery;
+use hellojohn_domain::events::TenantEvent;
+use hellojohn_domain::events::webhook::WebhookDelivery;
 use hellojohn_tasks::TaskContext;
 use serde_json::json;
 use uuid::Uuid;

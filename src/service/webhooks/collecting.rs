@@ -9,7 +9,7 @@ use std::time::Duration;
 use hellojohn_api::operations::audit::AuditItem;
 use hellojohn_control::documents::{Tenant, WebhookKind};
 use hellojohn_control::{Slug, View};
-use hellojohn_domain::event::NewEvent;
+use hellojohn_domain::events::NewEvent;
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::pg::webhook_outbox::WebhookQueue;
 use hellojohn_store::pg::webhooks::NewWebhookMessage;

@@ -17,7 +17,7 @@ use hellojohn_cluster::Sealing;
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_control::documents::{Tenant, Webhook, WebhookKind, source_name};
 use hellojohn_control::{Slug, Timestamp, View};
-use hellojohn_domain::event::TenantEvent;
+use hellojohn_domain::events::TenantEvent;
 use hellojohn_store::pg::webhook_outbox::WebhookQueue;
 use hellojohn_store::pg::webhooks::NewWebhookMessage;
 use hellojohn_store::{Database, UnitOfWork};

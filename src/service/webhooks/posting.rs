@@ -7,11 +7,11 @@ use hellojohn_connectors::outbound::{OutboundCall, OutboundClient, OutboundError
 use hellojohn_control::documents::{SecretField, Webhook, source_name};
 use hellojohn_control::{Sealed, Timestamp};
 use hellojohn_crypto::webhook_signature::WebhookSigner;
-use hellojohn_domain::collector::{
+use hellojohn_domain::events::collector::{
     BatchVerdict, CollectorBatch, batch_rows, collector_credential, collector_url, judge_response,
     needs_response_body,
 };
-use hellojohn_domain::webhook_headers::parse_headers;
+use hellojohn_domain::events::webhook_headers::parse_headers;
 use hellojohn_store::pg::webhook_outbox::{WebhookMessage, WebhookQueue};
 use tokio::time::Instant;
 

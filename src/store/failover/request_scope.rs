@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use hellojohn_control::Slug;
-use hellojohn_domain::user::PasswordHash;
+use hellojohn_domain::accounts::user::PasswordHash;
 use hellojohn_tasks::{ErasedRequestScope, TaskContext};
 
 use super::queue::RepetitionTurn;

@@ -127,7 +127,7 @@ impl fmt::Debug for MemoryCounters {
 mod tests {
     use std::time::Duration;
 
-    use hellojohn_domain::fixed_window::FixedWindow;
+    use hellojohn_domain::runtime::fixed_window::FixedWindow;
     use sha2::{Digest as _, Sha256};
 
     use super::*;

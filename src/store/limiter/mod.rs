@@ -10,7 +10,7 @@ pub mod redis;
 use std::future::Future;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::fixed_window::FixedWindow;
+use hellojohn_domain::runtime::fixed_window::FixedWindow;
 
 pub use self::memory::MemoryCounters;
 pub use self::redis::{RedisCounters, UnusableRedis};

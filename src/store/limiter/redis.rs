@@ -13,7 +13,7 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use hellojohn_config::CacheConfig;
 use hellojohn_control::Timestamp;
-use hellojohn_domain::fixed_window::FixedWindow;
+use hellojohn_domain::runtime::fixed_window::FixedWindow;
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Client, ClientTlsConfig, ConnectionAddr, ConnectionInfo, IntoConnectionInfo as _,

@@ -1,6 +1,6 @@
 //! Tests whether a database can be used, without changing it.
 
-use hellojohn_domain::database_servers::DatabaseServers;
+use hellojohn_domain::databases::servers::DatabaseServers;
 use sqlx::postgres::PgConnection;
 use sqlx::{Executor as _, Row as _};
 use tokio::time::timeout;

@@ -6,7 +6,7 @@
 
 use std::time::{Duration, Instant};
 
-use hellojohn_domain::rng::{self, OsRng};
+use hellojohn_domain::runtime::rng::{self, OsRng};
 use sqlx::migrate::{Migrate as _, MigrateError};
 use sqlx::postgres::PgConnection;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};

@@ -3,7 +3,7 @@
 //! Nodes of version 0.1 record neither, so their audit events count as well.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use sqlx::{query, query_scalar};
 
 use super::rows::to_db;

@@ -1,10 +1,10 @@
 //! The token families that are API keys.
 
 use hellojohn_control::{ScopeName, Timestamp};
-use hellojohn_domain::api_key::{ApiKeyId, StoredApiKey};
-use hellojohn_domain::event::{EventType, NewEvent};
-use hellojohn_domain::refresh_token::{RevocationReason, TokenFamily, TokenHash};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::events::{EventType, NewEvent};
+use hellojohn_domain::sessions::api_key::{ApiKeyId, StoredApiKey};
+use hellojohn_domain::sessions::refresh_token::{RevocationReason, TokenFamily, TokenHash};
 use serde_json::json;
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as};

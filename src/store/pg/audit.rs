@@ -7,7 +7,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::event::NewEvent;
+use hellojohn_domain::events::NewEvent;
 use serde_json::Value;
 use sqlx::Postgres;
 use sqlx::postgres::PgArguments;

@@ -4,11 +4,11 @@
 //! finds the code unused.
 
 use hellojohn_control::{ScopeName, Timestamp};
-use hellojohn_domain::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
-use hellojohn_domain::browser_session::ClientRef;
-use hellojohn_domain::organization::OrganizationId;
-use hellojohn_domain::refresh_token::{FamilyId, TokenHash};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::oauth::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
+use hellojohn_domain::organizations::OrganizationId;
+use hellojohn_domain::sessions::browser_session::ClientRef;
+use hellojohn_domain::sessions::refresh_token::{FamilyId, TokenHash};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
 use uuid::Uuid;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use hellojohn_control::{Slug, Timestamp};
-use hellojohn_domain::browser_session::BrowserSession;
-use hellojohn_domain::refresh_token::{FamilyId, TokenHash};
+use hellojohn_domain::sessions::browser_session::BrowserSession;
+use hellojohn_domain::sessions::refresh_token::{FamilyId, TokenHash};
 
 use super::batched_query::{BatchedAnswer, BatchedQuery, QueryBatch, array_of, has_rows, in_places, is_made};
 use super::browser_sessions::{SessionWithUser, session_columns};

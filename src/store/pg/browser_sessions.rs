@@ -9,11 +9,11 @@
 use std::net::IpAddr;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::browser_session::{BrowserSession, ClientRef};
-use hellojohn_domain::event::{EventType, NewEvent};
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::refresh_token::{FamilyId, RevocationReason, TokenHash};
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::events::{EventType, NewEvent};
+use hellojohn_domain::roles::held_roles::HeldRoles;
+use hellojohn_domain::sessions::browser_session::{BrowserSession, ClientRef};
+use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason, TokenHash};
 use serde_json::{Value, json};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};

@@ -1,9 +1,9 @@
 //! Reads all users of a tenant page by page, for a move to another installation.
 
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::mfa::SealedTotpSecret;
-use hellojohn_domain::user::{PasswordHash, User, UserId};
+use hellojohn_domain::accounts::user::{PasswordHash, User, UserId};
+use hellojohn_domain::factors::mfa::SealedTotpSecret;
+use hellojohn_domain::roles::held_roles::HeldRoles;
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;

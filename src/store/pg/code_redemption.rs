@@ -6,8 +6,8 @@
 use std::sync::Arc;
 
 use hellojohn_control::Slug;
-use hellojohn_domain::event::NewEvent;
-use hellojohn_domain::refresh_token::{RefreshToken, TokenFamily, TokenHash};
+use hellojohn_domain::events::NewEvent;
+use hellojohn_domain::sessions::refresh_token::{RefreshToken, TokenFamily, TokenHash};
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{FromRow, Row as _};

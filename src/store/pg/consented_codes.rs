@@ -5,9 +5,9 @@
 use std::sync::Arc;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::authorization_code::AuthorizationCode;
-use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::oauth::authorization_code::AuthorizationCode;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use sqlx::types::Json;
 
 use super::audit::{AuditRow, bind_events, event_arrays, event_columns, insert_events};

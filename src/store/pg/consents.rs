@@ -1,9 +1,9 @@
 //! Consents in PostgreSQL.
 
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
-use hellojohn_domain::consent::{ConnectedClient, Consent};
-use hellojohn_domain::organization::OrganizationId;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::oauth::consent::{ConnectedClient, Consent};
+use hellojohn_domain::organizations::OrganizationId;
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use uuid::Uuid;

@@ -3,7 +3,7 @@
 //! Order of locks: account, then request.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::refresh_token::TokenHash;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
 use uuid::Uuid;

@@ -1,7 +1,7 @@
 //! Which entry of which directory an account stands for. Lock the account's row before changing one.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use sqlx::{query, query_as, query_scalar};
 use uuid::Uuid;
 

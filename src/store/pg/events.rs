@@ -2,7 +2,7 @@
 
 use hellojohn_control::documents::EventSettings;
 use hellojohn_control::{Slug, Timestamp};
-use hellojohn_domain::event::{EventCursor, TenantEvent};
+use hellojohn_domain::events::{EventCursor, TenantEvent};
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};

@@ -1,8 +1,8 @@
 //! The expiry of accounts, and the roles and accounts that have expired.
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::audit::AuditChanges;
-use hellojohn_domain::user::{User, UserId};
 use sqlx::{query, query_as, query_scalar};
 use uuid::Uuid;
 

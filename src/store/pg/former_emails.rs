@@ -1,7 +1,7 @@
 //! Who had an email address before, by its keyed hash. The rows expire with the audit's.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use sqlx::{query, query_scalar};
 use uuid::Uuid;
 

@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::mfa::{FactorId, SealedTotpSecret};
-use hellojohn_domain::user::{PasswordHash, User, UserId, name_key};
+use hellojohn_domain::accounts::user::{PasswordHash, User, UserId, name_key};
+use hellojohn_domain::factors::mfa::{FactorId, SealedTotpSecret};
 use sqlx::types::Json;
 use uuid::Uuid;
 

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use time::OffsetDateTime;
 
 use super::rows::{from_columns, from_db, to_db};

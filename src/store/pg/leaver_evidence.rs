@@ -1,7 +1,7 @@
 //! What the database knows of the applications that a user has opened, and of the logouts there.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query_as};
 use uuid::Uuid;

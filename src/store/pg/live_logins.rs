@@ -1,10 +1,10 @@
 //! Pages through all sessions of a tenant, so that the caller can end those whose login method is closed.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::organization::OrganizationMembership;
-use hellojohn_domain::refresh_token::RevocationReason;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::organizations::OrganizationMembership;
+use hellojohn_domain::roles::held_roles::HeldRoles;
+use hellojohn_domain::sessions::refresh_token::RevocationReason;
 use sqlx::postgres::PgRow;
 use sqlx::{Row as _, query, query_as, query_scalar};
 use uuid::Uuid;

@@ -4,10 +4,10 @@
 //! after that wait. So it locks them all, each through the account, which is therefore locked first.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::authorization_code::{AuthorizationCode, Redemption};
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::refresh_token::{Authentication, FamilyId, TokenHash};
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::oauth::authorization_code::{AuthorizationCode, Redemption};
+use hellojohn_domain::roles::held_roles::HeldRoles;
+use hellojohn_domain::sessions::refresh_token::{Authentication, FamilyId, TokenHash};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow as _, Row as _};
 

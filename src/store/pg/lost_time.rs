@@ -1,7 +1,7 @@
 //! The record of the time that a database has lost, and the end of the sessions that the loss may have revived.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::lost_time::{LostTime, OlderSessions};
+use hellojohn_domain::databases::lost_time::{LostTime, OlderSessions};
 use sqlx::postgres::{PgConnection, PgRow};
 use sqlx::{AssertSqlSafe, Executor as _};
 use time::OffsetDateTime;

@@ -1,8 +1,8 @@
 //! What became of each mail. The statements that queue a mail write its row, and the sender notes each attempt.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::mail_log::{LoggedMail, MailFailures};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::delivery::mail_log::{LoggedMail, MailFailures};
 use sqlx::{query, query_as};
 use time::OffsetDateTime;
 

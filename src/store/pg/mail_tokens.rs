@@ -3,9 +3,9 @@
 //! Order of locks: account, token, token families. One statement checks and uses a token.
 
 use hellojohn_control::{ClientId, Sealed, Timestamp};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::mail::{MailKind, TokenPurpose};
-use hellojohn_domain::user::{PasswordHash, UserId};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{PasswordHash, UserId};
+use hellojohn_domain::delivery::mail::{MailKind, TokenPurpose};
 use time::OffsetDateTime;
 use uuid::Uuid;
 

@@ -1,7 +1,7 @@
 //! The sources that have mapped roles, so that the roles of a removed source can be taken away.
 
-use hellojohn_domain::organization::OrganizationId;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::organizations::OrganizationId;
 use sqlx::{query_as, query_scalar};
 use uuid::Uuid;
 

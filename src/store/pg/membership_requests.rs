@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as};
 use uuid::Uuid;

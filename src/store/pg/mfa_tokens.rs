@@ -1,13 +1,13 @@
 //! Logins that still need a second factor, a new password or the terms, found by the hash of their token.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::browser_session::ClientRef;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::mfa::{MAX_WRONG_CODES, PendingLogin, PendingTarget};
-use hellojohn_domain::provider_mfa::AMR_PROVIDER_MFA;
-use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::return_to::ReturnTo;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::{MAX_WRONG_CODES, PendingLogin, PendingTarget};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::login::provider_mfa::AMR_PROVIDER_MFA;
+use hellojohn_domain::login::return_to::ReturnTo;
+use hellojohn_domain::sessions::browser_session::ClientRef;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use uuid::Uuid;

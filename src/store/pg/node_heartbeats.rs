@@ -3,8 +3,8 @@
 //! A node remembers its last number. A lower one in the database shows that the database has gone back, whatever the clocks say.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::clock::Clock;
-use hellojohn_domain::lost_time::{LostTime, OlderSessions};
+use hellojohn_domain::databases::lost_time::{LostTime, OlderSessions};
+use hellojohn_domain::runtime::clock::Clock;
 use serde::{Deserialize, Serialize};
 use sqlx::Row as _;
 use sqlx::postgres::{PgConnection, PgRow};

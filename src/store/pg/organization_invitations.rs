@@ -2,9 +2,9 @@
 
 use hellojohn_control::documents::OrganizationSettings;
 use hellojohn_control::{ClientId, Timestamp};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::organization::OrganizationId;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::organizations::OrganizationId;
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as};
 use uuid::Uuid;

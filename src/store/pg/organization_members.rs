@@ -4,11 +4,11 @@ use std::collections::HashMap;
 
 use hellojohn_control::Slug;
 use hellojohn_control::documents::OrganizationSettings;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::organization::{
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId, name_key};
+use hellojohn_domain::organizations::{
     Organization, OrganizationId, OrganizationMember, OrganizationMembership, OrganizationRef,
 };
-use hellojohn_domain::user::{User, UserId, name_key};
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};

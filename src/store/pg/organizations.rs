@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 
 use hellojohn_control::Slug;
-use hellojohn_domain::organization::{Organization, OrganizationId, OrganizationRef, OrganizationStatus};
-use hellojohn_domain::user::name_key;
+use hellojohn_domain::accounts::user::name_key;
+use hellojohn_domain::organizations::{Organization, OrganizationId, OrganizationRef, OrganizationStatus};
 use serde_json::{Value, json};
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;

@@ -8,9 +8,9 @@
 use std::fmt::Debug;
 
 use hellojohn_control::{ClientId, Sealed, Slug, Timestamp};
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::{FromRow, Postgres, Row as _};
 use time::OffsetDateTime;

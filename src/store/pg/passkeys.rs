@@ -2,7 +2,7 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::webauthn::PasskeyCredential;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
 

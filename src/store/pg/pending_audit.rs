@@ -1,7 +1,7 @@
 //! Copies of audit rows for log collectors. Each is committed with its row, by the statement that writes events.
 
 use hellojohn_control::{Slug, Timestamp};
-use hellojohn_domain::event::NewEvent;
+use hellojohn_domain::events::NewEvent;
 use serde_json::{Value, json};
 use sqlx::query_as;
 

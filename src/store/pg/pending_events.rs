@@ -4,7 +4,7 @@
 //! trigger would slow the logins of tenants without events.
 
 use hellojohn_control::Slug;
-use hellojohn_domain::event::{NewEvent, TenantEvent};
+use hellojohn_domain::events::{NewEvent, TenantEvent};
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
 use sqlx::types::Json;

@@ -1,8 +1,8 @@
 //! The numbers that get the codes of accounts. Lock the account's row before changing one.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::phone_number::PhoneNumber;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::phone_number::PhoneNumber;
+use hellojohn_domain::accounts::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::query;
 

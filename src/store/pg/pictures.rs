@@ -1,7 +1,7 @@
 //! Uploaded pictures, and the list of their objects in the bucket.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use sqlx::{query, query_as};
 use uuid::Uuid;
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::provisioning::{AccountGoal, RemoteState, TrackedAccount};
-use hellojohn_domain::user::UserId;
 use serde_json::{Value, json};
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;

@@ -1,7 +1,7 @@
 //! What outbound SCIM has achieved for each user, for administrators.
 
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::provisioning::{ProvisioningCounts, ProvisioningResult};
-use hellojohn_domain::user::UserId;
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{Row as _, query, query_as};

@@ -3,7 +3,7 @@
 //! Order of locks: account, then request.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use uuid::Uuid;
 
 use super::rows::to_db;

@@ -1,6 +1,6 @@
 //! Recovery codes in PostgreSQL, stored as hashes.
 
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 
 use super::statement::statement;
 use crate::error::StoreError;

@@ -9,11 +9,10 @@
 use std::sync::Arc;
 
 use hellojohn_control::Slug;
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::refresh_token::{RefreshToken, RefreshTokenId, SealedSuccessor, TokenHash};
-use hellojohn_domain::user::User;
-use sqlx::postgres::PgArguments;
-use sqlx::postgres::PgRow;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::roles::held_roles::HeldRoles;
+use hellojohn_domain::sessions::refresh_token::{RefreshToken, RefreshTokenId, SealedSuccessor, TokenHash};
+use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
 use sqlx::{FromRow, Postgres};
 

@@ -9,13 +9,13 @@
 //! caller can forget them. The same statements queue the notices for clients that want to know (`outbox`).
 
 use hellojohn_control::{ClientId, ScopeName, Timestamp};
-use hellojohn_domain::api_key::ApiKeyFate;
-use hellojohn_domain::event::{EventType, NewEvent};
-use hellojohn_domain::organization::OrganizationId;
-use hellojohn_domain::refresh_token::{
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::events::{EventType, NewEvent};
+use hellojohn_domain::organizations::OrganizationId;
+use hellojohn_domain::sessions::api_key::ApiKeyFate;
+use hellojohn_domain::sessions::refresh_token::{
     FamilyId, RefreshToken, RefreshTokenId, RevocationReason, TokenFamily, TokenHash,
 };
-use hellojohn_domain::user::UserId;
 use serde_json::json;
 use sqlx::FromRow;
 use sqlx::postgres::PgRow;

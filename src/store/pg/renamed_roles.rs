@@ -1,7 +1,7 @@
 //! The rows of renamed groups. They count for the new name until they have moved there.
 
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use sqlx::{query, query_scalar};
 use uuid::Uuid;
 

@@ -1,6 +1,6 @@
 //! The standbys of a primary, as the primary sees them.
 
-use hellojohn_domain::database_servers::{DatabaseServers, Standby};
+use hellojohn_domain::databases::servers::{DatabaseServers, Standby};
 use sqlx::postgres::PgConnection;
 use sqlx::{Executor as _, Row as _};
 

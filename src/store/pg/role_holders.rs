@@ -1,7 +1,7 @@
 //! The holders of a role, which are the members of a group of that name.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
 use uuid::Uuid;

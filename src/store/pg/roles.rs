@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hellojohn_control::Timestamp;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::audit::AuditChanges;
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::role::{Permission, Role};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::roles::held_roles::HeldRoles;
+use hellojohn_domain::roles::role::{Permission, Role};
 use sqlx::types::Json;
 use uuid::Uuid;
 

@@ -5,13 +5,13 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use hellojohn_control::{ScopeName, Timestamp};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::organization::OrganizationId;
-use hellojohn_domain::refresh_token::{
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{PasswordHash, User, UserId};
+use hellojohn_domain::organizations::OrganizationId;
+use hellojohn_domain::roles::held_roles::HeldRoles;
+use hellojohn_domain::sessions::refresh_token::{
     FamilyId, RefreshToken, RefreshTokenId, Revocation, SealedSuccessor, TokenFamily, TokenHash,
 };
-use hellojohn_domain::user::{PasswordHash, User, UserId};
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::saml_subject::{NameId, SamlParty, SamlSubject};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::saml::{NameId, SamlParty, SamlSubject};
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use serde_json::Value;
 use sqlx::types::Json;
 use sqlx::{query, query_as, query_scalar};

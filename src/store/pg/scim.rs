@@ -1,9 +1,9 @@
 //! What SCIM sources have sent. Order of locks: the source, then accounts.
 
 use hellojohn_control::{OrganizationId, Timestamp};
-use hellojohn_domain::scim::ScimObject;
-use hellojohn_domain::scim::schema::ScimKind;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sources::scim::ScimObject;
+use hellojohn_domain::sources::scim::schema::ScimKind;
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};

@@ -1,8 +1,8 @@
 //! Codes that were sent by mail or SMS, stored as keyed hashes.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::sent_code::CodePurpose;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::sent_code::CodePurpose;
 use sqlx::{query, query_scalar};
 
 use super::rows::to_db;

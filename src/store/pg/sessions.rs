@@ -2,8 +2,10 @@
 //! or a browser session.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::refresh_token::{Authentication, FamilyId, RevocationReason, Session, SessionKind};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sessions::refresh_token::{
+    Authentication, FamilyId, RevocationReason, Session, SessionKind,
+};
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use time::OffsetDateTime;

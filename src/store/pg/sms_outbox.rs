@@ -1,7 +1,7 @@
 //! Text messages that wait for their gateway. See `outbox` for how they are taken.
 
 use hellojohn_control::{Sealed, Timestamp};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_scalar};
 use uuid::Uuid;

@@ -2,9 +2,9 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SourceKind, Tenant};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::source_activity::{ProvisionedGroup, ProvisionedUser, SourceActivity, SourceFailure};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::sources::activity::{ProvisionedGroup, ProvisionedUser, SourceActivity, SourceFailure};
 use sqlx::{query, query_as};
 use time::OffsetDateTime;
 use uuid::Uuid;

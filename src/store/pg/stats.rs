@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::audit::AccountAction;
-use hellojohn_domain::stats::{DayTallies, LoginCounts, TenantStats, UserCounts, start_of_day};
+use hellojohn_domain::users::stats::{DayTallies, LoginCounts, TenantStats, UserCounts, start_of_day};
 use serde_json::Value;
 use sqlx::types::Json;
 use sqlx::{query, query_as, query_scalar};

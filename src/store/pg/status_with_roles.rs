@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hellojohn_domain::held_roles::HeldRoles;
+use hellojohn_domain::roles::held_roles::HeldRoles;
 use sqlx::FromRow;
 use sqlx::postgres::PgRow;
 

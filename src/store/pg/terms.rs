@@ -2,8 +2,8 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::TenantTerms;
-use hellojohn_domain::terms::TermsAcceptance;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::terms::TermsAcceptance;
+use hellojohn_domain::accounts::user::UserId;
 use sqlx::{query, query_as, query_scalar};
 use time::OffsetDateTime;
 

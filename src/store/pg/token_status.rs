@@ -4,9 +4,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use hellojohn_control::{Slug, Timestamp};
-use hellojohn_domain::organization::OrganizationId;
-use hellojohn_domain::refresh_token::{Authentication, FamilyGrant, FamilyId};
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::organizations::OrganizationId;
+use hellojohn_domain::sessions::refresh_token::{Authentication, FamilyGrant, FamilyId};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
 use uuid::Uuid;

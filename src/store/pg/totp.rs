@@ -5,8 +5,10 @@
 //! [`Users::find_for_update`]: super::users::Users::find_for_update
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::mfa::{FactorId, MAX_WRONG_CODES, SealedTotpSecret, TotpEnrolment, TotpFactor};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::{
+    FactorId, MAX_WRONG_CODES, SealedTotpSecret, TotpEnrolment, TotpFactor,
+};
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 

@@ -1,8 +1,8 @@
 //! Trusted devices in PostgreSQL, by the hash of their cookie's value.
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::refresh_token::TokenHash;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sessions::refresh_token::TokenHash;
 
 use super::rows::to_db;
 use crate::error::StoreError;

@@ -4,7 +4,7 @@
 //! of work, so that a concurrent login is either revoked or sees the change (see `Users::record_login`).
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::user::{PasswordHash, UserId, UserStatus};
+use hellojohn_domain::accounts::user::{PasswordHash, UserId, UserStatus};
 
 use super::rows::to_db;
 use super::users::Users;

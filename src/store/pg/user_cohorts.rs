@@ -1,7 +1,7 @@
 //! Groups a tenant's users by what the access decision reads of them, so that it runs once for each group.
 
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::roles::held_roles::HeldRoles;
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query_as};
 use uuid::Uuid;

@@ -5,11 +5,11 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SourceKind, Tenant};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::held_roles::roles_that_give;
-use hellojohn_domain::organization::OrganizationId;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user_origin::UserOrigin;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user_origin::UserOrigin;
+use hellojohn_domain::organizations::OrganizationId;
+use hellojohn_domain::roles::held_roles::roles_that_give;
+use hellojohn_domain::roles::role::Role;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::QueryAs;
 use sqlx::{AssertSqlSafe, FromRow, Postgres};

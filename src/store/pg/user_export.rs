@@ -1,7 +1,7 @@
 //! Reads everything that is stored of one user, without secrets and hashes.
 
-use hellojohn_domain::user::UserId;
-use hellojohn_domain::user_export::UserExport;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::users::export::UserExport;
 use serde_json::Value;
 use sqlx::{AssertSqlSafe, Postgres, query_scalar};
 

@@ -1,8 +1,8 @@
 //! Corrects who created an account.
 
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::accounts::user_origin::UserOrigin;
 use hellojohn_domain::audit::AuditChanges;
-use hellojohn_domain::user::UserId;
-use hellojohn_domain::user_origin::UserOrigin;
 use sqlx::query;
 
 use super::statement::statement;

@@ -1,7 +1,7 @@
 //! Limits the number of accounts that a quick search reads.
 
 use hellojohn_control::documents::{SourceKind, Tenant};
-use hellojohn_domain::held_roles::roles_that_give;
+use hellojohn_domain::roles::held_roles::roles_that_give;
 use sqlx::query_scalar;
 use uuid::Uuid;
 

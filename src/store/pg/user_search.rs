@@ -8,8 +8,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::user::{User, UserId, UserStatus, name_key};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId, UserStatus, name_key};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
 use time::OffsetDateTime;

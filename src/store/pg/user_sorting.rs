@@ -4,7 +4,7 @@
 
 use std::str::FromStr;
 
-use hellojohn_domain::user::{User, UserStatus};
+use hellojohn_domain::accounts::user::{User, UserStatus};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
 

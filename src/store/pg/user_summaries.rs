@@ -1,6 +1,6 @@
 //! What a list of accounts shows from other tables, read in one statement.
 
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use sqlx::{AssertSqlSafe, query_as};
 use uuid::Uuid;
 

@@ -1,7 +1,7 @@
 //! Counts the accounts that a search finds.
 
 use hellojohn_control::documents::Tenant;
-use hellojohn_domain::user::UserStatus;
+use hellojohn_domain::accounts::user::UserStatus;
 use sqlx::query_scalar;
 
 use super::statement::statement;

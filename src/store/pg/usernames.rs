@@ -1,6 +1,6 @@
 //! Usernames of accounts. Each name is given once in a tenant, whatever becomes of the account.
 
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use uuid::Uuid;
 
 use super::rows::from_columns;

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::event::{EventType, NewEvent};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::held_roles::HeldRoles;
-use hellojohn_domain::user::{PasswordHash, User, UserId, name_key};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{PasswordHash, User, UserId, name_key};
+use hellojohn_domain::events::{EventType, NewEvent};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::roles::held_roles::HeldRoles;
 use serde_json::json;
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;

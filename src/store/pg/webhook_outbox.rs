@@ -1,8 +1,8 @@
 //! The messages of webhooks, as their sender sees them. See `outbox` for how they are taken.
 
 use hellojohn_control::{Slug, Timestamp};
-use hellojohn_domain::collector::{BatchRow, RowFate};
-use hellojohn_domain::webhook::WebhookAttempt;
+use hellojohn_domain::events::collector::{BatchRow, RowFate};
+use hellojohn_domain::events::webhook::WebhookAttempt;
 use serde_json::{Value, json};
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;

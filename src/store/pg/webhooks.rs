@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::webhook::{WebhookDelivery, WebhookHealth};
+use hellojohn_domain::events::webhook::{WebhookDelivery, WebhookHealth};
 use serde::Serialize;
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;

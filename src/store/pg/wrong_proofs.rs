@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use sqlx::{query, query_scalar};
 
 use super::rows::to_db;

@@ -4,7 +4,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
-use hellojohn_domain::any_base64;
+use hellojohn_domain::values::any_base64;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

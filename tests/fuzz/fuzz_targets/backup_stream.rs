@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 
 use hellojohn_crypto::backup_stream::{BackupDecryptor, BackupEncryptor};
 use hellojohn_crypto::sealed::Sealer;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_fuzz::spliced;
 use libfuzzer_sys::fuzz_target;
 

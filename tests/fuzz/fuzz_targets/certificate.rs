@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hellojohn_crypto::x509::{PinnedCertificate, SignatureScheme};
-use hellojohn_domain::pem_blocks::pem_blocks;
+use hellojohn_domain::values::pem_blocks::pem_blocks;
 use hellojohn_fuzz::{KEY, spliced};
 use libfuzzer_sys::fuzz_target;
 

@@ -2,7 +2,7 @@
 
 #![no_main]
 
-use hellojohn_domain::distinguished_name::DistinguishedName;
+use hellojohn_domain::sources::distinguished_name::DistinguishedName;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

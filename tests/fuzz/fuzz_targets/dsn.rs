@@ -2,7 +2,7 @@
 
 #![no_main]
 
-use hellojohn_domain::host_list;
+use hellojohn_domain::databases::host_list;
 use libfuzzer_sys::fuzz_target;
 
 #[path = "../../../src/config/value/dsn_parts.rs"]

@@ -2,7 +2,7 @@
 
 #![no_main]
 
-use hellojohn_domain::organization::OrganizationRef;
+use hellojohn_domain::organizations::OrganizationRef;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

@@ -2,7 +2,7 @@
 
 #![no_main]
 
-use hellojohn_domain::phone_number::PhoneNumber;
+use hellojohn_domain::accounts::phone_number::PhoneNumber;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

@@ -13,7 +13,7 @@ use hellojohn_connectors::saml::metadata::SamlPeer;
 use hellojohn_connectors::saml::response::{ExpectedResponse, VerifiedAssertion};
 use hellojohn_connectors::saml::{MessageHeader, SamlResult};
 use hellojohn_control::documents::SamlSigning;
-use hellojohn_domain::saml_subject::{NameId, SamlSubject};
+use hellojohn_domain::saml::{NameId, SamlSubject};
 use hellojohn_fuzz::{KEY, now, spliced};
 use libfuzzer_sys::fuzz_target;
 

@@ -2,10 +2,10 @@
 
 #![no_main]
 
-use hellojohn_domain::scim::mapping::{keep_custom_attributes, mapped_values};
-use hellojohn_domain::scim::patch::{patched, project};
-use hellojohn_domain::scim::path::{ScimPath, parse_filter};
-use hellojohn_domain::scim::schema::{ENTERPRISE, ScimKind};
+use hellojohn_domain::sources::scim::mapping::{keep_custom_attributes, mapped_values};
+use hellojohn_domain::sources::scim::patch::{patched, project};
+use hellojohn_domain::sources::scim::path::{ScimPath, parse_filter};
+use hellojohn_domain::sources::scim::schema::{ENTERPRISE, ScimKind};
 use libfuzzer_sys::fuzz_target;
 use serde_json::{Value, json};
 

@@ -3,7 +3,7 @@
 #![no_main]
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::expiry::TypedExpiry;
+use hellojohn_domain::roles::expiry::TypedExpiry;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

@@ -5,10 +5,10 @@
 use hellojohn_connectors::outbound::retry_after::requested_pause;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::CollectorFormat::{Datadog, Elasticsearch, JsonLines, Loki, Splunk};
-use hellojohn_domain::collector::{
+use hellojohn_domain::events::collector::{
     BatchVerdict, CollectorBatch, batch_rows, collector_credential, judge_response,
 };
-use hellojohn_domain::webhook_headers::parse_headers;
+use hellojohn_domain::events::webhook_headers::parse_headers;
 use hellojohn_fuzz::spliced;
 use libfuzzer_sys::fuzz_target;
 

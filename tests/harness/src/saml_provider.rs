@@ -10,7 +10,7 @@ use hellojohn_connectors::saml::login::NewAssertion;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::SamlSigning;
 use hellojohn_crypto::x509::CertifiedKey;
-use hellojohn_domain::saml_subject::{NameId, SamlSubject};
+use hellojohn_domain::saml::{NameId, SamlSubject};
 use serde_json::{Value, json};
 
 /// Its entity id, with which its addresses begin.

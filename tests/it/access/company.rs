@@ -1,6 +1,6 @@
 //! Logins at a company's SAML provider.
 
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use hellojohn_harness::saml_provider::{ENTITY_ID, SamlStandIn};
 use serde_json::Value;
 

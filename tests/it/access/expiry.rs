@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::{Value, json};
 
 use super::groups::{change_members, members, on_group, put_group, with_staff};

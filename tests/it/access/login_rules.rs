@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::Request;
-use hellojohn_domain::mfa::LOA_TWO;
+use hellojohn_domain::factors::mfa::LOA_TWO;
 use hellojohn_http::server::edge::Connection;
 use hellojohn_service::Code;
 use serde_json::json;

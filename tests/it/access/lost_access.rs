@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use hellojohn_domain::clock::Clock as _;
-use hellojohn_domain::role::Role;
+use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::json;
 
 use super::ADA;

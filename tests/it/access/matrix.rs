@@ -17,8 +17,8 @@ use std::time::Duration;
 
 use hellojohn_control::Command;
 use hellojohn_control::documents::{GrantType, SourceKind};
-use hellojohn_domain::clock::Clock as _;
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::runtime::clock::Clock as _;
 use hellojohn_http::Credential;
 use hellojohn_service::access::{AccessPoint, AccessRefusal};
 use serde_json::{Value, json};

@@ -5,7 +5,7 @@ use std::time::Duration;
 use hellojohn_control::Command;
 use hellojohn_control::documents::{Alg, KeySet};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_service::break_glass::{BreakGlassRequest, MAX_LIFE, MintError, mint_break_glass};
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::json;
@@ -33,7 +33,7 @@ pub(super) fn minted(world: &World, life: Duration) -> Result<SecretString, Mint
         issuer: ISSUER,
         subject: "root@host",
         life,
-        now: hellojohn_domain::clock::Clock::now(&*world.clock),
+        now: hellojohn_domain::runtime::clock::Clock::now(&*world.clock),
     };
     mint_break_glass(world.signing.clone(), &world.key(&KeySet::Global), &OsRng, &wanted)
 }
@@ -151,7 +151,7 @@ async fn break_glass_tokens_are_short_and_global() {
         issuer: ISSUER,
         subject: "root",
         life: MAX_LIFE,
-        now: hellojohn_domain::clock::Clock::now(&*world.clock),
+        now: hellojohn_domain::runtime::clock::Clock::now(&*world.clock),
     };
     let foreign_key = mint_break_glass(world.signing.clone(), &world.key(&own), &OsRng, &wanted);
     assert!(matches!(foreign_key, Err(MintError::Key(_))), "a tenant's key does not open as a global one");

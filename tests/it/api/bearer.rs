@@ -7,7 +7,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::documents::KeySet;
 use hellojohn_crypto::jwt::AccessClaims;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_service::break_glass::{BreakGlassRequest, mint_break_glass};
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 use jsonwebtoken::{Algorithm, EncodingKey, Header};

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::role::{Permission, Role};
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::roles::role::{Permission, Role};
 use hellojohn_store::pg::import::ImportedAccount;
 use hellojohn_store::{Database, Outage, StoreError, TenantGeneration};
 use serde_json::json;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hellojohn_control::documents::KeySet;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_service::Code;
 use hellojohn_service::break_glass::{BreakGlassRequest, mint_break_glass};
 use serde_json::json;
@@ -18,7 +18,7 @@ async fn ask(world: &World, tenant: &str, what: &str) -> TestAnswer {
         issuer: ISSUER,
         subject: "root",
         life: Duration::from_secs(60),
-        now: hellojohn_domain::clock::Clock::now(&*world.clock),
+        now: hellojohn_domain::runtime::clock::Clock::now(&*world.clock),
     };
     let token =
         mint_break_glass(world.signing.clone(), &world.key(&KeySet::Global), &OsRng, &wanted).unwrap();

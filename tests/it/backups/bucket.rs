@@ -2,7 +2,7 @@
 
 use hellojohn_config::Inputs;
 use hellojohn_connectors::outbound::S3Bucket;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 
 use crate::cluster::backups::{assert_refused, command, destroy_disks_and_global_database, start_with};
 use crate::cluster::snapshots::json_output;

@@ -12,7 +12,7 @@ mod one_tenant;
 use std::collections::BTreeMap;
 use std::process::Output;
 
-use hellojohn_domain::clock::{Clock as _, SystemClock};
+use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Executor as _, Row as _};
 

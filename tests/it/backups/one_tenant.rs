@@ -1,6 +1,6 @@
 //! `hellojohn restore --tenant`.
 
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use hellojohn_service::console::granted_setup_link;
 use serde_json::{Value, json};
 

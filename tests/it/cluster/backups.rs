@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::clock::{Clock as _, SystemClock};
+use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use serde_json::{Value, json};
 
 use super::account_at_every_node::{EMAIL, text};

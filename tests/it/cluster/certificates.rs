@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::clock::{Clock as _, ManualClock, SystemClock};
+use hellojohn_domain::runtime::clock::{Clock as _, ManualClock, SystemClock};
 use hellojohn_host::certs;
 
 use super::{login, make_acme, person, wait_everywhere};

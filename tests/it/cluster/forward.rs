@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use hellojohn_crypto::jwt::dpop_hash;
-use hellojohn_domain::clock::{Clock as _, SystemClock};
+use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use reqwest::Method;
 use serde_json::json;
 

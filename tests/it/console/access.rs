@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use hellojohn_console::surface;
 use hellojohn_crypto::pkce::CodeChallenge;
-use hellojohn_domain::clock::Clock as _;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::clock::Clock as _;
+use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_service::console::ConsoleTickets;
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::json;

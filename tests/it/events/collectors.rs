@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::CollectorFormat::{Datadog, Elasticsearch, JsonLines, Loki, Splunk};
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::{Map, Value, json};
 
 use crate::harness::log_collector::{FakeCollector, POISON};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hellojohn_control::format::ACCESS_FORMAT;
-use hellojohn_domain::event::EventType;
+use hellojohn_domain::events::EventType;
 use hellojohn_service::control_plane::AuditCopy;
 use serde_json::{Value, json};
 use sqlx::Executor as _;

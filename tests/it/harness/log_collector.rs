@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use axum::Router;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use hellojohn_control::documents::CollectorFormat;
-use hellojohn_domain::clock::{Clock as _, ManualClock};
+use hellojohn_domain::runtime::clock::{Clock as _, ManualClock};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;

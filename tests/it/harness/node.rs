@@ -14,7 +14,7 @@ use hellojohn::boot::{Assembled, ProcessHandles, assemble, surface};
 use hellojohn_config::{Config, Inputs, load};
 use hellojohn_control::documents::Alg;
 use hellojohn_control::{FORMAT, Timestamp};
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_http::{Edge, EdgeParts, EdgeSettings};
 use hellojohn_service::limits::RateLimiter;
 use hellojohn_service::presenter::Presenter;

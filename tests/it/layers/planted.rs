@@ -71,7 +71,7 @@ fn yaml_has_one_module_a_crate() {
 
 #[test]
 fn a_type_name_has_one_meaning() {
-    let one = ("src/domain/user.rs", "pub struct Problem;");
+    let one = ("src/domain/accounts/user.rs", "pub struct Problem;");
     assert!(found(&[one, ("src/store/error.rs", "enum Problems {}")]).is_empty());
     assert_eq!(found(&[one, ("raft/src/node.rs", "enum Problem {}")]).len(), 1);
 }

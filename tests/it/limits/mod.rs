@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use hellojohn_config::{CacheConfig, Inputs};
 use hellojohn_control::Timestamp;
-use hellojohn_domain::fixed_window::FixedWindow;
+use hellojohn_domain::runtime::fixed_window::FixedWindow;
 use hellojohn_store::limiter::{Counter, RedisCounters, RequestCounters};
 
 use crate::harness::redis::TestRedis;

@@ -4,7 +4,7 @@ use axum::body::{Body, to_bytes};
 use axum::http::Request;
 use hellojohn::boot::surface;
 use hellojohn_control::Command;
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use hellojohn_harness::saml_provider::SamlStandIn;
 use hellojohn_http::server::edge::Connection;
 use serde_json::{Value, json};

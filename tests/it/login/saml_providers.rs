@@ -6,7 +6,7 @@ use std::time::Duration;
 use data_encoding::BASE64;
 use hellojohn_connectors::saml::metadata::OwnMetadata;
 use hellojohn_crypto::x509::PinnedCertificate;
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use hellojohn_harness::saml_provider::{ENTITY_ID, SamlStandIn};
 use serde_json::{Value, json};
 

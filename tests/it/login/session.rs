@@ -6,8 +6,8 @@ use std::time::Duration;
 use axum::http::{HeaderName, HeaderValue};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::TokenKind;
-use hellojohn_domain::browser_session::BrowserSession;
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
+use hellojohn_domain::sessions::browser_session::BrowserSession;
 use serde_json::{Value, json};
 
 use crate::world::{Choice, PASSWORD, TestAnswer, World, call, text_of};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::TokenKind;
-use hellojohn_domain::browser_session::BrowserSession;
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
+use hellojohn_domain::sessions::browser_session::BrowserSession;
 use serde_json::json;
 
 use super::session::{LIVE, cookie_of, credentials, with_members};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::json;
 
 use crate::harness::node::until;

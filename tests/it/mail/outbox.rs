@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use hellojohn_store::pg::outbox::QueuedMail;
 use hellojohn_tasks::TaskContext;
 use serde_json::json;
@@ -49,7 +49,7 @@ async fn mail_survives_a_server_that_is_away_and_delays_no_answer() {
 #[tokio::test]
 async fn a_mail_is_sent_at_once_by_the_job() {
     use hellojohn::jobs::Timer;
-    use hellojohn_domain::rng::OsRng;
+    use hellojohn_domain::runtime::rng::OsRng;
     use tokio_util::sync::CancellationToken;
 
     let mailing = Mailing::new().await;

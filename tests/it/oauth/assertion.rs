@@ -6,8 +6,8 @@ use hellojohn_control::documents::{Alg, KeyState, SigningKey};
 use hellojohn_crypto::jwt::TokenType;
 use hellojohn_crypto::keys::generate_key;
 use hellojohn_crypto::signer::{KeyOpener, SigningKeyHandle};
-use hellojohn_domain::clock::Clock as _;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::clock::Clock as _;
+use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_store::{PoolSettings, Pools};
 use serde_json::{Value, json};
 

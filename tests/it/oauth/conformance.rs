@@ -78,7 +78,7 @@ impl ConformanceSuite {
         assert!(RelyingParty::new(Duration::ZERO, &set, Duration::ZERO).verifies(id_token));
         assert_eq!(part(id_token, 0)["alg"], "RS256");
         let claims = part(id_token, 1);
-        let now = hellojohn_domain::clock::Clock::now(&*self.world.clock).secs();
+        let now = hellojohn_domain::runtime::clock::Clock::now(&*self.world.clock).secs();
         assert_eq!(
             (&claims["iss"], &claims["aud"], &claims["iat"]),
             (&json!(ISSUER), &json!("suite"), &json!(now))

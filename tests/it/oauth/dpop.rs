@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ed25519_dalek::{Signer as _, SigningKey};
 use hellojohn_control::documents::client::DEVICE_GRANT;
 use hellojohn_crypto::jwt::dpop_hash;
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::{Value, json};
 use uuid::Uuid;
 

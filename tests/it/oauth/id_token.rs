@@ -24,7 +24,7 @@ impl World {
 
     /// Runs the leader's job for signing keys.
     pub(crate) async fn tend_keys(&self) {
-        let now = hellojohn_domain::clock::Clock::now(&*self.clock);
+        let now = hellojohn_domain::runtime::clock::Clock::now(&*self.clock);
         self.state.control_plane.tend_keys(now).await.unwrap();
     }
 

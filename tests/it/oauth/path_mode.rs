@@ -72,7 +72,7 @@ async fn a_rotated_key_verifies_until_its_grace_ends() {
         assert_eq!(world.get("/v1/me", &tokens.access).await.status, 200);
     }
     world.clock.advance(Duration::from_secs(60));
-    catalogue.tend_keys(hellojohn_domain::clock::Clock::now(&*world.clock)).await.unwrap();
+    catalogue.tend_keys(hellojohn_domain::runtime::clock::Clock::now(&*world.clock)).await.unwrap();
     assert_eq!(world.get("/v1/me", &old.access).await.status, 401);
     assert_eq!(world.get("/v1/me", &new.access).await.status, 200);
     world.state.login_service.sessions().forget_old_keys();

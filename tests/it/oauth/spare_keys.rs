@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use hellojohn_api::operations::keys::RotationOptions;
 use hellojohn_cluster::ControlPlane;
 use hellojohn_control::documents::{Alg, KeySet};
-use hellojohn_domain::rng::{OsRng, Rng};
+use hellojohn_domain::runtime::rng::{OsRng, Rng};
 use serde_json::json;
 
 use crate::world::{Choice, World, context, slug};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hellojohn_control::ClientId;
 use hellojohn_control::documents::Client;
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::{Value, json};
 
 use super::{ASK, CALLBACK, encoded, query, value, with};

@@ -7,7 +7,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::routing::get;
 use axum::{Json, Router};
 use hellojohn_control::documents::Alg;
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use hellojohn_store::{PoolSettings, Pools};
 use serde_json::{Value, json};
 

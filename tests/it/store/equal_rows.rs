@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use hellojohn_domain::organization::OrganizationId;
-use hellojohn_domain::refresh_token::{
+use hellojohn_domain::organizations::OrganizationId;
+use hellojohn_domain::sessions::refresh_token::{
     FamilyGrant, FamilyId, RefreshToken, SealedSuccessor, TokenFamily, TokenHash,
 };
 use hellojohn_store::pg::audit::AuditRow;

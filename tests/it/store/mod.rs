@@ -26,11 +26,11 @@ mod watcher;
 use std::time::Duration;
 
 use hellojohn_control::{ClientId, ScopeName, Slug, Timestamp};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::refresh_token::{
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{PasswordHash, User, UserId};
+use hellojohn_domain::sessions::refresh_token::{
     FamilyGrant, FamilyId, RefreshToken, RefreshTokenId, TokenFamily, TokenHash,
 };
-use hellojohn_domain::user::{PasswordHash, User, UserId};
 use hellojohn_store::{Database, TenantGeneration};
 use uuid::Uuid;
 

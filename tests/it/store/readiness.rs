@@ -5,8 +5,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use hellojohn::boot::private_postgres::{PrivatePostgres, PrivatePostgresOptions};
-use hellojohn_domain::mfa::{FactorId, SealedTotpSecret, TotpEnrolment};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::{FactorId, SealedTotpSecret, TotpEnrolment};
 use hellojohn_store::{Database, Dsn, Outage, PoolSettings, Pools, StoreError};
 use uuid::Uuid;
 

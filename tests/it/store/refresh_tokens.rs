@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use hellojohn_control::{ClientId, Timestamp};
-use hellojohn_domain::api_key::ApiKeyFate;
-use hellojohn_domain::refresh_token::{
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sessions::api_key::ApiKeyFate;
+use hellojohn_domain::sessions::refresh_token::{
     FamilyId, RefreshToken, RevocationReason, SealedSuccessor, TokenFamily, TokenHash,
 };
-use hellojohn_domain::user::UserId;
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::pg::refresh_rotation::{TokenRotation, TokenWithUser};
 use hellojohn_store::pg::refresh_tokens::RevokedSessions;

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::clock::{Clock as _, SystemClock};
+use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use hellojohn_service::clock_watch::DeletionClock as _;
 use hellojohn_store::Database;
 use hellojohn_store::pg::expired_rows::Sweep;

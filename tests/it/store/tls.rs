@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use hellojohn::boot::private_postgres::{PrivatePostgres, PrivatePostgresOptions};
-use hellojohn_domain::clock::SystemClock;
+use hellojohn_domain::runtime::clock::SystemClock;
 use hellojohn_host::certs;
 use hellojohn_store::migrate::test_connection;
 use hellojohn_store::{Dsn, Outage, PoolSettings, Pools};

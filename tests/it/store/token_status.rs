@@ -1,6 +1,6 @@
 //! The status of access tokens, asked by many callers at the same time.
 
-use hellojohn_domain::refresh_token::{FamilyId, RevocationReason};
+use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason};
 use hellojohn_store::pg::token_status::ClaimedSession;
 use uuid::Uuid;
 

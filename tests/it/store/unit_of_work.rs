@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hellojohn_domain::user::UserStatus;
+use hellojohn_domain::accounts::user::UserStatus;
 use hellojohn_store::{Dsn, Outage, PoolSettings, Pools, StoreError};
 
 use super::{eventually, life, now, registered, tenant, user};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::Database;
 use hellojohn_store::pg::usernames::ProposedUsername;
 

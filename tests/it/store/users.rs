@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use hellojohn_domain::email::Email;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::user::{PasswordHash, UserStatus};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{PasswordHash, UserStatus};
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::StoreError;
 
 use super::{after, life, now, registered, tenant, user};

@@ -61,7 +61,7 @@ impl Mailing {
 
     /// Waits until the outcome of every taken mail is stored.
     pub(crate) async fn settled(&self) {
-        let now = hellojohn_domain::clock::Clock::now(&*self.world.clock);
+        let now = hellojohn_domain::runtime::clock::Clock::now(&*self.world.clock);
         let lease = now.plus(Duration::from_secs(170)).secs();
         until("the outbox to settle", || async {
             let mut connection = self.world.db.connection().await;

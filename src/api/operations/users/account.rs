@@ -3,10 +3,10 @@
 use hellojohn_control::documents::Patch;
 use hellojohn_control::{ClientId, Slug, Timestamp, named_schema};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::{UserId, UserStatus};
-use hellojohn_domain::user_origin::UserOrigin;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{UserId, UserStatus};
+use hellojohn_domain::accounts::user_origin::UserOrigin;
+use hellojohn_domain::roles::role::Role;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Map, Value};

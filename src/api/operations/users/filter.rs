@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use hellojohn_domain::email::Email;
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::user::UserStatus;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::UserStatus;
+use hellojohn_domain::organizations::OrganizationRef;
 use schemars::{JsonSchema, json_schema};
 use serde::{Deserialize, Serialize};
 

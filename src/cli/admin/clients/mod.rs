@@ -22,7 +22,7 @@ use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::documents::{Client, ClientAccess};
 use hellojohn_control::{ClientId, Slug, field};
 use hellojohn_domain::applications::{ApplicationValues, SECRET};
-use hellojohn_domain::role::Role;
+use hellojohn_domain::roles::role::Role;
 use serde_json::{Map, Value, json};
 
 use self::application::{ClientPreset, fetch_metadata};

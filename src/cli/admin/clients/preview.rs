@@ -2,7 +2,7 @@
 
 use clap::Args;
 use hellojohn_api::operations::rbac::{ClaimsPreview, ClaimsPreviewQuery, PreviewUserClaims};
-use hellojohn_domain::organization::OrganizationRef;
+use hellojohn_domain::organizations::OrganizationRef;
 use serde_json::json;
 
 use super::ClientArgs;

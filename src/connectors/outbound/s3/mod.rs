@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use hellojohn_config::Config;
 use hellojohn_config::value::url::BaseUrl;
-use hellojohn_domain::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self, Rng};
 use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::list::{PaginatedListOptions, PaginatedListStore as _};
 use object_store::multipart::{MultipartStore as _, PartId};

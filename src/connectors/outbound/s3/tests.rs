@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_config::{Config, Inputs};
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use tempfile::NamedTempFile;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use hellojohn_domain::pem_blocks::pem_blocks;
+use hellojohn_domain::values::pem_blocks::pem_blocks;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};

@@ -1,7 +1,7 @@
 //! Search filters (RFC 4515) and their bases. What users type is always escaped.
 
 use hellojohn_control::documents::Directory;
-use hellojohn_domain::distinguished_name::DistinguishedName;
+use hellojohn_domain::sources::distinguished_name::DistinguishedName;
 use ldap3::ldap_escape;
 
 /// Computers and contacts have the class `person` in Active Directory. Other servers do not know these classes, which makes even their

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use hellojohn_domain::distinguished_name::DistinguishedName;
+use hellojohn_domain::sources::distinguished_name::DistinguishedName;
 use ldap3::SearchEntry;
 
 use super::connection::{DirectoryConnection, MAX_ENTRIES};

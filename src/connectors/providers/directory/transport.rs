@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 
 use futures::FutureExt as _;
 use hellojohn_config::value::net::Network;
-use hellojohn_domain::pem_blocks::pem_blocks;
+use hellojohn_domain::values::pem_blocks::pem_blocks;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};

@@ -8,7 +8,7 @@ use aws_lc_rs::rsa::{OAEP_SHA1_MGF1SHA1, OaepPublicEncryptingKey, PrivateDecrypt
 use data_encoding::BASE64;
 use hellojohn_control::documents::SamlSigning;
 use hellojohn_crypto::x509::CertifiedKey;
-use hellojohn_domain::pem_blocks::pem_blocks;
+use hellojohn_domain::values::pem_blocks::pem_blocks;
 
 use super::{ACS, KEY, answer, assert_refused, envelope, now, part, peer, posted, subject, verify_with};
 use crate::saml::response::VerifiedAssertion;

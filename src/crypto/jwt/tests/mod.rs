@@ -9,7 +9,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::documents::{Alg, KeyState, SigningKey};
 use hellojohn_control::{Kid, Timestamp};
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use jsonwebtoken::{EncodingKey, Header};
 use serde_json::{Map, Value, json};
 

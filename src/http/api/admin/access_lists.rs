@@ -7,7 +7,7 @@ use hellojohn_api::operations::access_lists::{
 };
 use hellojohn_api::page::CountedPage;
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
 

@@ -3,7 +3,7 @@
 use axum::extract::State;
 use hellojohn_api::operations::changes::{ChangeFilter, GetChange, ListChanges, RevertChange, ShownChange};
 use hellojohn_control::Slug;
-use hellojohn_domain::change_id::{ChangeId, InvalidChangeId};
+use hellojohn_domain::control_plane::change_id::{ChangeId, InvalidChangeId};
 use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, WriteContext};

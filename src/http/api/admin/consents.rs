@@ -8,9 +8,9 @@ use hellojohn_api::operations::consents::{
     ListUserConsents, RevokeConsent, UpsertConsent, UserConsentFilter,
 };
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_domain::consent::Consent;
-use hellojohn_domain::exported_values;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::oauth::consent::Consent;
+use hellojohn_domain::values::exported_values;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::{ConsentKey, ConsentSearch, UserService};
 use hellojohn_service::{Code, Error, Principal};

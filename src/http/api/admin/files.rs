@@ -7,7 +7,7 @@ use hellojohn_api::operations::files::{
     ApplyRequest, ApplyTenantFiles, ExportTenantFiles, PlanRequest, PlanTenantFiles, TenantPlans,
 };
 use hellojohn_control::Slug;
-use hellojohn_domain::tenant_files::TenantFiles;
+use hellojohn_domain::control_plane::tenant_files::TenantFiles;
 use hellojohn_service::WriteContext;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::ControlPlaneService;

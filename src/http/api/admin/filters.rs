@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use hellojohn_control::Slug;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::organization::OrganizationRef;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
 use hellojohn_service::{Code, Error};

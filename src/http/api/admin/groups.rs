@@ -10,7 +10,7 @@ use hellojohn_api::operations::groups::{
 };
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{Patch, Tenant, source_name};
-use hellojohn_domain::role::Role;
+use hellojohn_domain::roles::role::Role;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::{ControlPlaneService, DeletedDocument, TokenCleanup};
 use hellojohn_service::user_store::UserStores;

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserStatus;
-use hellojohn_domain::{exported_values, pasted};
+use hellojohn_domain::accounts::user::UserStatus;
+use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::values::{exported_values, pasted};
 use hellojohn_service::FieldError;
 use hellojohn_service::users::{ImportLine, ImportedAccess, SubmittedLine};
 use serde_json::{Map, Value};

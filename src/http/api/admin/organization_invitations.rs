@@ -7,8 +7,8 @@ use hellojohn_api::operations::organization_invitations::{
     InviteToOrganization, ListOrganizationInvitations, NewOrganizationInvitation, OrganizationInvitationBody,
     WithdrawOrganizationInvitation,
 };
-use hellojohn_domain::email::Email;
-use hellojohn_domain::organization::OrganizationRef;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::{InvitationId, OrganizationManager, UserService};
 

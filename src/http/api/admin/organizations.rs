@@ -10,9 +10,9 @@ use hellojohn_api::operations::organizations::{
     PutOrganizationMember, RemoveOrganizationMember, UserOrganization,
 };
 use hellojohn_control::Slug;
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::pasted;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::organizations::OrganizationRef;
+use hellojohn_domain::values::pasted;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
 use hellojohn_store::pg::organization_members::OrganizationMemberQuery;

@@ -6,8 +6,8 @@ use hellojohn_api::operations::rbac::{
     ChangeRolePermissions, ChangeUserRoles, CountedRole, GetRolePermissions, GetUserRoles, ListRoles,
     PermissionChange, PermissionsAnswer, RoleChange, RoleListQuery, RolesAnswer,
 };
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::roles::role::Role;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::{NameChanges, UserService};
 

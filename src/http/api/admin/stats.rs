@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use hellojohn_api::operations::stats::GetStats;
-use hellojohn_domain::stats::TenantStats;
+use hellojohn_domain::users::stats::TenantStats;
 use hellojohn_service::user_store::UserStores;
 
 use super::tenant_or_own::TenantOrOwn;

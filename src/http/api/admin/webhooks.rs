@@ -7,7 +7,7 @@ use hellojohn_api::operations::webhooks::{
     WebhookMessageQuery, WebhookQueued, WebhookResend, WebhookStatusList,
 };
 use hellojohn_control::Slug;
-use hellojohn_domain::webhook::WebhookDelivery;
+use hellojohn_domain::events::webhook::WebhookDelivery;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::webhooks::{WebhookAction, WebhookService};
 use hellojohn_service::{Code, Error};

@@ -3,8 +3,8 @@
 
 use hellojohn_cluster::Role;
 use hellojohn_control::FORMAT;
-use hellojohn_domain::build_info::BuildInfo;
-use hellojohn_domain::database_servers::DatabaseServers;
+use hellojohn_domain::databases::servers::DatabaseServers;
+use hellojohn_domain::runtime::build_info::BuildInfo;
 use hellojohn_service::health::{HealthService, RequiredRole};
 use hellojohn_store::failover::DatabaseWatch;
 use hellojohn_store::{Database, Outage};

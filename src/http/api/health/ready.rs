@@ -11,7 +11,7 @@ use hellojohn_api::operations::health::{
     ReadyRaft,
 };
 use hellojohn_cluster::{FsStatus, NodeStatus, PeerStatus, RaftStatus, Role};
-use hellojohn_domain::build_info::BuildInfo;
+use hellojohn_domain::runtime::build_info::BuildInfo;
 use hellojohn_service::health::{HealthReport, ReadinessFailure, RequiredRole};
 use hellojohn_service::{Code, Error};
 

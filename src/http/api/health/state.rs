@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use hellojohn_domain::build_info::BuildInfo;
-use hellojohn_domain::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::build_info::BuildInfo;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_service::health::HealthService;
 use hellojohn_service::lost_time::LostTimeService;
 use metrics_exporter_prometheus::PrometheusHandle;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use hellojohn_api::operations::health::Readiness;
 use hellojohn_cluster::{FsStatus, NodeStatus, PeerStatus, RaftStatus, Role};
-use hellojohn_domain::build_info::BuildInfo;
+use hellojohn_domain::runtime::build_info::BuildInfo;
 use hellojohn_service::health::{Check, HealthReport, ReadinessFailure};
 use http_body_util::BodyExt as _;
 use serde_json::Value;

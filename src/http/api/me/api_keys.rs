@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use hellojohn_api::operations::api_keys::{ApiKeyList, CreatedApiKey, NewApiKey};
-use hellojohn_domain::api_key::ApiKeyId;
+use hellojohn_domain::sessions::api_key::ApiKeyId;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::own_account::OwnAccountService;
 

@@ -2,7 +2,7 @@
 
 use axum::Json;
 use axum::extract::State;
-use hellojohn_domain::user_export::UserExport;
+use hellojohn_domain::users::export::UserExport;
 use hellojohn_service::own_account::OwnAccountService;
 
 use crate::ApiResult;

@@ -24,7 +24,7 @@ use hellojohn_api::operations::me::{
     ListMyConsents, ListMySessions, MeBody, RevokeMyConsent, TokenBody,
 };
 use hellojohn_api::operations::pictures::{DeleteMyPicture, UploadMyPicture};
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
 use hellojohn_service::Principal;
 use hellojohn_service::own_account::OwnAccountService;
 

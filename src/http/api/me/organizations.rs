@@ -14,9 +14,9 @@ use hellojohn_api::operations::own_organizations::{
     SetMyOrganizationMemberRoles, WithdrawMyOrganizationInvitation,
 };
 use hellojohn_control::Slug;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::users::{InvitationId, OrganizationManager, UserService};
 

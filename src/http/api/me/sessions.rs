@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use hellojohn_api::PageOf;
 use hellojohn_api::operations::me::OwnSession;
-use hellojohn_domain::refresh_token::FamilyId;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::own_account::OwnAccountService;

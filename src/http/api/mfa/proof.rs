@@ -2,7 +2,7 @@
 
 use hellojohn_crypto::recovery_code::RecoveryCode;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::TotpCode;
+use hellojohn_domain::factors::mfa::TotpCode;
 use hellojohn_service::second_factors::SecondFactorProof;
 use hellojohn_service::{Error, Result};
 

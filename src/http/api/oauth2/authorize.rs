@@ -6,7 +6,7 @@ use axum::response::Response;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::ResponseMode;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::LOA_TWO;
+use hellojohn_domain::factors::mfa::LOA_TWO;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::{
     AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentPrompt, LoginPrompt, NamedClient,

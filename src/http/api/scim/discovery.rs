@@ -1,6 +1,6 @@
 //! What a SCIM client can learn about this server (RFC 7644 §4).
 
-use hellojohn_domain::scim::schema::{EMPLOYMENT, ENTERPRISE, ScimAttribute, ScimKind};
+use hellojohn_domain::sources::scim::schema::{EMPLOYMENT, ENTERPRISE, ScimAttribute, ScimKind};
 use serde_json::{Value, json};
 
 use super::MAX_PAGE;

@@ -8,8 +8,8 @@ use hellojohn_api::operations::social::{
     LOGIN_TENANT, REDIRECT_URI, UI_LOCALES,
 };
 use hellojohn_crypto::pkce::CodeChallenge;
-use hellojohn_domain::mfa::LOA_TWO;
-use hellojohn_domain::return_to::ReturnTo;
+use hellojohn_domain::factors::mfa::LOA_TWO;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{LoginService, SocialStart, SocialTarget};
 use hellojohn_service::oauth::{OAuthService, PageTenant, Params};
@@ -17,11 +17,10 @@ use hellojohn_service::{Code, Error, Result};
 
 use super::providers::find_page_tenant;
 use super::{COOKIE, COOKIE_LIFE, account_choice, reads_pages, redirect, redirect_to_application};
-use crate::ApiResult;
 use crate::api::oauth2;
-use crate::pages;
 use crate::server::cookies::{self, CookieRules};
 use crate::server::extract::Extracted;
+use crate::{ApiResult, pages};
 
 /// Longest accepted `login_hint` and `ui_locales`, in bytes.
 const MAX_HINT: usize = 320;

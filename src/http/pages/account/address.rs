@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use hellojohn_domain::email::Email;
+use hellojohn_domain::accounts::email::Email;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::own_account::OwnAccountService;

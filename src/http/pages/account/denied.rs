@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_control::documents::{ClientOrganizations, GrantType};
-use hellojohn_domain::email::Email;
+use hellojohn_domain::accounts::email::Email;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::users::{RequestableGroup, UserService};

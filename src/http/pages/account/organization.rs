@@ -7,8 +7,8 @@ use hellojohn_api::operations::organization_invitations::NewOrganizationInvitati
 use hellojohn_api::operations::own_organizations::OwnOrganization;
 use hellojohn_api::page::MAX_LIMIT;
 use hellojohn_control::documents::OrganizationSettings;
-use hellojohn_domain::organization::{OrganizationRef, OrganizationStatus};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::organizations::{OrganizationRef, OrganizationStatus};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::console::granted_setup_link;
 use hellojohn_service::oauth::Params;

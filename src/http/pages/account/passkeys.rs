@@ -6,7 +6,7 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
-use hellojohn_domain::any_base64;
+use hellojohn_domain::values::any_base64;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::own_account::{OwnAccountService, Passkey};

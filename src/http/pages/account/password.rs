@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::Response;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::PASSWORD;
+use hellojohn_domain::login::first_factor::PASSWORD;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::own_account::PasswordChange;

@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use hellojohn_domain::phone_number::PhoneNumber;
+use hellojohn_domain::accounts::phone_number::PhoneNumber;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::own_account::OwnAccountService;

@@ -7,7 +7,7 @@ use axum::response::Response;
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::recovery_code::{InvalidRecoveryCode, RecoveryCodeForm};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::mfa::TotpCode;
+use hellojohn_domain::factors::mfa::TotpCode;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::own_account::{OwnAccountService, Reauthentication};

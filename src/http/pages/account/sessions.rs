@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use axum::response::Response;
-use hellojohn_domain::refresh_token::{FamilyGrant, FamilyId, Session, SessionKind};
+use hellojohn_domain::sessions::refresh_token::{FamilyGrant, FamilyId, Session, SessionKind};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::own_account::OwnAccountService;

@@ -3,11 +3,11 @@
 use axum::extract::{FromRequestParts, RawPathParams};
 use axum::http::request::Parts;
 use hellojohn_control::{ClientId, Kid, Slug};
-use hellojohn_domain::api_key::ApiKeyId;
-use hellojohn_domain::organization::OrganizationRef;
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::organizations::OrganizationRef;
+use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::sessions::api_key::ApiKeyId;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_service::users::{InvitationId, LinkId, PasskeyId};
 use hellojohn_service::{Code, Error};
 use uuid::Uuid;

@@ -10,7 +10,7 @@ use axum::extract::{Request, State};
 use hellojohn_api::json::is_spelling_of;
 use hellojohn_api::parameter::LIMIT;
 use hellojohn_api::{OperationSpec, openapi, operations};
-use hellojohn_domain::suggest::nearest;
+use hellojohn_domain::values::suggest::nearest;
 use hellojohn_service::{Code, Error};
 
 use super::BoxedHandler;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use hellojohn_control::documents::{ClientPatch, Patch, is_same_resource};
-use hellojohn_domain::tenant_files::{TENANT_DOCUMENT, client_document};
+use hellojohn_domain::control_plane::tenant_files::{TENANT_DOCUMENT, client_document};
 use serde_json::{Map, Value};
 
 use super::draft::TenantDraft;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use hellojohn_api::operations::files::ApplyRequest;
 use hellojohn_control::documents::{Patch, SettingsPatch, Tenant, TenantPatch};
 use hellojohn_control::{Command, Outcome, Slug, TenantEntry, limits};
-use hellojohn_domain::tenant_files::DocumentProblem;
+use hellojohn_domain::control_plane::tenant_files::DocumentProblem;
 
 use super::clients::bring_short_secret;
 use super::draft::TenantDraft;

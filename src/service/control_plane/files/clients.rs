@@ -6,8 +6,10 @@ use std::sync::Arc;
 use hellojohn_control::documents::{AuthMethod, Client, NewClientSecret, ScopeCatalogue};
 use hellojohn_control::{ClientId, Command, TenantEntry};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::client_secret::is_short_client_secret;
-use hellojohn_domain::tenant_files::{CLIENT_FILE, CLIENT_SECRET, TenantFiles, client_document};
+use hellojohn_domain::applications::client_secret::is_short_client_secret;
+use hellojohn_domain::control_plane::tenant_files::{
+    CLIENT_FILE, CLIENT_SECRET, TenantFiles, client_document,
+};
 use serde_json::{Map, Value, json};
 
 use super::draft::TenantDraft;

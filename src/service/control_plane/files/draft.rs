@@ -8,7 +8,7 @@ use hellojohn_control::audit::Difference;
 use hellojohn_control::documents::{Client, ClientPatch, ScopeCatalogue, Tenant, TenantPatch};
 use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{Command, Reject, Slug, TenantEntry, View, for_each_difference, limits};
-use hellojohn_domain::tenant_files::{
+use hellojohn_domain::control_plane::tenant_files::{
     DocumentProblem, PLANS_PER_REQUEST, PlannedChange, SCOPES_DOCUMENT, TENANT_DOCUMENT, TenantFiles,
     TenantPlan, client_document,
 };

@@ -7,7 +7,7 @@ use hellojohn_control::documents::{
 };
 use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{Slug, TenantEntry, View};
-use hellojohn_domain::tenant_files::{CLIENT_FILE, TENANT_FILE, TenantFiles};
+use hellojohn_domain::control_plane::tenant_files::{CLIENT_FILE, TENANT_FILE, TenantFiles};
 use serde_json::{Map, Value, json};
 
 use super::permissions::read_permissions;

@@ -1,7 +1,7 @@
 //! The groups that files rename or delete.
 
-use hellojohn_domain::role::Role;
-use hellojohn_domain::tenant_files::RemovedGroup;
+use hellojohn_domain::control_plane::tenant_files::RemovedGroup;
+use hellojohn_domain::roles::role::Role;
 use serde_json::{Map, Value};
 
 use super::draft::TenantDraft;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use hellojohn_api::operations::tenants::{PutTenantQuery, TenantInput};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{ClientPatch, Patch, Tenant};
-use hellojohn_domain::tenant_files::TenantFiles;
+use hellojohn_domain::control_plane::tenant_files::TenantFiles;
 
 use super::draft::TenantDraft;
 use crate::control_plane::{ControlPlaneService, tenant_admin_rules};

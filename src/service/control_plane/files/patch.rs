@@ -1,7 +1,7 @@
 //! Reads the file of a tenant or client as a merge patch, and reports every field that does not fit.
 
 use hellojohn_api::json::from_value;
-use hellojohn_domain::tenant_files::{FieldRemovals, FileField};
+use hellojohn_domain::control_plane::tenant_files::{FieldRemovals, FileField};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 

@@ -6,7 +6,7 @@ use hellojohn_api::json::from_value;
 use hellojohn_api::operations::scopes::ScopeInput;
 use hellojohn_control::documents::{Scope, ScopeCatalogue};
 use hellojohn_control::{Command, Reject, ScopesMode};
-use hellojohn_domain::tenant_files::SCOPES_DOCUMENT;
+use hellojohn_domain::control_plane::tenant_files::SCOPES_DOCUMENT;
 use serde_json::Value;
 
 use super::draft::TenantDraft;

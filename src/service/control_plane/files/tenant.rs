@@ -7,8 +7,8 @@ use hellojohn_control::documents::{
     DiscoveryEndpoints, IssuerMode, Patch, SecretField, SourceField, Tenant, TenantPatch,
 };
 use hellojohn_control::{Command, Sealed};
-use hellojohn_domain::role::Role;
-use hellojohn_domain::tenant_files::{TENANT_DOCUMENT, TENANT_FILE};
+use hellojohn_domain::control_plane::tenant_files::{TENANT_DOCUMENT, TENANT_FILE};
+use hellojohn_domain::roles::role::Role;
 use serde_json::{Map, Value, json};
 
 use super::draft::TenantDraft;

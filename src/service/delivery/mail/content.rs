@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use hellojohn_connectors::mail::MailValues;
 use hellojohn_control::Timestamp;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::sender::HeaderLine;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::delivery::sender::HeaderLine;
 use hellojohn_texts::Language;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;

@@ -9,8 +9,8 @@ use std::sync::{Mutex, PoisonError};
 use hellojohn_connectors::mail::MailBranding;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Sealed, Slug, Timestamp};
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::rng;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::runtime::rng;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

@@ -9,11 +9,11 @@ use hellojohn_connectors::mail::{MailBranding, MailValues, Message, RenderedMail
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::opaque_token::OpaqueToken;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::rng;
-use hellojohn_domain::sender::HeaderLine;
-use hellojohn_domain::sent_code::SENT_CODE_TTL;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::delivery::sender::HeaderLine;
+use hellojohn_domain::factors::sent_code::SENT_CODE_TTL;
+use hellojohn_domain::runtime::rng;
 use hellojohn_store::RequestScope;
 use hellojohn_texts::{Language, duration, fill};
 

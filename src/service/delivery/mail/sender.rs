@@ -14,9 +14,9 @@ use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_control::{Sealed, Slug, Timestamp, View};
 use hellojohn_crypto::sealed::OpenError;
 use hellojohn_crypto::subject_key::SubjectHasher;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::sender::{HeaderLine, Sender};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::delivery::sender::{HeaderLine, Sender};
 use hellojohn_store::Database;
 use hellojohn_store::pg::outbox::{QueuedMail, Taken};
 

@@ -3,12 +3,12 @@
 use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryUser};
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::{SourceKind, Tenant};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::personal_name::valid_name;
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::audit::truncate_visible;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::personal_name::valid_name;
-use hellojohn_domain::rng;
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
 use hellojohn_texts::Language;
 

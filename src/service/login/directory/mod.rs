@@ -13,8 +13,8 @@ use hellojohn_config::value::net::Network;
 use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryError, DirectoryVerdict};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{SecretField, SourceKind, Tenant};
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::role::Role;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::roles::role::Role;
 use hellojohn_store::RequestScope;
 
 pub(super) use self::route::{DirectoryRoute, is_of_directory};

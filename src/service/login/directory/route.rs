@@ -2,8 +2,8 @@
 //! account to no directory, and that of one company never to another's.
 
 use hellojohn_control::documents::{Directory, SourceKey, SourceKind, Tenant, source_name};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::pasted;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::values::pasted;
 
 use crate::Result;
 use crate::login::LoginService;

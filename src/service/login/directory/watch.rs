@@ -8,8 +8,8 @@ use data_encoding::HEXLOWER;
 use futures::StreamExt as _;
 use hellojohn_connectors::providers::directory::{DirectoryAccess, DirectoryUser};
 use hellojohn_control::documents::{SourceKind, Tenant};
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::roles::role::Role;
 
 use super::directory_failed;
 use crate::Result;

@@ -10,10 +10,10 @@ use hellojohn_connectors::providers::{Provider, ProviderAddress, ProviderIdentit
 use hellojohn_control::documents::{Client, SourceKind};
 use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{TenantEntry, Timestamp};
-use hellojohn_domain::email::Email;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::rng;
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::{NewIdentity, ProviderLink, ProviderProfile};
 

@@ -11,9 +11,9 @@ use hellojohn_control::documents::{Client, SocialKind, SourceKind};
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::return_to::ReturnTo;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_store::UnitOfWork;
 use sha2::{Digest as _, Sha256};
 

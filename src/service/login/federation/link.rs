@@ -1,8 +1,8 @@
 //! Links an identity to the account whose owner has asked for that on the account page. The addresses need not be the same.
 
 use hellojohn_crypto::cookie_tokens::CookieTokens;
-use hellojohn_domain::mail::MailKind;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::delivery::mail::MailKind;
 
 use super::account::ProviderLogin;
 use crate::account_linker::find_provider_link;

@@ -5,9 +5,9 @@
 
 use hellojohn_connectors::providers::{ProviderAddress, ProviderIdentity};
 use hellojohn_control::documents::SourceKind;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::personal_name::valid_name;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::personal_name::valid_name;
+use hellojohn_domain::accounts::user::User;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::identities::ProviderProfile;
 

@@ -7,7 +7,7 @@ use hellojohn_connectors::providers::defaults_of;
 use hellojohn_control::documents::{Client, SocialKind, SocialProvider, SourceKey, Tenant};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::pkce::new_verifier;
-use hellojohn_domain::first_factor::{FirstFactor, PASSWORD};
+use hellojohn_domain::login::first_factor::{FirstFactor, PASSWORD};
 use url::Url;
 
 use crate::access::check_client;

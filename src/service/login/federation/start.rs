@@ -7,11 +7,11 @@ use hellojohn_control::documents::{Client, ClientType, SocialKind};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::pkce::new_verifier;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::consent::is_privileged_scope;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::return_to::ReturnTo;
-use hellojohn_domain::rng;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::login::return_to::ReturnTo;
+use hellojohn_domain::oauth::consent::is_privileged_scope;
+use hellojohn_domain::runtime::rng;
 use serde::{Deserialize, Serialize};
 
 use super::state::SocialState;

@@ -12,7 +12,7 @@ use hellojohn_control::format::APPLICATIONS_FORMAT;
 use hellojohn_control::{ClientId, Slug, Timestamp};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

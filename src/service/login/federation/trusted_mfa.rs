@@ -2,9 +2,9 @@
 
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::first_factor::FirstFactor;
-use hellojohn_domain::provider_mfa::{AMR_PROVIDER_MFA, has_trusted_mfa};
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::login::provider_mfa::{AMR_PROVIDER_MFA, has_trusted_mfa};
 use hellojohn_store::UnitOfWork;
 
 use crate::Result;

@@ -1,7 +1,7 @@
 //! The headers in which a protected site receives the user.
 
 use hellojohn_control::documents::{ClaimSource, Client, UserField};
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::user::User;
 
 use crate::tokens::RoleClaims;
 use crate::tokens::source_values::source_texts;

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use hellojohn_control::documents::SourceKind;
-use hellojohn_domain::email::Email;
-use hellojohn_domain::scim::mapping::mapped_values;
-use hellojohn_domain::scim::schema::ScimKind;
-use hellojohn_domain::scim::{ScimFault, ScimObject};
-use hellojohn_domain::user::{User, UserId, UserStatus};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId, UserStatus};
+use hellojohn_domain::sources::scim::mapping::mapped_values;
+use hellojohn_domain::sources::scim::schema::ScimKind;
+use hellojohn_domain::sources::scim::{ScimFault, ScimObject};
 use hellojohn_store::UnitOfWork;
 use hellojohn_texts::Language;
 use serde_json::Value;

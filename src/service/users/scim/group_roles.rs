@@ -7,8 +7,8 @@ use std::time::Duration;
 use data_encoding::HEXLOWER;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{ScimSource, SourceKind, Tenant};
-use hellojohn_domain::role::Role;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::roles::role::Role;
 use hellojohn_store::UnitOfWork;
 use unicode_normalization::UnicodeNormalization as _;
 

@@ -1,8 +1,8 @@
 //! The name and the language of a user, from the attributes of RFC 7643 §4.1.1.
 
-use hellojohn_domain::personal_name::valid_name;
-use hellojohn_domain::scim::ScimObject;
-use hellojohn_domain::user::User;
+use hellojohn_domain::accounts::personal_name::valid_name;
+use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::sources::scim::ScimObject;
 use serde_json::Value;
 
 use crate::account_fields::FieldErrors;

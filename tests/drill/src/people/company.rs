@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn_domain::clock::{Clock as _, SystemClock};
+use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use hellojohn_harness::client::NodeAnswer;
 use hellojohn_harness::saml_provider::SamlStandIn;
 use reqwest::{Method, Url};

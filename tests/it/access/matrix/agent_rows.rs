@@ -1,6 +1,6 @@
 //! The rows of an agent that holds a code and tokens for an API of the tenant.
 
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::access::{AccessPoint, AccessRefusal};
 use serde_json::json;
 

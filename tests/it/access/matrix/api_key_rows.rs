@@ -1,6 +1,6 @@
 //! The rows of an API key for a protected site.
 
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::access::{AccessPoint, AccessRefusal};
 use serde_json::json;
 

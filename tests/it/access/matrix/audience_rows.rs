@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::access::{AccessPoint, AccessRefusal};
 use serde_json::{Value, json};
 

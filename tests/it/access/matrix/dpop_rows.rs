@@ -1,6 +1,6 @@
 //! The rows of tokens that are bound by DPoP. They run with the password alone.
 
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::access::AccessPoint;
 use serde_json::json;
 

@@ -1,7 +1,7 @@
 //! The rows of a member whose credentials name an organization. One login method suffices for them.
 
 use hellojohn_control::documents::LoginRequirement;
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::access::AccessRefusal::{
     self, NotMember, OrganizationLoginOnly, OrganizationNotChosen, OutsideNetworks,
 };

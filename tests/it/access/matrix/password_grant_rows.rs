@@ -1,6 +1,6 @@
 //! The rows of the password grant, and of the tokens that it gives.
 
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::access::AccessPoint;
 use serde_json::{Value, json};
 

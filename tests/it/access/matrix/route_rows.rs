@@ -13,7 +13,7 @@ use futures::{FutureExt as _, SinkExt as _, StreamExt as _};
 use hellojohn::boot::lifecycle::Shutdown;
 use hellojohn::boot::listeners::{Limits, Listener, ListenerSettings};
 use hellojohn_config::value::net::ListenAddr;
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_harness::grpc::verify_token;
 use hellojohn_http::Credential;
 use hellojohn_http::server::response_cache::ListenerService;

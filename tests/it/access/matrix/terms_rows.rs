@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hellojohn_domain::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::access::AccessPoint;
 
 use super::{Matrix, Reason, driven_points};

@@ -1,6 +1,6 @@
 //! The steps in which an actor logs in with what they hold.
 
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::{Value, json};
 
 use super::accounts::Author;

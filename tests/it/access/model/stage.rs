@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use sqlx::PgConnection;
 
 use super::accounts::{Author, Deed};

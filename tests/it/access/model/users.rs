@@ -1,6 +1,6 @@
 //! What an actor does to an account or an organization, with a login or a mailed link.
 
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::{Value, json};
 
 use super::accounts::Author;

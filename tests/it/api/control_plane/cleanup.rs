@@ -6,7 +6,7 @@ use hellojohn_cluster::Sealing;
 use hellojohn_control::documents::ClientPatch;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::sealed::Sealer;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_service::control_plane::TokenCleanup;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_store::pg::live_clients::LiveSessions;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use hellojohn_config::yaml;
-use hellojohn_domain::tenant_files::file_schemas;
+use hellojohn_domain::control_plane::tenant_files::file_schemas;
 use proptest::prelude::{BoxedStrategy, Just, Strategy, any};
 use proptest::sample::select;
 use proptest::strategy::ValueTree as _;

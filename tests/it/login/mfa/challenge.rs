@@ -122,7 +122,7 @@ async fn a_step_is_accepted_once_and_none_before_it_afterwards() {
     let world = World::new().await;
     let ann = world.holder("acme", "ann@example.com").await;
     world.clock.advance(Duration::from_secs(300));
-    let now = hellojohn_domain::clock::Clock::now(world.clock.as_ref());
+    let now = hellojohn_domain::runtime::clock::Clock::now(world.clock.as_ref());
     let at = |steps: i64| {
         super::totp(&ann.secret, hellojohn_control::Timestamp::from_secs(now.secs() + steps * 30))
     };

@@ -18,7 +18,7 @@ mod secrets;
 use std::time::Duration;
 
 use hellojohn_control::Timestamp;
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::{Value, json};
 
 use crate::harness::totp::totp;

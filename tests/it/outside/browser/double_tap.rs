@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hellojohn_domain::clock::{Clock as _, SystemClock};
+use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 
 use super::app::WELCOME;
 use super::{BrowserTestNode, PASSWORD};

@@ -1,6 +1,6 @@
 //! Accessibility and layout of the pages: contrast, small screens, dark mode.
 
-use hellojohn_domain::clock::{Clock as _, SystemClock};
+use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use serde_json::{Value, json};
 use tokio::process::Command;
 

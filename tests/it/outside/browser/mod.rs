@@ -19,7 +19,7 @@ mod ways;
 
 use std::time::{Duration, Instant};
 
-use hellojohn_domain::clock::{Clock as _, SystemClock};
+use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use reqwest::Method;
 use serde_json::{Value, json};
 use url::Url;

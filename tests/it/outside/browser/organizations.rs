@@ -6,7 +6,7 @@ use axum::Router;
 use axum::http::Uri;
 use axum::response::Html;
 use axum::routing::get;
-use hellojohn_domain::clock::{Clock as _, SystemClock};
+use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use hellojohn_harness::saml_provider::SamlStandIn;
 use reqwest::Method;
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //! The claims of organizations against the library `@auth0/auth0-auth-js`.
 
-use hellojohn_domain::clock::Clock as _;
+use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::json;
 
 use super::runtimes::ProgramRuntime;

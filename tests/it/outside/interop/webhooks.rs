@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hellojohn_crypto::webhook_signature::new_webhook_secret;
-use hellojohn_domain::rng::OsRng;
+use hellojohn_domain::runtime::rng::OsRng;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 

@@ -4,8 +4,8 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use hellojohn_api::operations::api_keys::ApiKeyList;
-use hellojohn_domain::api_key::ApiKeyId;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sessions::api_key::ApiKeyId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
 

@@ -7,9 +7,9 @@ use hellojohn_api::operations::help_desk::{
     GetMailFailures, ListUserHistory, ListUserMails, ListUserTerms, MakeRecoveryLink, NewRecoveryLink,
 };
 use hellojohn_control::Slug;
-use hellojohn_domain::mail_log::{MailFailures, UserMails};
-use hellojohn_domain::terms::UserTerms;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::terms::UserTerms;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::delivery::mail_log::{MailFailures, UserMails};
 use hellojohn_service::audit::{Administrator, audit_item};
 use hellojohn_service::users::UserService;
 

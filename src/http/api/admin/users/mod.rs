@@ -25,7 +25,7 @@ use hellojohn_api::operations::users::{
     NewUser, RemoveUserLink, RemoveUserPasskey, ResetUserMfa, SearchUsers, UnlockUser, UserAnswer, UserBody,
     UserPatch,
 };
-use hellojohn_domain::user::{User, UserId};
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
 

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use hellojohn_api::operations::users::UserPasskeys;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::{PasskeyId, UserService};
 

@@ -4,8 +4,8 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use hellojohn_api::operations::users::{EndedSessions, SessionBody};
-use hellojohn_domain::refresh_token::FamilyId;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
 

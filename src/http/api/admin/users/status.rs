@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use hellojohn_api::operations::users::UserAnswer;
-use hellojohn_domain::user::UserId;
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
 

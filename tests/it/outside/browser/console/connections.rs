@@ -1,6 +1,6 @@
 //! Tasks on identity providers and companies. They save settings, and call no provider or directory.
 
-use hellojohn_domain::clock::{Clock as _, SystemClock};
+use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use hellojohn_harness::saml_provider::{ENTITY_ID, SamlStandIn};
 
 use super::walk::ConsoleWalk;

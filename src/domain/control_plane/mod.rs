@@ -1,0 +1,7 @@
+//! What surrounds a write to the control plane: its files, its id, warnings and predictions.
+//! The documents themselves are in `hellojohn-control`.
+
+pub mod change_id;
+pub mod config_warnings;
+pub mod predicted_access;
+pub mod tenant_files;

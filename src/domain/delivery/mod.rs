@@ -1,0 +1,5 @@
+//! The kinds of emails, their senders, and what became of them.
+
+pub mod mail;
+pub mod mail_log;
+pub mod sender;

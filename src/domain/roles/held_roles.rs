@@ -1,0 +1,150 @@
+//! The roles that are stored for a user, and which roles follow from them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hellojohn_control::Timestamp;
+use hellojohn_control::documents::{Client, SourceKind, Tenant};
+use serde::Deserialize;
+
+use crate::login::first_factor::FirstFactor;
+use crate::roles::role::Role;
+
+/// A user's stored roles and groups, each with its terms. Call [`Self::at`] on what a statement returns, unless a unit of work
+/// has done so.
+#[derive(Debug, Clone, Default, Deserialize)]
+pub struct HeldRoles(BTreeMap<Role, RoleTerms>);
+
+/// How long a stored role lasts.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(untagged)]
+enum RoleTerms {
+    /// The sources that map it. One that an administrator has given has none.
+    Sources(Vec<String>),
+    /// An administrator has given it until this time, in milliseconds since 1970.
+    Expiry(i64),
+}
+
+impl RoleTerms {
+    fn expiry(&self) -> Option<Timestamp> {
+        match self {
+            Self::Sources(_) => None,
+            Self::Expiry(millis) => Some(Timestamp::from_millis(*millis)),
+        }
+    }
+}
+
+impl HeldRoles {
+    /// Those that have not expired at this time.
+    #[must_use]
+    pub fn at(mut self, time: Timestamp) -> Self {
+        self.0.retain(|_, terms| terms.expiry().is_none_or(|end| time < end));
+        self
+    }
+
+    /// Whether one of them expires.
+    pub fn has_expiry(&self) -> bool {
+        self.0.values().any(|terms| terms.expiry().is_some())
+    }
+
+    /// The expiry of each stored role that has one, by its present name. Deleted groups are left out.
+    pub fn expiries(&self, tenant: &Tenant) -> BTreeMap<String, Timestamp> {
+        let named = self.0.iter().map(|(role, terms)| (tenant.present_name(role.as_str()), terms));
+        named
+            .filter(|(name, _)| !tenant.deleted_groups.contains(*name))
+            .filter_map(|(name, terms)| Some((name.to_owned(), terms.expiry()?)))
+            .collect()
+    }
+
+    /// Whether a source of this kind maps the stored role that has this present name.
+    pub fn is_mapped_by(&self, tenant: &Tenant, name: &str, kind: SourceKind) -> bool {
+        let prefix = kind.qualify("");
+        self.0.iter().any(|(role, terms)| {
+            tenant.present_name(role.as_str()) == name
+                && matches!(terms, RoleTerms::Sources(sources) if sources.iter().any(|source| source.starts_with(&prefix)))
+        })
+    }
+
+    /// The first expiry after which the remaining roles do not suffice. `None` if they always do.
+    pub fn suffice_until(&self, suffice: impl Fn(Self) -> bool) -> Option<Timestamp> {
+        let ends: BTreeSet<Timestamp> = self.0.values().filter_map(RoleTerms::expiry).collect();
+        ends.into_iter().find(|end| !suffice(self.clone().at(*end)))
+    }
+
+    /// The stored roles. No group includes a `sys:` role, so all of those are here.
+    pub fn stored(&self) -> impl Iterator<Item = &Role> {
+        self.0.keys()
+    }
+
+    /// What is left when these roles are taken away.
+    pub fn without(&self, removed: &[Role]) -> Self {
+        let mut left = self.clone();
+        left.0.retain(|role, _| !removed.contains(role));
+        left
+    }
+
+    /// The roles of all sessions together, with those that groups include.
+    pub fn of_account<'a>(&'a self, tenant: &'a Tenant) -> BTreeSet<&'a str> {
+        tenant.with_included_roles(self.stored().map(Role::as_str))
+    }
+
+    /// The roles of one session, with those that groups include. A provider sends groups only at a login, so its roles count only
+    /// in the sessions that began there.
+    pub fn of_session<'a>(&'a self, tenant: &'a Tenant, amr: &[String]) -> BTreeSet<&'a str> {
+        let first = FirstFactor::from_amr(amr);
+        let counts = |terms: &RoleTerms| match terms {
+            RoleTerms::Sources(sources) => counts_in_session(tenant, first.as_ref(), sources),
+            RoleTerms::Expiry(_) => true,
+        };
+        tenant.with_included_roles(
+            self.0.iter().filter(|(_, terms)| counts(terms)).map(|(role, _)| role.as_str()),
+        )
+    }
+}
+
+/// Whether a role that these sources map counts in a session with this first factor. A role without a source always does.
+pub(crate) fn counts_in_session(tenant: &Tenant, first: Option<&FirstFactor>, sources: &[String]) -> bool {
+    let is_present = |source: &String| {
+        SourceKind::split(source).is_some_and(|(kind, id)| {
+            let began_there =
+                matches!(first, Some(FirstFactor::Provider(name)) if tenant.source_id(kind, name) == id);
+            if kind == SourceKind::Provider { began_there } else { tenant.has_source(kind, id) }
+        })
+    };
+    sources.is_empty() || sources.iter().any(is_present)
+}
+
+/// The roles of a client itself, with those that groups include. None is a `sys:` role.
+pub fn service_roles<'a>(tenant: &'a Tenant, client: &'a Client) -> BTreeSet<&'a str> {
+    let names = client.service_roles.iter().map(String::as_str);
+    tenant.with_included_roles(names.filter(|name| Role::parse(name).is_ok_and(|role| !role.is_system())))
+}
+
+/// The role and all groups that include it, with their former names. Empty for a deleted group.
+pub fn roles_that_give<'a>(tenant: &'a Tenant, role: &'a str) -> Vec<&'a str> {
+    let mut included_by: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (name, group) in &tenant.settings.groups {
+        for included in &group.roles {
+            included_by.entry(included.as_str()).or_default().push(name.as_str());
+        }
+    }
+    let (mut found, mut open) = (BTreeSet::<&str>::new(), vec![tenant.present_name(role)]);
+    while let Some(name) = open.pop() {
+        if !tenant.deleted_groups.contains(name) && found.insert(name) {
+            open.extend(included_by.remove(name).unwrap_or_default());
+        }
+    }
+    let former = tenant.renamed_groups.iter().filter(|(_, renamed)| found.contains(renamed.to.as_str()));
+    former.map(|(name, _)| name.as_str()).chain(found.iter().copied()).collect()
+}
+
+/// Those of a session's roles that the client receives.
+pub fn visible_roles(roles: &BTreeSet<&str>, tenant: &Tenant, client: &Client) -> Vec<Role> {
+    let is_hidden = |name: &str| {
+        tenant.settings.groups.contains_key(name)
+            && client
+                .visible_groups
+                .as_ref()
+                .is_some_and(|visible| !visible.iter().any(|group| group == name))
+    };
+    roles.iter().filter(|name| !is_hidden(name)).filter_map(|name| Role::parse(name).ok()).collect()
+}

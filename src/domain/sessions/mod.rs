@@ -1,0 +1,5 @@
+//! What a login leaves behind: browser sessions, families of refresh tokens, and API keys.
+
+pub mod api_key;
+pub mod browser_session;
+pub mod refresh_token;
