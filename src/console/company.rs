@@ -8,7 +8,7 @@ use hellojohn_control::documents::{SocialKind, SourceKind, TenantSettings};
 use hellojohn_domain::sources::activity::SourceActivity;
 use hellojohn_service::Error;
 use hellojohn_service::console::link_covers_its_parts;
-use hellojohn_store::pg::source_activity::{MAX_COUNTED_MEMBERS, MAX_COUNTED_USERS};
+use hellojohn_store::pg::sources::activity::{MAX_COUNTED_MEMBERS, MAX_COUNTED_USERS};
 use serde::Serialize;
 use serde_json::json;
 

@@ -22,7 +22,7 @@ use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::roles::role::Role;
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::sessions::refresh_token::FamilyId;
-use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
+use hellojohn_store::pg::tokens::status::{ClaimedSession, TokenStatus};
 use serde_json::{Map, Value};
 
 use super::principal::{ADMIN_SCOPE, Authorizer, Principal, PrincipalGrant};

@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use hellojohn_cluster::ControlPlane;
 use hellojohn_control::Timestamp;
 use hellojohn_domain::runtime::clock::Clock;
-use hellojohn_store::pg::node_heartbeats::ClockComparison;
+use hellojohn_store::pg::health::node_heartbeats::ClockComparison;
 use hellojohn_store::{Database, Pools};
 use tokio::time::timeout;
 

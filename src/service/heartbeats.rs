@@ -8,7 +8,7 @@ use hellojohn_cluster::ProposeError;
 use hellojohn_control::Slug;
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_store::Database;
-use hellojohn_store::pg::node_heartbeats::NodeHeartbeat;
+use hellojohn_store::pg::health::node_heartbeats::NodeHeartbeat;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

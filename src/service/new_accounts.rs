@@ -8,7 +8,7 @@ use hellojohn_domain::accounts::user_origin::UserOrigin;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_domain::runtime::rng::{self, Rng};
 use hellojohn_store::pg::audit::AuditRow;
-use hellojohn_store::pg::import::{ImportDigest, ImportedAccount};
+use hellojohn_store::pg::users::import::{ImportDigest, ImportedAccount};
 use hellojohn_store::{StoreError, UnitOfWork};
 use serde_json::json;
 

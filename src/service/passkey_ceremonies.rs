@@ -13,7 +13,7 @@ use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::passkeys::Passkey;
+use hellojohn_store::pg::factors::passkeys::Passkey;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 

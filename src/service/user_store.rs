@@ -13,7 +13,7 @@ use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_store::migrate::{self, MigrationError, TestedConnection};
-use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
+use hellojohn_store::pg::tokens::status::{ClaimedSession, TokenStatus};
 use hellojohn_store::{
     self as store, Database, Dsn, Outage, Pools, RequestScope, TenantGeneration, UnitOfWork,
 };

@@ -11,7 +11,7 @@ use hellojohn_control::documents::SourceKey;
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::accounts::username::UsernameStem;
 use hellojohn_domain::runtime::rng::Rng;
-use hellojohn_store::pg::usernames::ProposedUsername;
+use hellojohn_store::pg::accounts::usernames::ProposedUsername;
 use hellojohn_store::{StoreError, UnitOfWork};
 
 use crate::Error;

@@ -16,7 +16,7 @@ use hellojohn_control::documents::UserStore;
 use hellojohn_control::{Sealed, Slug};
 use hellojohn_store::maintenance::DumpSchema;
 use hellojohn_store::ownership::{ClusterClaim, DatabaseKind};
-use hellojohn_store::pg::backups::BackupRecord;
+use hellojohn_store::pg::databases::backups::BackupRecord;
 use hellojohn_store::{Dsn, Outage, Pools};
 use uuid::Uuid;
 

@@ -6,8 +6,8 @@ use std::collections::hash_map::Entry;
 use hellojohn_control::documents::Tenant;
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::live_logins::AccountWithLinks;
-use hellojohn_store::pg::user_cohorts::{CohortRow, CohortSplit};
+use hellojohn_store::pg::access::{CohortRow, CohortSplit};
+use hellojohn_store::pg::sessions::live_logins::AccountWithLinks;
 use uuid::Uuid;
 
 use super::login_methods::deciding_domains;

@@ -4,7 +4,7 @@ use hellojohn_control::documents::{Client, GrantType, TenantApi};
 use hellojohn_control::{ScopeName, TenantEntry};
 use hellojohn_crypto::jwt::AccessClaims;
 use hellojohn_domain::oauth::consent::is_privileged_scope;
-use hellojohn_store::pg::token_status::SessionOfToken;
+use hellojohn_store::pg::tokens::status::SessionOfToken;
 
 use super::AccessRequest;
 use super::client_tokens::issued_at;

@@ -15,8 +15,8 @@ use hellojohn_domain::roles::expiry::earlier_expiry;
 use hellojohn_domain::sessions::api_key::StoredApiKey;
 use hellojohn_domain::sessions::browser_session::BrowserSession;
 use hellojohn_domain::sessions::refresh_token::{Authentication, FamilyGrant, TokenFamily};
-use hellojohn_store::pg::locked_code::SessionOfCode;
-use hellojohn_store::pg::token_status::SessionOfToken;
+use hellojohn_store::pg::oauth::codes::locked_redemption::SessionOfCode;
+use hellojohn_store::pg::tokens::status::SessionOfToken;
 
 use super::AccessRefusal;
 use super::default_audiences::{AllowingAudiences, DefaultAudience};

@@ -4,8 +4,8 @@
 use std::collections::HashMap;
 
 use hellojohn_control::{TenantEntry, Timestamp};
-use hellojohn_store::pg::live_clients::LiveSessions;
-use hellojohn_store::pg::live_logins::SessionOrigin;
+use hellojohn_store::pg::sessions::live_clients::LiveSessions;
+use hellojohn_store::pg::sessions::live_logins::SessionOrigin;
 use hellojohn_store::{StoreError, UnitOfWork};
 use uuid::Uuid;
 

@@ -6,7 +6,7 @@ use hellojohn_control::documents::{SourceKind, Tenant};
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::identities::ProviderLink;
+use hellojohn_store::pg::sources::identities::ProviderLink;
 
 use super::AccountLinker;
 use crate::Result;

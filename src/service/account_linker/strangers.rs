@@ -11,7 +11,7 @@ use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_domain::sessions::browser_session::BrowserSession;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::identities::ProviderLink;
+use hellojohn_store::pg::sources::identities::ProviderLink;
 
 use super::{AccountLinker, unlink_provider};
 use crate::accounts::{FactorChange, FactorChanger, LogoutCause, PasswordUpdate, end_logins};

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::jwt::{TokenError, UnverifiedToken};
 use hellojohn_domain::accounts::user::UserStatus;
-use hellojohn_store::pg::token_status::ClaimedSession;
+use hellojohn_store::pg::tokens::status::ClaimedSession;
 
 use super::{Authenticator, TokenUser, principal_of, token_refused, token_user_in, verify_for_any_audience};
 use crate::access::AccessPoint;

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use hellojohn_control::audit::{AuditRecord, RESTORE_ACTION, undone_by};
 use hellojohn_domain::control_plane::change_id::ChangeId;
-use hellojohn_store::pg::control_audit::ChangeQuery;
+use hellojohn_store::pg::audit::control_plane::ChangeQuery;
 
 use super::ControlPlaneService;
 use crate::user_store::UserStores;

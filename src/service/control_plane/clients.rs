@@ -10,7 +10,7 @@ use hellojohn_control::{
 };
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::applications::client_secret::is_short_client_secret;
-use hellojohn_store::pg::refresh_tokens::RevokedSessions;
+use hellojohn_store::pg::sessions::refresh_tokens::RevokedSessions;
 
 use super::client_secrets::{SECRET, allows_short_secret_after, check_strength};
 use super::new_documents::{complete_client, protect_public_client, share_usernames};

@@ -11,8 +11,8 @@ use hellojohn_control::documents::{Client, Patch, SourceKey};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::live_clients::LiveSessions;
-use hellojohn_store::pg::live_logins::{AccountWithLinks, SessionOrigin};
+use hellojohn_store::pg::sessions::live_clients::LiveSessions;
+use hellojohn_store::pg::sessions::live_logins::{AccountWithLinks, SessionOrigin};
 use uuid::Uuid;
 
 use super::ControlPlaneService;

@@ -12,7 +12,7 @@ use hellojohn_api::operations::keys::{OlderBackup, ResealRequest, ResealStep};
 use hellojohn_control::{Command, ResealedValue, Slug};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_store::Database;
-use hellojohn_store::pg::sealed_columns::{SealedColumn, SealedContent};
+use hellojohn_store::pg::databases::sealed_columns::{SealedColumn, SealedContent};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;

@@ -7,7 +7,7 @@ use hellojohn_control::audit::AuditRecord;
 use hellojohn_control::image::TenantImage;
 use hellojohn_control::{Command, Outcome, Slug};
 use hellojohn_domain::control_plane::change_id::ChangeId;
-use hellojohn_store::pg::control_audit::ChangeQuery;
+use hellojohn_store::pg::audit::control_plane::ChangeQuery;
 
 use super::replaced_secrets::LaterChanges;
 use super::{ControlPlaneService, errors, unexpected};

@@ -6,7 +6,7 @@ use hellojohn_control::audit::{AuditRecord, ChangedMember, DocumentMembers};
 use hellojohn_control::documents::{Scope, Tenant};
 use hellojohn_control::{ClientId, ScopesMode, Slug};
 use hellojohn_domain::control_plane::change_id::ChangeId;
-use hellojohn_store::pg::control_audit::ChangeQuery;
+use hellojohn_store::pg::audit::control_plane::ChangeQuery;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_store::Database;
-use hellojohn_store::pg::audit_retention::AuditRetention;
-use hellojohn_store::pg::expired_rows::Sweep;
-use hellojohn_store::pg::jobs::JobTurn;
+use hellojohn_store::pg::audit::retention::AuditRetention;
+use hellojohn_store::pg::upkeep::expired_rows::Sweep;
+use hellojohn_store::pg::upkeep::jobs::JobTurn;
 
 use super::ControlPlaneService;
 use crate::Result;

@@ -9,8 +9,8 @@ use std::time::Duration;
 use hellojohn_control::documents::{Tenant, TenantStatus};
 use hellojohn_control::{Slug, Timestamp, View};
 use hellojohn_store::Database;
-use hellojohn_store::pg::live_clients::{LiveClient, LiveSessions};
-use hellojohn_store::pg::refresh_tokens::RevokedSessions;
+use hellojohn_store::pg::sessions::live_clients::{LiveClient, LiveSessions};
+use hellojohn_store::pg::sessions::refresh_tokens::RevokedSessions;
 use hellojohn_tasks::TaskContext;
 use uuid::Uuid;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use hellojohn_api::operations::used_uris::{ChosenUris, UsedUri, UsedUris};
 use hellojohn_control::documents::{Client, ClientPatch, RedirectKind, Tenant};
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_store::pg::used_uris::{MAX_USED_URIS, UsedUriRow};
+use hellojohn_store::pg::oauth::used_uris::{MAX_USED_URIS, UsedUriRow};
 
 use super::{ControlPlaneService, StoredClient};
 use crate::user_store::UserStores;

@@ -11,7 +11,7 @@ use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp, View};
 use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_store::Database;
-use hellojohn_store::pg::outbox::{LogoutNotice, NotifiedClient, Taken};
+use hellojohn_store::pg::delivery::outbox::{LogoutNotice, NotifiedClient, Taken};
 
 use super::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};
 use crate::tokens::TokenIssuer;

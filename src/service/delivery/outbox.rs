@@ -17,7 +17,7 @@ use hellojohn_control::{Slug, Timestamp, View};
 use hellojohn_domain::runtime::rng::{OsRng, bytes};
 use hellojohn_domain::runtime::shared_limit::SharedLimit;
 use hellojohn_store::Database;
-use hellojohn_store::pg::outbox::{OutboxMessage, Taken};
+use hellojohn_store::pg::delivery::outbox::{OutboxMessage, Taken};
 use hellojohn_tasks::KeyedTasks;
 use tokio::sync::Notify;
 

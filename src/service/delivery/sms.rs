@@ -16,8 +16,8 @@ use hellojohn_domain::accounts::phone_number::PhoneNumber;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::factors::sent_code::CodePurpose;
 use hellojohn_domain::runtime::rng::{self, Rng};
-use hellojohn_store::pg::outbox::Taken;
-use hellojohn_store::pg::sms_outbox::QueuedSms;
+use hellojohn_store::pg::delivery::outbox::Taken;
+use hellojohn_store::pg::delivery::sms_outbox::QueuedSms;
 use hellojohn_store::{Database, UnitOfWork};
 
 use super::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};

@@ -10,7 +10,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::mail_tokens::ResetToken;
+use hellojohn_store::pg::accounts::mail_tokens::ResetToken;
 use hellojohn_texts::device;
 use serde_json::{Value, json};
 

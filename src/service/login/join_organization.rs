@@ -12,8 +12,8 @@ use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_domain::organizations::Organization;
 use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::mail_tokens::NewToken;
-use hellojohn_store::pg::organization_invitations::OrganizationInvitation;
+use hellojohn_store::pg::accounts::mail_tokens::NewToken;
+use hellojohn_store::pg::organizations::invitations::OrganizationInvitation;
 
 use super::LoginService;
 use super::directory::is_of_directory;

@@ -55,7 +55,7 @@ use hellojohn_domain::oauth::consent::ConsentPolicy;
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::runtime::rng::Rng;
-pub use hellojohn_store::pg::mail_tokens::ResetToken;
+pub use hellojohn_store::pg::accounts::mail_tokens::ResetToken;
 pub use invitation::InvitationOffer;
 pub use join_organization::{JoinOffer, JoinRegistration};
 pub use password::Credentials;

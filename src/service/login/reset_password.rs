@@ -6,7 +6,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::{PasswordHash, User};
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::mail_tokens::ResetToken;
+use hellojohn_store::pg::accounts::mail_tokens::ResetToken;
 
 use super::mailed_token::{MailedToken, event};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};

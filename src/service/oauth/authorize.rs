@@ -19,7 +19,7 @@ use hellojohn_domain::oauth::authorization_code::{AuthorizationCode, CODE_TTL};
 use hellojohn_domain::oauth::consent::ACCOUNT_SCOPE;
 use hellojohn_domain::organizations::OrganizationId;
 use hellojohn_domain::sessions::refresh_token::TokenHash;
-use hellojohn_store::pg::consents::ConsentReach;
+use hellojohn_store::pg::oauth::consents::ConsentReach;
 use url::form_urlencoded;
 
 use super::agents::explain_refused_redirect;

@@ -2,7 +2,7 @@
 
 use hellojohn_domain::oauth::authorization_code::AuthorizationCode;
 use hellojohn_domain::sessions::refresh_token::TokenHash;
-use hellojohn_store::pg::browser_sessions::UnlockedRoles;
+use hellojohn_store::pg::sessions::browser_sessions::UnlockedRoles;
 
 use super::OAuthService;
 use crate::Result;

@@ -11,7 +11,7 @@ use hellojohn_domain::login::provider_mfa::has_trusted_mfa;
 use hellojohn_domain::oauth::authorization_code::AuthorizingSession;
 use hellojohn_domain::sessions::browser_session::BrowserSession;
 use hellojohn_domain::sessions::refresh_token::TokenFamily;
-use hellojohn_store::pg::browser_sessions::UnlockedRoles;
+use hellojohn_store::pg::sessions::browser_sessions::UnlockedRoles;
 
 use super::OAuthService;
 use super::authorization_request::{AuthorizationRequest, TwoFactors};

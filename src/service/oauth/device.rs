@@ -13,7 +13,7 @@ use hellojohn_domain::login::return_to::CHOICE_PARAM;
 use hellojohn_domain::oauth::authorization_code::AuthorizationCode;
 use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::device_requests::DeviceRequest;
+use hellojohn_store::pg::oauth::device_requests::DeviceRequest;
 use url::form_urlencoded::Serializer;
 use uuid::Uuid;
 

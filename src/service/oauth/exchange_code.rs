@@ -15,7 +15,7 @@ use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::oauth::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
 use hellojohn_domain::sessions::refresh_token::{FamilyGrant, FamilyId, RevocationReason, TokenHash};
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::locked_code::LockedCode;
+use hellojohn_store::pg::oauth::codes::locked_redemption::LockedCode;
 
 use super::authorization_request::{may_not_use, missing_parameter};
 use super::{OAuthService, Params};

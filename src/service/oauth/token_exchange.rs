@@ -5,7 +5,7 @@
 use hellojohn_control::documents::{Client, GrantType, TenantApi, is_same_resource};
 use hellojohn_control::{ClientId, ScopeName, TenantEntry, Timestamp};
 use hellojohn_crypto::jwt::{API_KEY_CLAIM, AccessClaims};
-use hellojohn_store::pg::token_status::{ClaimedSession, SessionOfToken};
+use hellojohn_store::pg::tokens::status::{ClaimedSession, SessionOfToken};
 
 use super::authorization_request::{invalid_parameter, may_not_use, missing_parameter};
 use super::introspect::runs_api_of;

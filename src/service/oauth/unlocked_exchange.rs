@@ -3,8 +3,8 @@
 use hellojohn_control::documents::ClientOrganizations;
 use hellojohn_domain::events::NewEvent;
 use hellojohn_domain::sessions::refresh_token::TokenHash;
-use hellojohn_store::pg::code_redemption::RedeemedCode;
-use hellojohn_store::pg::refresh_tokens::event_of_new_family;
+use hellojohn_store::pg::oauth::codes::batched_redemption::RedeemedCode;
+use hellojohn_store::pg::sessions::refresh_tokens::event_of_new_family;
 use hellojohn_tasks::TaskContext;
 
 use super::exchange_code::{

@@ -13,7 +13,7 @@ use hellojohn_domain::events::{EventType, NewEvent};
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_domain::organizations::{Organization, OrganizationMember, OrganizationRef};
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::live_clients::LiveSessions;
+use hellojohn_store::pg::sessions::live_clients::LiveSessions;
 use serde_json::{Value, json};
 
 use super::{checked_member_roles, organization_not_found, organization_settings};

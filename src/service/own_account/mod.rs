@@ -28,7 +28,7 @@ use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_store::UnitOfWork;
-pub use hellojohn_store::pg::passkeys::Passkey;
+pub use hellojohn_store::pg::factors::passkeys::Passkey;
 pub use mfa_setup::{MfaSetupGoal, MfaSetupStep};
 pub(crate) use profile::{check_profile, update_account};
 pub use provider_links::OwnProviderLink;

@@ -3,7 +3,7 @@
 use hellojohn_control::documents::{SourceKind, Tenant, source_name};
 use hellojohn_crypto::address_code;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_store::pg::identities::ProviderLink;
+use hellojohn_store::pg::sources::identities::ProviderLink;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};

@@ -9,7 +9,7 @@ use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::provisioning::{ProvisioningResult, RemoteState};
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::provisioning_targets::StartedTarget;
+use hellojohn_store::pg::provisioning::targets::StartedTarget;
 use uuid::Uuid;
 
 use super::ProvisioningService;

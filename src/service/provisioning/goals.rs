@@ -11,8 +11,8 @@ use hellojohn_domain::accounts::user::{User, UserId, UserStatus};
 use hellojohn_domain::provisioning::{AccountGoal, RemoteAttributes, RemoteState, TrackedAccount};
 use hellojohn_domain::roles::held_roles::roles_that_give;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::live_logins::AccountWithLinks;
-use hellojohn_store::pg::provisioning_targets::StartedTarget;
+use hellojohn_store::pg::provisioning::targets::StartedTarget;
+use hellojohn_store::pg::sessions::live_logins::AccountWithLinks;
 use serde_json::json;
 use uuid::Uuid;
 

@@ -20,7 +20,7 @@ use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::runtime::shared_limit::SharedLimit;
-use hellojohn_store::pg::provisioning_targets::StartedTarget;
+use hellojohn_store::pg::provisioning::targets::StartedTarget;
 use hellojohn_tasks::KeyedTasks;
 use uuid::Uuid;
 

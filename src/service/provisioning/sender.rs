@@ -11,8 +11,8 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::SecretField;
 use hellojohn_domain::provisioning::{RemoteState, TrackedAccount, is_mass_removal};
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::provisioned_users::ChangedGoal;
-use hellojohn_store::pg::provisioning_targets::StartedTarget;
+use hellojohn_store::pg::provisioning::targets::StartedTarget;
+use hellojohn_store::pg::provisioning::users::ChangedGoal;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 

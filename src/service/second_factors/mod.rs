@@ -339,7 +339,7 @@ pub(crate) fn events_with_factor<'a>(
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_store::pg::totp::FIND_WITH_OTHERS;
+    use hellojohn_store::pg::factors::totp::FIND_WITH_OTHERS;
 
     use super::TABLES;
 
@@ -347,7 +347,7 @@ mod tests {
     fn a_login_looks_for_every_kind_of_second_factor() {
         for table in TABLES.iter().flatten() {
             let is_read = FIND_WITH_OTHERS.contains(&format!("FROM {table} "));
-            assert!(is_read, "add {table} to src/store/pg/factor_tables.rs");
+            assert!(is_read, "add {table} to src/store/pg/factors/tables.rs");
         }
     }
 }

@@ -6,7 +6,7 @@ use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::factors::mfa::AMR_MFA;
 use hellojohn_domain::login::first_factor::AMR_PASSKEY;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::passkeys::Passkey;
+use hellojohn_store::pg::factors::passkeys::Passkey;
 use serde_json::Value;
 
 use super::{FactorAccount, FactorVerdict, SecondFactor};

@@ -19,7 +19,7 @@ use hellojohn_domain::runtime::rng;
 use hellojohn_domain::sessions::browser_session::BrowserSession;
 use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason, TokenHash};
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::browser_sessions::{SessionWithUser, UnlockedRoles};
+use hellojohn_store::pg::sessions::browser_sessions::{SessionWithUser, UnlockedRoles};
 
 use crate::access::{
     AccessPoint, AccessRequest, AccountFacts, AllowedGrant, FactSource, Grant, GrantWidening,

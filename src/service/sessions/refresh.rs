@@ -19,8 +19,8 @@ use hellojohn_domain::sessions::refresh_token::{
     FamilyGrant, RevocationReason, SealedSuccessor, TokenFamily, TokenHash,
 };
 use hellojohn_store::Database;
-use hellojohn_store::pg::refresh_rotation::{TokenRotation, TokenWithUser};
-use hellojohn_store::pg::refresh_tokens::PresentedToken;
+use hellojohn_store::pg::sessions::refresh_rotation::{TokenRotation, TokenWithUser};
+use hellojohn_store::pg::sessions::refresh_tokens::PresentedToken;
 use uuid::Uuid;
 
 use crate::access::{

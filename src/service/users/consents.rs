@@ -5,7 +5,7 @@ use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::oauth::consent::Consent;
 use hellojohn_domain::sessions::refresh_token::RevocationReason;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::consents::{ConsentReach, ConsentsOf};
+use hellojohn_store::pg::oauth::consents::{ConsentReach, ConsentsOf};
 use uuid::Uuid;
 
 use super::{UserService, find_user, lock_user};

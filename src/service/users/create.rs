@@ -10,7 +10,7 @@ use hellojohn_domain::accounts::username::is_username;
 use hellojohn_domain::runtime::rng;
 use hellojohn_domain::values::pasted;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::usernames::ProposedUsername;
+use hellojohn_store::pg::accounts::usernames::ProposedUsername;
 
 use super::UserService;
 use crate::account_fields::{FieldErrors, password_policy_of};

@@ -6,8 +6,8 @@ use hellojohn_control::documents::Tenant;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::accounts::user_origin::UserOrigin;
 use hellojohn_domain::accounts::username::UsernameStem;
-use hellojohn_store::pg::bulk_export::UserWithRoles;
-use hellojohn_store::pg::user_criteria::UserCriterion;
+use hellojohn_store::pg::users::bulk_export::UserWithRoles;
+use hellojohn_store::pg::users::criteria::UserCriterion;
 
 use super::UserService;
 use crate::Result;

@@ -7,7 +7,7 @@ use hellojohn_api::operations::rbac::CountedRole;
 use hellojohn_control::{Slug, TenantEntry, Timestamp};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
-use hellojohn_store::pg::role_holders::RoleHolder;
+use hellojohn_store::pg::roles::holders::RoleHolder;
 
 use super::expiry::check_added_roles_expire;
 use super::{NameChanges, UserService, lock_user};

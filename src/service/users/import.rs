@@ -15,7 +15,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::{PasswordHash, User, UserId, UserStatus};
 use hellojohn_domain::accounts::username::MAX_PREFERRED_USERNAME;
 use hellojohn_domain::runtime::rng;
-use hellojohn_store::pg::import::{ExistingAccount, ImportDigest, ImportedAccount};
+use hellojohn_store::pg::users::import::{ExistingAccount, ImportDigest, ImportedAccount};
 use serde::Serialize;
 use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};

@@ -14,7 +14,7 @@ use hellojohn_domain::factors::mfa::FactorId;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::import::ImportDigest;
+use hellojohn_store::pg::users::import::ImportDigest;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 

@@ -8,8 +8,8 @@ use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SocialKind, SourceKind, Tenant};
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::identities::{NewIdentity, ProviderProfile};
-use hellojohn_store::pg::import::{ImportDigest, ImportedAccount};
+use hellojohn_store::pg::sources::identities::{NewIdentity, ProviderProfile};
+use hellojohn_store::pg::users::import::{ImportDigest, ImportedAccount};
 
 use crate::account_fields::FieldErrors;
 use crate::audit::Administrator;

@@ -8,7 +8,7 @@ use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::accounts::username::{PREFERRED_USERNAME, UsernameStem, is_username};
 use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::import::ImportedAccount;
+use hellojohn_store::pg::users::import::ImportedAccount;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 

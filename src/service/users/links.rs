@@ -6,7 +6,7 @@ use hellojohn_control::documents::{SourceKind, Tenant, source_name};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::audit::AdminAction;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::identities::ProviderLink;
+use hellojohn_store::pg::sources::identities::ProviderLink;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 

@@ -13,7 +13,7 @@ use hellojohn_domain::roles::held_roles::{HeldRoles, roles_that_give};
 use hellojohn_domain::roles::role::Role;
 use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::membership_requests::MembershipRequest;
+use hellojohn_store::pg::roles::membership_requests::MembershipRequest;
 use uuid::Uuid;
 
 use super::UserService;

@@ -13,7 +13,7 @@ use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::organizations::{Organization, OrganizationRef};
 use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::organization_invitations::OrganizationInvitation;
+use hellojohn_store::pg::organizations::invitations::OrganizationInvitation;
 use hellojohn_texts::Language;
 use uuid::Uuid;
 

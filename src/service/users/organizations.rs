@@ -15,8 +15,8 @@ use hellojohn_domain::runtime::rng;
 use hellojohn_domain::values::derived_slug::derive_slug;
 use hellojohn_domain::values::pasted;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::organization_members::OrganizationMemberQuery;
 use hellojohn_store::pg::organizations::OrganizationQuery;
+use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
 
 use super::edit::merge;
 use super::{UserService, find_user, lock_user};

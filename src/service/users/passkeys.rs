@@ -3,7 +3,7 @@
 use hellojohn_api::operations::users::UserPasskey;
 use hellojohn_control::Slug;
 use hellojohn_domain::accounts::user::UserId;
-use hellojohn_store::pg::passkeys::Passkey;
+use hellojohn_store::pg::factors::passkeys::Passkey;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 

@@ -6,7 +6,7 @@ use hellojohn_control::documents::{Client, ClientType};
 use hellojohn_domain::accounts::user::{UserId, UserStatus};
 use hellojohn_domain::provisioning::{ProvisioningResult, RemoteState};
 use hellojohn_domain::users::leaver_receipt::ReceiptState;
-use hellojohn_store::pg::leaver_evidence::{ClientLogouts, OpenedClient};
+use hellojohn_store::pg::users::leaver_evidence::{ClientLogouts, OpenedClient};
 
 use super::{UserService, find_user};
 use crate::Result;

@@ -7,8 +7,8 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::source_name;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_store::pg::scan::ScanResult;
-use hellojohn_store::pg::user_search::{FoundUser, UserCursor, UserQuery};
-use hellojohn_store::pg::user_summaries::UserSummaryRow;
+use hellojohn_store::pg::users::search::{FoundUser, UserCursor, UserQuery};
+use hellojohn_store::pg::users::summaries::UserSummaryRow;
 
 use super::UserService;
 use crate::audit::Administrator;

@@ -6,7 +6,7 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::{SourceKind, Tenant, source_name};
 use hellojohn_domain::accounts::user::{User, UserId, UserStatus};
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::scim::ScimOwner;
+use hellojohn_store::pg::sources::scim::ScimOwner;
 
 use super::expiry::check_account_does_not_outlast;
 use super::{UserService, find_user, lock_user};

@@ -12,7 +12,7 @@ use hellojohn_domain::events::collector::{
     needs_response_body,
 };
 use hellojohn_domain::events::webhook_headers::parse_headers;
-use hellojohn_store::pg::webhook_outbox::{WebhookMessage, WebhookQueue};
+use hellojohn_store::pg::events::webhook_outbox::{WebhookMessage, WebhookQueue};
 use tokio::time::Instant;
 
 /// The limit for all requests of one attempt.

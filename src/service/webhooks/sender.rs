@@ -10,8 +10,8 @@ use hellojohn_control::{Timestamp, View};
 use hellojohn_domain::events::collector::{BatchVerdict, RowFate, batch_rows};
 use hellojohn_domain::events::webhook::WebhookAttempt;
 use hellojohn_store::Database;
-use hellojohn_store::pg::outbox::Taken;
-use hellojohn_store::pg::webhook_outbox::{WebhookMessage, WebhookQueue};
+use hellojohn_store::pg::delivery::outbox::Taken;
+use hellojohn_store::pg::events::webhook_outbox::{WebhookMessage, WebhookQueue};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::posting::{WebhookPost, WebhookResponse};

@@ -12,7 +12,7 @@ use crate::connection_pool::jittered;
 use crate::dsn::Dsn;
 use crate::error::{Outage, StoreError};
 use crate::ownership::OwnerCheck;
-use crate::pg::commit_probes::{commit_probe, has_stalled_probe};
+use crate::pg::databases::commit_probes::{commit_probe, has_stalled_probe};
 use crate::statement_guard::within;
 
 const OPERATION: &str = "commit_probe";

@@ -18,9 +18,9 @@ use crate::dsn::Dsn;
 use crate::error::{Outage, StoreError};
 use crate::identity::other_database;
 use crate::ownership::OwnerCheck;
-use crate::pg::commit_probes::{PROBE_EVERY, commit_probe, prune_probes};
-use crate::pg::database_marks::DatabaseMarks;
-use crate::pg::replication::read_servers;
+use crate::pg::databases::commit_probes::{PROBE_EVERY, commit_probe, prune_probes};
+use crate::pg::databases::marks::DatabaseMarks;
+use crate::pg::databases::replication::read_servers;
 use crate::readiness::WORKED;
 use crate::statement_guard::within;
 

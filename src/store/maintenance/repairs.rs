@@ -5,7 +5,7 @@ use hellojohn_control::Slug;
 use super::MaintenanceConnection;
 use super::tables::SESSIONS;
 use crate::error::ErrorContext;
-use crate::pg::lost_time::SESSIONS_ENDED_MARK;
+use crate::pg::health::lost_time::SESSIONS_ENDED_MARK;
 use crate::{StoreError, TenantGeneration};
 
 impl MaintenanceConnection {

@@ -13,7 +13,7 @@ use super::tenant_copy::copy_name;
 use super::{MaintenanceConnection, NAME, tenant_tables};
 use crate::connection_pool::jittered;
 use crate::error::ErrorContext;
-use crate::pg::commit_probes::PROBE_EVERY;
+use crate::pg::databases::commit_probes::PROBE_EVERY;
 use crate::{Outage, StoreError};
 
 /// Tries to get the lock of one table.

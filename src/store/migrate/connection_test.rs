@@ -11,7 +11,7 @@ use crate::database::dial;
 use crate::dsn::Dsn;
 use crate::error::{Outage, StoreError};
 use crate::ownership::read_owner;
-use crate::pg::replication::read_servers;
+use crate::pg::databases::replication::read_servers;
 use crate::requirements::{TEST, UnsuitableDatabase, unsuitable};
 
 /// Shows whether tables can be made, and leaves none.

@@ -5,9 +5,8 @@
 //! would be half as large and share the same processors and disk. Nothing is cached: a batch is closed before it is
 //! sent, so no answer is older than its question.
 
-use std::fmt;
-use std::mem;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{fmt, mem};
 
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
@@ -15,13 +14,13 @@ use tokio::sync::oneshot;
 use tokio::task::yield_now;
 use tracing::Instrument as _;
 
-use super::browser_lookup::{BrowserLookup, BrowserTouch};
-use super::code_redemption::{CodeLookup, RedeemedCode};
-use super::consented_codes::ConsentedCode;
 use super::deferred_writes::BoundQuery;
-use super::refresh_rotation::{TokenLookup, TokenRotation};
-use super::status_with_roles::StatusWithRolesLookup;
-use super::token_status::ClaimedSession;
+use super::oauth::codes::batched_issue::ConsentedCode;
+use super::oauth::codes::batched_redemption::{CodeLookup, RedeemedCode};
+use super::sessions::browser_lookup::{BrowserLookup, BrowserTouch};
+use super::sessions::refresh_rotation::{TokenLookup, TokenRotation};
+use super::tokens::status::ClaimedSession;
+use super::tokens::status_with_roles::StatusWithRolesLookup;
 use crate::database::Database;
 use crate::error::{Outage, StoreError};
 

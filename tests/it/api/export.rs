@@ -27,7 +27,7 @@ async fn every_table_with_rows_of_users_is_exported_or_secret() {
         assert_ne!(
             export["data"][&table].is_array(),
             SECRET.contains(&table.as_str()),
-            "{table} belongs either in src/store/pg/user_export.rs or in SECRET"
+            "{table} belongs either in src/store/pg/users/export.rs or in SECRET"
         );
     }
     world.end().await;

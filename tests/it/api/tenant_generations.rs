@@ -7,7 +7,7 @@ use hellojohn_control::Timestamp;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::roles::role::{Permission, Role};
-use hellojohn_store::pg::import::ImportedAccount;
+use hellojohn_store::pg::users::import::ImportedAccount;
 use hellojohn_store::{Database, Outage, StoreError, TenantGeneration};
 use serde_json::json;
 use uuid::Uuid;

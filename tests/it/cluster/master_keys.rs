@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use hellojohn_store::pg::sealed_columns::SealedColumn;
+use hellojohn_store::pg::databases::sealed_columns::SealedColumn;
 
 use crate::harness::cluster::walk;
 use crate::harness::postgres::TestDb;

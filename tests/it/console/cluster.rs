@@ -1,6 +1,6 @@
 //! The cluster page.
 
-use hellojohn_store::pg::backups::BackupRecord;
+use hellojohn_store::pg::databases::backups::BackupRecord;
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 
 use super::{ROOT, with_console};

@@ -10,8 +10,8 @@ use futures::future::BoxFuture;
 use hellojohn_control::Timestamp;
 use hellojohn_service::clock_watch::DeletionClock;
 use hellojohn_store::Database;
-use hellojohn_store::pg::audit_retention::AuditRetention;
-use hellojohn_store::pg::jobs::JobTurn;
+use hellojohn_store::pg::audit::retention::AuditRetention;
+use hellojohn_store::pg::upkeep::jobs::JobTurn;
 
 use super::postgres::TestDb;
 

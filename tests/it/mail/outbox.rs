@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use hellojohn_domain::runtime::clock::Clock as _;
-use hellojohn_store::pg::outbox::QueuedMail;
+use hellojohn_store::pg::delivery::outbox::QueuedMail;
 use hellojohn_tasks::TaskContext;
 use serde_json::json;
 

@@ -13,7 +13,7 @@ use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::runtime::clock::Clock as _;
 use hellojohn_domain::sessions::api_key::ApiKeyFate;
 use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason};
-use hellojohn_store::pg::outbox::{LogoutNotice, NotifiedClient};
+use hellojohn_store::pg::delivery::outbox::{LogoutNotice, NotifiedClient};
 use jsonwebtoken::jwk::JwkSet;
 use jsonwebtoken::{DecodingKey, Validation};
 use serde_json::{Value, json};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_store::pg::audit::AuditQuery;
-use hellojohn_store::pg::audit_retention::AuditRetention;
-use hellojohn_store::pg::jobs::JobTurn;
+use hellojohn_store::pg::audit::retention::AuditRetention;
+use hellojohn_store::pg::upkeep::jobs::JobTurn;
 use serde_json::Value;
 use sqlx::AssertSqlSafe;
 

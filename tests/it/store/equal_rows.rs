@@ -7,8 +7,8 @@ use hellojohn_domain::sessions::refresh_token::{
     FamilyGrant, FamilyId, RefreshToken, SealedSuccessor, TokenFamily, TokenHash,
 };
 use hellojohn_store::pg::audit::AuditRow;
-use hellojohn_store::pg::code_redemption::RedeemedCode;
-use hellojohn_store::pg::refresh_rotation::TokenRotation;
+use hellojohn_store::pg::oauth::codes::batched_redemption::RedeemedCode;
+use hellojohn_store::pg::sessions::refresh_rotation::TokenRotation;
 use serde_json::{Map, Value, json};
 use sqlx::AssertSqlSafe;
 use uuid::Uuid;

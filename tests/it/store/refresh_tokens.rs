@@ -9,8 +9,8 @@ use hellojohn_domain::sessions::refresh_token::{
     FamilyId, RefreshToken, RevocationReason, SealedSuccessor, TokenFamily, TokenHash,
 };
 use hellojohn_store::pg::audit::AuditRow;
-use hellojohn_store::pg::refresh_rotation::{TokenRotation, TokenWithUser};
-use hellojohn_store::pg::refresh_tokens::RevokedSessions;
+use hellojohn_store::pg::sessions::refresh_rotation::{TokenRotation, TokenWithUser};
+use hellojohn_store::pg::sessions::refresh_tokens::RevokedSessions;
 use hellojohn_store::{Database, StoreError};
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;

@@ -6,8 +6,8 @@ use hellojohn_control::Timestamp;
 use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use hellojohn_service::clock_watch::DeletionClock as _;
 use hellojohn_store::Database;
-use hellojohn_store::pg::expired_rows::Sweep;
-use hellojohn_store::pg::jobs::JobTurn;
+use hellojohn_store::pg::upkeep::expired_rows::Sweep;
+use hellojohn_store::pg::upkeep::jobs::JobTurn;
 use serde_json::json;
 use sqlx::Connection as _;
 

@@ -1,7 +1,7 @@
 //! The status of access tokens, asked by many callers at the same time.
 
 use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason};
-use hellojohn_store::pg::token_status::ClaimedSession;
+use hellojohn_store::pg::tokens::status::ClaimedSession;
 use uuid::Uuid;
 
 use super::{after, life, logged_in, now, registered, tenant};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::Database;
-use hellojohn_store::pg::usernames::ProposedUsername;
+use hellojohn_store::pg::accounts::usernames::ProposedUsername;
 
 use super::{life, registered, tenant};
 use crate::harness::postgres::TestDb;

@@ -7,7 +7,7 @@ use hellojohn_domain::control_plane::change_id::{ChangeId, InvalidChangeId};
 use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, WriteContext};
-use hellojohn_store::pg::control_audit::ChangeQuery;
+use hellojohn_store::pg::audit::control_plane::ChangeQuery;
 
 use super::answer::AdminAnswer;
 use super::audit::text;

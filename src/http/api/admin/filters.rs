@@ -9,7 +9,7 @@ use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
 use hellojohn_service::{Code, Error};
-use hellojohn_store::pg::user_criteria::UserCriterion;
+use hellojohn_store::pg::users::criteria::UserCriterion;
 
 /// Each one adds a condition to the statement.
 const MAX_CUSTOM_FILTERS: usize = 16;

@@ -16,7 +16,7 @@ use hellojohn_service::control_plane::{ControlPlaneService, DeletedDocument, Tok
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::{NameChanges, UserService};
 use hellojohn_service::{Code, WriteContext};
-use hellojohn_store::pg::role_holders::RoleHolder;
+use hellojohn_store::pg::roles::holders::RoleHolder;
 
 use super::answer::{AdminAnswer, deletion_answer};
 use super::body::{self, Object};

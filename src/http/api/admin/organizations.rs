@@ -15,8 +15,8 @@ use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_domain::values::pasted;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
-use hellojohn_store::pg::organization_members::OrganizationMemberQuery;
 use hellojohn_store::pg::organizations::OrganizationQuery;
+use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
 
 use super::filters::{check_exact_filter, parse_email_filter, read_custom_filters};
 use crate::server::extract::{Extracted, JsonBody, Page, PageOf, Query, QueryTenant, Segment};

@@ -8,7 +8,7 @@ use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::users::UserService;
 use hellojohn_service::{Code, Result};
-use hellojohn_store::pg::membership_requests::MembershipRequest;
+use hellojohn_store::pg::roles::membership_requests::MembershipRequest;
 use hellojohn_texts::{day, fill};
 use minijinja::{Value, context};
 

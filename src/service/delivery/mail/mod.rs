@@ -31,7 +31,7 @@ use hellojohn_domain::delivery::sender::HeaderLine;
 use hellojohn_domain::factors::sent_code::SENT_CODE_TTL;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::runtime::rng::{self, Rng};
-use hellojohn_store::pg::mail_tokens::{NewMail, NewToken};
+use hellojohn_store::pg::accounts::mail_tokens::{NewMail, NewToken};
 use hellojohn_texts::{self as texts, Language};
 pub use samples::MailSamples;
 pub use sender::{MailOutbox, MailSender};
@@ -199,7 +199,7 @@ impl MailWriter {
         self.has_server(tenant) || self.0.settings.debug_links
     }
 
-    /// A new link of `kind`, for [`hellojohn_store::pg::mail_tokens::MailTokens::issue`].
+    /// A new link of `kind`, for [`hellojohn_store::pg::accounts::mail_tokens::MailTokens::issue`].
     ///
     /// # Errors
     /// `internal` for a kind without a link, or when nothing can be sealed.

@@ -18,7 +18,7 @@ use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_domain::delivery::sender::{HeaderLine, Sender};
 use hellojohn_store::Database;
-use hellojohn_store::pg::outbox::{QueuedMail, Taken};
+use hellojohn_store::pg::delivery::outbox::{QueuedMail, Taken};
 
 use super::content::MailContent;
 use super::{MailWriter, count};

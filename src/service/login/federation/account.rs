@@ -15,7 +15,7 @@ use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::identities::{NewIdentity, ProviderLink, ProviderProfile};
+use hellojohn_store::pg::sources::identities::{NewIdentity, ProviderLink, ProviderProfile};
 
 use super::profile::{describe, follow_names, profile_of};
 use crate::access::{AccessPolicy, check_status};

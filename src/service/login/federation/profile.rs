@@ -9,7 +9,7 @@ use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::personal_name::valid_name;
 use hellojohn_domain::accounts::user::User;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::identities::ProviderProfile;
+use hellojohn_store::pg::sources::identities::ProviderProfile;
 
 use super::account::ProviderLogin;
 use crate::Result;

@@ -6,7 +6,7 @@ use hellojohn_control::ScopeName;
 use hellojohn_control::documents::{ClientOrganizations, PROXY_CALLBACK_PATH};
 use hellojohn_crypto::pkce::{CodeChallenge, new_verifier};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_store::pg::token_status::ClaimedSession;
+use hellojohn_store::pg::tokens::status::ClaimedSession;
 use serde::{Deserialize, Serialize};
 use url::form_urlencoded::Serializer;
 

@@ -16,8 +16,8 @@ use hellojohn_crypto::jwt::AccessClaims;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::sessions::refresh_token::FamilyId;
-use hellojohn_store::pg::status_with_roles::StatusWithRoles;
-use hellojohn_store::pg::token_status::{ClaimedSession, TokenStatus};
+use hellojohn_store::pg::tokens::status::{ClaimedSession, TokenStatus};
+use hellojohn_store::pg::tokens::status_with_roles::StatusWithRoles;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

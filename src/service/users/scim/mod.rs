@@ -16,8 +16,8 @@ use hellojohn_domain::sources::scim::path::parse_filter;
 use hellojohn_domain::sources::scim::schema::ScimKind;
 use hellojohn_domain::sources::scim::{ScimFault, ScimObject};
 use hellojohn_store::UnitOfWork;
-pub use hellojohn_store::pg::scim::ScimResource;
-use hellojohn_store::pg::scim::ScimSearch;
+pub use hellojohn_store::pg::sources::scim::ScimResource;
+use hellojohn_store::pg::sources::scim::ScimSearch;
 use serde_json::{Value, json};
 use uuid::Uuid;
 

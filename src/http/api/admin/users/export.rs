@@ -5,7 +5,7 @@ use axum::extract::State;
 use hellojohn_api::operations::import::{ExportedUser, UserExportFilter};
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
-use hellojohn_store::pg::user_criteria::UserCriterion;
+use hellojohn_store::pg::users::criteria::UserCriterion;
 
 use crate::ApiResult;
 use crate::api::admin::filters::{find_organization_filter, parse_email_filter};

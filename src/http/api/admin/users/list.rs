@@ -10,9 +10,9 @@ use hellojohn_domain::roles::role::Role;
 use hellojohn_service::Error;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
-use hellojohn_store::pg::user_criteria::UserCriterion;
-use hellojohn_store::pg::user_search::UserQuery;
-use hellojohn_store::pg::user_sorting::UserOrder;
+use hellojohn_store::pg::users::criteria::UserCriterion;
+use hellojohn_store::pg::users::search::UserQuery;
+use hellojohn_store::pg::users::sorting::UserOrder;
 
 use super::user_body;
 use crate::ApiResult;

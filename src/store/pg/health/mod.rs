@@ -1,0 +1,5 @@
+//! What nodes learn of each other through PostgreSQL: heartbeats, the sign of a quorum, and lost time.
+
+pub mod lost_time;
+pub mod node_heartbeats;
+mod quorum_sign;

@@ -1,0 +1,110 @@
+//! Devices that accounts were used from, and the pause between notices about new ones.
+//!
+//! Lock the account's row first, so that concurrent logins see each other's devices.
+
+use std::time::Duration;
+
+use hellojohn_control::Timestamp;
+use hellojohn_domain::accounts::user::UserId;
+use time::OffsetDateTime;
+
+use crate::error::StoreError;
+use crate::pg::rows::{from_columns, from_db, to_db};
+use crate::unit_of_work::UnitOfWork;
+
+/// The known devices of the unit of work's tenant.
+#[derive(Debug)]
+pub struct KnownDevices<'a>(pub(crate) &'a mut UnitOfWork);
+
+/// What is known about a device of an account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DeviceHistory {
+    /// The account was used from this device.
+    pub this: bool,
+    /// The account was used from any device.
+    pub any: bool,
+}
+
+from_columns!(DeviceHistory: this, any);
+
+// Expired rows are ignored, even before they are removed.
+const LOOK_UP: &str = "SELECT COALESCE(bool_or(device = $3), false) AS this, count(*) > 0 AS \"any\" \
+    FROM known_devices WHERE tenant = $1 AND user_id = $2 AND expires_at > $4";
+
+// Above the limit, the devices that were not seen for longest are removed.
+const REMEMBER: &str = "WITH over AS ( \
+        DELETE FROM known_devices WHERE tenant = $1 AND user_id = $2 AND device IN ( \
+            SELECT device FROM known_devices WHERE tenant = $1 AND user_id = $2 AND device <> $3 \
+            ORDER BY seen_at DESC, device OFFSET $6)) \
+    INSERT INTO known_devices (tenant, user_id, device, seen_at, expires_at) VALUES ($1, $2, $3, $4, $5) \
+    ON CONFLICT (tenant, user_id, device) DO UPDATE SET seen_at = $4, expires_at = $5";
+
+// If the last notice is old enough, the next one is due now. If not, one more is due at the end of the pause, unless
+// one already waits. A time more than two pauses ahead comes from a wrong clock and must not suppress notices until
+// then.
+const NEXT_NOTICE: &str = "UPDATE users SET device_notice_at = CASE \
+        WHEN device_notice_at <= $3::timestamptz AND device_notice_at + $4::bigint * interval '1 second' > $3::timestamptz \
+            THEN device_notice_at + $4::bigint * interval '1 second' \
+        ELSE $3::timestamptz END \
+    WHERE tenant = $1 AND id = $2 AND (device_notice_at IS NULL OR device_notice_at <= $3::timestamptz \
+        OR device_notice_at > $3::timestamptz + 2 * $4::bigint * interval '1 second') \
+    RETURNING device_notice_at";
+
+/// Most devices that are remembered for an account.
+const MAX_DEVICES: i64 = 50;
+
+impl KnownDevices<'_> {
+    /// What is known about `device` at `now`.
+    pub async fn look_up(
+        &mut self,
+        user: UserId,
+        device: &[u8; 32],
+        now: Timestamp,
+    ) -> Result<DeviceHistory, StoreError> {
+        let (connection, tenant, call) = self.0.call("known_devices.look_up")?;
+        let query = sqlx::query_as(LOOK_UP)
+            .bind(tenant.as_str())
+            .bind(user.0)
+            .bind(device.as_slice())
+            .bind(to_db(now));
+        call.run(query.fetch_one(connection)).await
+    }
+
+    /// Stores that the account was used from `device`, until `until`. Keeps the 50 most recent devices.
+    pub async fn remember(
+        &mut self,
+        user: UserId,
+        device: &[u8; 32],
+        now: Timestamp,
+        until: Timestamp,
+    ) -> Result<(), StoreError> {
+        let (connection, tenant, call) = self.0.call("known_devices.remember")?;
+        let query = sqlx::query(REMEMBER)
+            .bind(tenant.as_str())
+            .bind(user.0)
+            .bind(device.as_slice())
+            .bind(to_db(now))
+            .bind(to_db(until))
+            .bind(MAX_DEVICES - 1);
+        call.run(query.execute(connection)).await?;
+        Ok(())
+    }
+
+    /// When a notice written at `now` may be sent, with a `pause` (whole seconds) between two notices. Reserves that
+    /// time. `None` if a notice already waits for the end of a pause; then none may be written.
+    pub async fn next_notice(
+        &mut self,
+        user: UserId,
+        now: Timestamp,
+        pause: Duration,
+    ) -> Result<Option<Timestamp>, StoreError> {
+        let (connection, tenant, call) = self.0.call("known_devices.next_notice")?;
+        let query = sqlx::query_scalar(NEXT_NOTICE)
+            .bind(tenant.as_str())
+            .bind(user.0)
+            .bind(to_db(now))
+            .bind(i64::try_from(pause.as_secs()).unwrap_or(i64::MAX));
+        let due: Option<OffsetDateTime> = call.run(query.fetch_optional(connection)).await?;
+        Ok(due.map(from_db))
+    }
+}

@@ -1,0 +1,207 @@
+//! The organizations of a tenant.
+//!
+//! Order of locks: account, then organization, then token families. Several organizations by slug.
+//!
+//! The modules below have their members and invitations.
+
+pub mod invitations;
+pub mod members;
+
+use std::collections::BTreeMap;
+
+use hellojohn_control::Slug;
+use hellojohn_domain::accounts::user::name_key;
+use hellojohn_domain::organizations::{Organization, OrganizationId, OrganizationRef, OrganizationStatus};
+use serde_json::{Value, json};
+use sqlx::postgres::PgRow;
+use sqlx::types::Json;
+use sqlx::{FromRow, Row as _, query, query_as};
+
+use super::rows::{DomainRow, moment, parsed, to_db};
+use super::statement::statement;
+use crate::error::StoreError;
+use crate::unit_of_work::UnitOfWork;
+
+/// The organizations of the unit of work's tenant, and their members.
+#[derive(Debug)]
+pub struct OrganizationRows<'a>(pub(crate) &'a mut UnitOfWork);
+
+/// A search for organizations. They must meet all of its parts.
+#[derive(Debug)]
+pub struct OrganizationQuery {
+    /// A part of the slug or the name.
+    pub text: String,
+    pub slug: Option<Slug>,
+    /// Custom values by name. Numbers and booleans are compared as texts.
+    pub custom: BTreeMap<String, String>,
+}
+
+/// The columns of `organizations o`.
+macro_rules! organization_columns {
+    () => {
+        "o.id AS o_id, o.slug AS o_slug, o.name AS o_name, o.is_active AS o_is_active, o.require AS o_require, \
+         o.custom AS o_custom, o.created_at AS o_created_at, o.updated_at AS o_updated_at"
+    };
+}
+pub(super) use organization_columns;
+
+impl DomainRow for Organization {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
+        let is_active: bool = row.try_get("o_is_active")?;
+        let require: Option<Json<_>> = row.try_get("o_require")?;
+        let custom: Json<_> = row.try_get("o_custom")?;
+        Ok(Self {
+            id: OrganizationId(row.try_get("o_id")?),
+            slug: parsed(row, "o_slug")?,
+            name: row.try_get("o_name")?,
+            status: if is_active { OrganizationStatus::Active } else { OrganizationStatus::Disabled },
+            require: require.map(|Json(rule)| rule),
+            custom: custom.0,
+            created_at: moment(row, "o_created_at")?,
+            updated_at: moment(row, "o_updated_at")?,
+        })
+    }
+}
+
+/// A row as a type of the domain, for `query_as`.
+pub(super) struct OfDomain<T>(pub(super) T);
+
+impl<T: DomainRow> FromRow<'_, PgRow> for OfDomain<T> {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        T::read(row).map(Self)
+    }
+}
+
+macro_rules! select {
+    ($rest:literal) => {
+        concat!("SELECT ", organization_columns!(), " FROM organizations o WHERE o.tenant = $1 AND ", $rest)
+    };
+}
+const FIND_BY_ID: &str = select!("o.id = $2");
+const FIND_BY_SLUG: &str = select!("o.slug = $2");
+const LOCK_BY_ID: &str = select!("o.id = $2 FOR NO KEY UPDATE");
+const LOCK_BY_SLUG: &str = select!("o.slug = $2 FOR NO KEY UPDATE");
+// These two wait for each other. A login does not wait for other changes of the organization or of its members.
+const BEGIN_LOGIN: &str = "SELECT FROM organizations WHERE tenant = $1 AND id = $2 FOR KEY SHARE";
+const AWAIT_LOGINS: &str = "SELECT FROM organizations WHERE tenant = $1 AND id = $2 FOR UPDATE";
+// `$6` finds the first custom value in the index. `$7` and `$8` compare all of them.
+const PAGE: &str = select!(
+    "o.slug > $2 AND (strpos(o.slug, $3) > 0 OR strpos(o.name_key, $3) > 0) AND ($5::text IS NULL OR o.slug = $5) \
+     AND ($6::jsonb[] IS NULL OR (o.custom @> ANY($6) AND NOT EXISTS (\
+     SELECT FROM unnest($7::text[], $8::text[]) wanted(name, value) \
+     WHERE o.custom ->> wanted.name IS DISTINCT FROM wanted.value))) ORDER BY o.slug LIMIT $4"
+);
+
+const INSERT: &str = "INSERT INTO organizations (tenant, id, name, name_key, is_active, require, custom, updated_at, \
+    created_at, slug) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $8, $9) ON CONFLICT DO NOTHING";
+const UPDATE: &str = "UPDATE organizations SET name = $3, name_key = $4, is_active = $5, require = $6, custom = $7, \
+    updated_at = $8 WHERE tenant = $1 AND id = $2";
+const DELETE: &str = "DELETE FROM organizations WHERE tenant = $1 AND id = $2";
+
+/// The ways in which `custom` can hold a value that a query gives as a text.
+fn stored_forms(name: &str, text: &str) -> Vec<Json<Value>> {
+    let typed = text.parse::<Value>().ok().filter(|value| value.is_number() || value.is_boolean());
+    typed.into_iter().chain([Value::from(text)]).map(|value| Json(json!({ name: value }))).collect()
+}
+
+impl OrganizationRows<'_> {
+    /// The organization with this id or slug.
+    pub async fn find(&mut self, named: &OrganizationRef) -> Result<Option<Organization>, StoreError> {
+        self.find_by([FIND_BY_ID, FIND_BY_SLUG], named).await
+    }
+
+    /// As [`Self::find`]. Other changes of the organization and of its members wait until the unit of work ends.
+    pub async fn find_for_update(
+        &mut self,
+        named: &OrganizationRef,
+    ) -> Result<Option<Organization>, StoreError> {
+        self.find_by([LOCK_BY_ID, LOCK_BY_SLUG], named).await
+    }
+
+    /// Makes [`Self::await_logins`] wait until the unit of work ends. Read the organization afterwards.
+    pub async fn begin_login(&mut self, id: OrganizationId) -> Result<(), StoreError> {
+        statement!(self.0, "organizations.begin_login", query(BEGIN_LOGIN), [id.0], execute).map(drop)
+    }
+
+    /// Waits for the running logins at the organization's sources. New ones wait until the unit of work ends.
+    pub async fn await_logins(&mut self, id: OrganizationId) -> Result<(), StoreError> {
+        statement!(self.0, "organizations.await_logins", query(AWAIT_LOGINS), [id.0], execute).map(drop)
+    }
+
+    async fn find_by(
+        &mut self,
+        [by_id, by_slug]: [&'static str; 2],
+        named: &OrganizationRef,
+    ) -> Result<Option<Organization>, StoreError> {
+        let found: Option<OfDomain<Organization>> = match named {
+            OrganizationRef::Id(id) => {
+                statement!(self.0, "organizations.find_by_id", query_as(by_id), [id.0], fetch_optional)?
+            }
+            OrganizationRef::Slug(slug) => statement!(
+                self.0,
+                "organizations.find_by_slug",
+                query_as(by_slug),
+                [slug.as_str()],
+                fetch_optional
+            )?,
+        };
+        Ok(found.map(|row| row.0))
+    }
+
+    /// The next organizations by slug, of those that match the search.
+    pub async fn page(
+        &mut self,
+        search: &OrganizationQuery,
+        after: Option<&Slug>,
+        limit: usize,
+    ) -> Result<Vec<Organization>, StoreError> {
+        let (after, limit) = (after.map_or("", Slug::as_str), i64::try_from(limit).unwrap_or(i64::MAX));
+        let OrganizationQuery { text, slug, custom } = search;
+        let forms = custom.first_key_value().map(|(name, value)| stored_forms(name, value));
+        let (names, values): (Vec<&str>, Vec<&str>) =
+            custom.iter().map(|(name, value)| (name.as_str(), value.as_str())).unzip();
+        // It is planned each time, so that PostgreSQL drops the conditions without a value.
+        let rows: Vec<OfDomain<Organization>> = statement!(
+            self.0,
+            "organizations.page",
+            query_as(PAGE).persistent(false),
+            [after, name_key(text), limit, slug.as_ref().map(Slug::as_str), forms, names, values],
+            fetch_all
+        )?;
+        Ok(rows.into_iter().map(|row| row.0).collect())
+    }
+
+    /// Stores a new organization. False if its slug is taken. Call it before an account is locked.
+    pub async fn insert(&mut self, organization: &Organization) -> Result<bool, StoreError> {
+        self.0.lock_generation().await?;
+        let Organization { id, slug, name, require, custom, created_at, .. } = organization;
+        let (is_active, require) = (organization.is_active(), require.as_ref().map(Json));
+        let done = statement!(
+            self.0,
+            "organizations.insert",
+            query(INSERT),
+            [id.0, name, name_key(name), is_active, require, Json(custom), to_db(*created_at), slug.as_str()],
+            execute
+        )?;
+        Ok(done.rows_affected() == 1)
+    }
+
+    /// Stores the fields that can change. The row must be locked.
+    pub async fn update(&mut self, organization: &Organization) -> Result<(), StoreError> {
+        let Organization { id, name, require, custom, updated_at, .. } = organization;
+        let (is_active, require) = (organization.is_active(), require.as_ref().map(Json));
+        statement!(
+            self.0,
+            "organizations.update",
+            query(UPDATE),
+            [id.0, name, name_key(name), is_active, require, Json(custom), to_db(*updated_at)],
+            execute
+        )
+        .map(drop)
+    }
+
+    /// Deletes an organization with its memberships and invitations.
+    pub async fn remove(&mut self, id: OrganizationId) -> Result<(), StoreError> {
+        statement!(self.0, "organizations.delete", query(DELETE), [id.0], execute).map(drop)
+    }
+}

@@ -1,0 +1,5 @@
+//! Outbound SCIM: the applications, each user's goal there, and what was achieved.
+
+pub mod results;
+pub mod targets;
+pub mod users;

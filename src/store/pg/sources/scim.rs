@@ -1,0 +1,321 @@
+//! What SCIM sources have sent. Order of locks: the source, then accounts.
+
+use hellojohn_control::{OrganizationId, Timestamp};
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::sources::scim::ScimObject;
+use hellojohn_domain::sources::scim::schema::ScimKind;
+use sqlx::postgres::PgRow;
+use sqlx::types::Json;
+use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
+use uuid::Uuid;
+
+use crate::error::StoreError;
+use crate::pg::rows::{from_columns, moment, to_db};
+use crate::pg::statement::statement;
+use crate::unit_of_work::UnitOfWork;
+
+/// The SCIM resources of the unit of work's tenant.
+#[derive(Debug)]
+pub struct ScimRows<'a>(pub(crate) &'a mut UnitOfWork);
+
+/// A user or a group. A user's id is that of the account.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ScimResource {
+    pub id: Uuid,
+    /// Without the members of a group.
+    pub attributes: ScimObject,
+    pub created_at: Timestamp,
+    pub updated_at: Timestamp,
+}
+
+/// What resources are found by. Each part that is set must hold.
+#[derive(Debug, Clone, Default)]
+pub struct ScimSearch {
+    pub id: Option<Uuid>,
+    /// The name in lower case.
+    pub name_key: Option<String>,
+    pub external_id: Option<String>,
+    /// The account with the wanted address, or a member of the group.
+    pub user: Option<Uuid>,
+    /// The id of a user's manager, as the source has sent it. No index has it.
+    pub manager: Option<String>,
+}
+
+/// The source that has an account, also after its DELETE.
+#[derive(Debug, Clone)]
+pub struct ScimOwner {
+    pub source: String,
+    pub name_key: String,
+    pub external_id: Option<String>,
+    pub is_deleted: bool,
+    /// Whether the source has sent `"active": false`.
+    pub is_off: bool,
+}
+
+from_columns!(ScimOwner: source, name_key, external_id, is_deleted, is_off);
+
+macro_rules! found {
+    ($table:literal, $id:literal, $more:literal) => {
+        concat!(
+            " FROM ",
+            $table,
+            " r WHERE tenant = $1 AND source = $2 AND ($3::uuid IS NULL OR ",
+            $id,
+            " = $3) \
+            AND ($4::text IS NULL OR name_key = $4) AND ($5::text IS NULL OR external_id = $5) AND ($7::text IS NULL \
+            OR attributes #>> '{urn:ietf:params:scim:schemas:extension:enterprise:2.0:User,manager,value}' = $7) AND ",
+            $more
+        )
+    };
+}
+macro_rules! searches {
+    ($table:literal, $id:literal, $more:literal) => {
+        [
+            concat!(
+                "SELECT ",
+                $id,
+                " AS id, attributes, created_at, updated_at",
+                found!($table, $id, $more),
+                " ORDER BY 1 OFFSET $8 LIMIT $9"
+            ),
+            concat!("SELECT count(*)", found!($table, $id, $more)),
+        ]
+    };
+}
+const FIND_USERS: [&str; 2] =
+    searches!("scim_users", "user_id", "($6::uuid IS NULL OR user_id = $6) AND erase_at IS NULL");
+const FIND_GROUPS: [&str; 2] = searches!(
+    "scim_groups",
+    "id",
+    "($6::uuid IS NULL OR id IN (SELECT group_id FROM scim_members WHERE tenant = $1 AND user_id = $6))"
+);
+
+// A plan for all searches alike would read the whole source for one name.
+const PLAN_EACH: &str = "SELECT set_config('plan_cache_mode', 'force_custom_plan', true) WHERE $1 <> ''";
+// Sources send the same user twice at once. With one write at a time, a check for a taken name holds.
+const LOCK: &str = "SELECT 1 FROM pg_advisory_xact_lock(hashtextextended('scim:' || $1 || ':' || $2, 0))";
+
+const SAVE_USER: &str = "INSERT INTO scim_users (tenant, source, user_id, name_key, external_id, attributes, created_at, updated_at) \
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (tenant, user_id) DO UPDATE \
+    SET name_key = $4, external_id = $5, attributes = $6, created_at = $7, updated_at = $8, erase_at = NULL";
+const SAVE_GROUP: &str = "INSERT INTO scim_groups (tenant, source, id, name_key, external_id, attributes, created_at, updated_at) \
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (tenant, id) DO UPDATE \
+    SET name_key = $4, external_id = $5, attributes = $6, updated_at = $8";
+
+const OWNER: &str = "SELECT source, name_key, external_id, erase_at IS NOT NULL AS is_deleted, \
+        attributes @> '{\"active\": false}' AS is_off FROM scim_users \
+    WHERE tenant = $1 AND user_id = $2";
+
+const RELEASE_USER: &str = "DELETE FROM scim_users WHERE tenant = $1 AND user_id = $2";
+const DELETED_NAMESAKES: &str = "SELECT user_id FROM scim_users WHERE tenant = $1 AND source = $2 AND name_key = $3 AND erase_at IS NOT NULL";
+const DELETE_USER: &str = "WITH gone AS (DELETE FROM scim_members WHERE tenant = $1 AND user_id = $2) \
+    UPDATE scim_users SET erase_at = $3 WHERE tenant = $1 AND user_id = $2";
+const SPARE_USER: &str =
+    "UPDATE scim_users SET erase_at = 'infinity' WHERE tenant = $1 AND user_id = $2 AND erase_at IS NOT NULL";
+const DELETE_GROUP: &str = "DELETE FROM scim_groups WHERE tenant = $1 AND id = $2";
+
+const MEMBERS: &str = "SELECT user_id FROM scim_members WHERE tenant = $1 AND group_id = $2 ORDER BY user_id";
+const SET_MEMBERS: &str = "WITH gone AS ( \
+        DELETE FROM scim_members WHERE tenant = $1 AND group_id = $3 AND user_id NOT IN (SELECT unnest($4::uuid[]))) \
+    INSERT INTO scim_members (tenant, group_id, user_id) SELECT $1, $3, user_id FROM scim_users \
+    WHERE tenant = $1 AND source = $2 AND user_id = ANY($4) AND erase_at IS NULL ON CONFLICT DO NOTHING";
+
+const STALE_ROLES: &str = "WITH wanted AS ( \
+        SELECT DISTINCT m.user_id, given.role FROM unnest($4::text[], $5::text[]) AS given (name, role) \
+        JOIN scim_groups g ON g.tenant = $1 AND g.source = $2 AND given.name IN (g.name_key, lower(g.external_id)) \
+        JOIN scim_members m ON m.tenant = $1 AND m.group_id = g.id), \
+    stale AS ( \
+        SELECT user_id FROM (SELECT user_id, role FROM mapped_roles WHERE tenant = $1 AND source = $3 EXCEPT TABLE wanted) extra \
+        UNION SELECT user_id FROM wanted w WHERE NOT EXISTS ( \
+            SELECT 1 FROM user_roles r WHERE r.tenant = $1 AND r.user_id = w.user_id AND r.role = w.role \
+                AND r.expires_at IS NULL) \
+            OR (SELECT NOT bool_or(m.source = $3) FROM mapped_roles m WHERE m.tenant = $1 AND m.user_id = w.user_id AND m.role = w.role) \
+        ORDER BY user_id LIMIT 200) \
+    SELECT user_id, array_remove(array_agg(role), NULL) FROM stale LEFT JOIN wanted USING (user_id) GROUP BY user_id ORDER BY user_id";
+
+const STALE_MEMBERS: &str = "WITH wanted AS ( \
+        SELECT m.user_id, array_agg(given.role) AS roles FROM unnest($4::text[], $5::text[]) AS given (name, role) \
+        JOIN scim_groups g ON g.tenant = $1 AND g.source = $2 AND given.name IN (g.name_key, lower(g.external_id)) \
+        JOIN scim_members m ON m.tenant = $1 AND m.group_id = g.id GROUP BY m.user_id) \
+    SELECT s.user_id, COALESCE(w.roles, '{}') FROM scim_users s \
+    JOIN organization_members o ON o.tenant = $1 AND o.organization_id = $3 AND o.user_id = s.user_id \
+    LEFT JOIN wanted w ON w.user_id = s.user_id \
+    WHERE s.tenant = $1 AND s.source = $2 AND s.erase_at IS NULL AND NOT s.attributes @> '{\"active\": false}' \
+    AND EXISTS (SELECT 1 FROM unnest($5::text[]) AS mapped (role) WHERE CASE WHEN mapped.role = ANY(w.roles) \
+        THEN NOT mapped.role = ANY(o.roles) ELSE mapped.role = ANY(o.roles) AND mapped.role <> $6 END) \
+    ORDER BY s.user_id LIMIT 200";
+
+impl FromRow<'_, PgRow> for ScimResource {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self {
+            id: row.try_get("id")?,
+            attributes: row.try_get::<Json<_>, _>("attributes")?.0,
+            created_at: moment(row, "created_at")?,
+            updated_at: moment(row, "updated_at")?,
+        })
+    }
+}
+
+impl ScimResource {
+    /// Its name as searches compare it.
+    pub fn name_key(&self, kind: ScimKind) -> String {
+        self.text(kind.naming_attribute()).unwrap_or_default().trim().to_lowercase()
+    }
+
+    pub fn text(&self, name: &str) -> Option<&str> {
+        self.attributes.get(name)?.as_str()
+    }
+}
+
+impl ScimRows<'_> {
+    /// Begins the source's work in this transaction. With `writes`, others that write wait for its end.
+    pub async fn begin(&mut self, source: &str, writes: bool) -> Result<(), StoreError> {
+        statement!(self.0, "scim.plan_each", query(PLAN_EACH), [], execute)?;
+        if writes {
+            self.0.lock_generation().await?;
+            statement!(self.0, "scim.lock", query(LOCK), [source], execute)?;
+        }
+        Ok(())
+    }
+
+    /// A page of what a search finds.
+    pub async fn find(
+        &mut self,
+        (source, kind): (&str, ScimKind),
+        search: &ScimSearch,
+        (offset, limit): (i64, i64),
+    ) -> Result<Vec<ScimResource>, StoreError> {
+        let ([find, _], ScimSearch { id, name_key, external_id, user, manager }) =
+            (statements_of(kind), search);
+        statement!(
+            self.0,
+            "scim.find",
+            query_as(find),
+            [source, id, name_key, external_id, user, manager, offset, limit],
+            fetch_all
+        )
+    }
+
+    /// How many it finds.
+    pub async fn count(
+        &mut self,
+        (source, kind): (&str, ScimKind),
+        search: &ScimSearch,
+    ) -> Result<i64, StoreError> {
+        let ([_, count], ScimSearch { id, name_key, external_id, user, manager }) =
+            (statements_of(kind), search);
+        statement!(
+            self.0,
+            "scim.count",
+            query_scalar(count),
+            [source, id, name_key, external_id, user, manager],
+            fetch_one
+        )
+    }
+
+    /// Stores a new or changed resource.
+    pub async fn save(
+        &mut self,
+        (source, kind): (&str, ScimKind),
+        resource: &ScimResource,
+    ) -> Result<(), StoreError> {
+        let save = if kind == ScimKind::User { SAVE_USER } else { SAVE_GROUP };
+        let (name, external, attributes) =
+            (resource.name_key(kind), resource.text("externalId"), Json(&resource.attributes));
+        let (created, updated) = (to_db(resource.created_at), to_db(resource.updated_at));
+        statement!(
+            self.0,
+            "scim.save",
+            query(save),
+            [source, resource.id, name, external, attributes, created, updated],
+            execute
+        )
+        .map(drop)
+    }
+
+    pub async fn owner(&mut self, user: UserId) -> Result<Option<ScimOwner>, StoreError> {
+        statement!(self.0, "scim.owner", query_as(OWNER), [user.0], fetch_optional)
+    }
+
+    /// Takes an account out of its source and its groups.
+    pub async fn release_user(&mut self, user: UserId) -> Result<(), StoreError> {
+        statement!(self.0, "scim.release_user", query(RELEASE_USER), [user.0], execute).map(drop)
+    }
+
+    /// The accounts that had this `userName` when the source deleted them.
+    pub async fn deleted_namesakes(&mut self, source: &str, name_key: &str) -> Result<Vec<Uuid>, StoreError> {
+        statement!(
+            self.0,
+            "scim.deleted_namesakes",
+            query_scalar(DELETED_NAMESAKES),
+            [source, name_key],
+            fetch_all
+        )
+    }
+
+    /// Hides a user from the source, and has the account erased at this time unless somebody enables it.
+    pub async fn delete_user(&mut self, user: UserId, erase_at: Timestamp) -> Result<(), StoreError> {
+        statement!(self.0, "scim.delete_user", query(DELETE_USER), [user.0, to_db(erase_at)], execute)
+            .map(drop)
+    }
+
+    /// Calls off the erasure of a deleted user's account, also if it is disabled again later.
+    pub async fn spare_user(&mut self, user: UserId) -> Result<(), StoreError> {
+        statement!(self.0, "scim.spare_user", query(SPARE_USER), [user.0], execute).map(drop)
+    }
+
+    pub async fn delete_group(&mut self, group: Uuid) -> Result<(), StoreError> {
+        statement!(self.0, "scim.delete_group", query(DELETE_GROUP), [group], execute).map(drop)
+    }
+
+    pub async fn members(&mut self, group: Uuid) -> Result<Vec<Uuid>, StoreError> {
+        statement!(self.0, "scim.members", query_scalar(MEMBERS), [group], fetch_all)
+    }
+
+    /// Makes these the group's members, as far as they are users of the source.
+    pub async fn set_members(
+        &mut self,
+        source: &str,
+        group: Uuid,
+        members: &[Uuid],
+    ) -> Result<(), StoreError> {
+        statement!(self.0, "scim.set_members", query(SET_MEMBERS), [source, group, members], execute)
+            .map(drop)
+    }
+
+    /// Some accounts whose roles do not fit their groups, each with the roles that it should have as `mapped_as`.
+    pub async fn stale_roles(
+        &mut self,
+        (source, mapped_as): (&str, &str),
+        (groups, roles): (&[String], &[&str]),
+    ) -> Result<Vec<(Uuid, Vec<String>)>, StoreError> {
+        statement!(
+            self.0,
+            "scim.stale_roles",
+            query_as(STALE_ROLES),
+            [source, mapped_as, groups, roles],
+            fetch_all
+        )
+    }
+
+    /// Some members whose roles in the organization do not fit their groups, each with the roles that the groups give.
+    /// A member may have `kept` without a group.
+    pub async fn stale_members(
+        &mut self,
+        (source, organization): (&str, OrganizationId),
+        (groups, roles): (&[String], &[String]),
+        kept: &str,
+    ) -> Result<Vec<(Uuid, Vec<String>)>, StoreError> {
+        statement!(
+            self.0,
+            "scim.stale_members",
+            query_as(STALE_MEMBERS),
+            [source, organization.0, groups, roles, kept],
+            fetch_all
+        )
+    }
+}
+
+fn statements_of(kind: ScimKind) -> [&'static str; 2] {
+    if kind == ScimKind::User { FIND_USERS } else { FIND_GROUPS }
+}

@@ -1,0 +1,292 @@
+//! Deletes expired rows of all tenants in a database. The statements can be repeated and interrupted at any time.
+//! Each is a separate job, so that a failing one does not stop the others.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hellojohn_control::Timestamp;
+use sqlx::Executor as _;
+
+use super::jobs::{DatabaseJob, JobTurn};
+use crate::database::Database;
+use crate::error::StoreError;
+use crate::pg::audit::retention::{
+    AuditRetention, DELETE_EVENTS, DELETE_HASHES, TENANTS_WITH_EVENTS, TENANTS_WITH_HASHES,
+};
+use crate::pg::rows::to_db_before;
+
+/// Most rows that one statement changes. A full portion means that there may be more.
+const PORTION: u64 = 1000;
+
+/// As [`PORTION`], for families. Each takes its tokens with it, which can be some hundred.
+const FAMILIES: u64 = 200;
+
+/// How long an expired family is kept, so that reuse of an old token is still recognised.
+const KEEP_FAMILIES: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// How long an expired code is kept, so that its second use is still recognised.
+const KEEP_CODES: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// How long a device still learns that its request has expired.
+const KEEP_DEVICE_REQUESTS: Duration = Duration::from_secs(10 * 60);
+
+/// How long a mail that was given up can be inspected.
+const KEEP_DEAD_MAILS: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+
+/// How long a user's page shows what became of a mail.
+const KEEP_MAIL_LOG: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+
+/// How long the user exists whom the console makes for "Try it".
+const KEEP_TEST_USERS: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// How long a redirect URI is listed after its last use.
+const KEEP_USED_URIS: Duration = Duration::from_secs(90 * 24 * 60 * 60);
+
+/// Well beyond the longest life of an access token, which is a day.
+const KEEP_CLIENT_REVOCATIONS: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+
+/// How long the rows of an identity source or a SAML party stay after their last change. Those of a removed one never change.
+const KEEP_SOURCE_ROWS: Duration = Duration::from_secs(90 * 24 * 60 * 60);
+
+/// How long a change of the master keys lists each backup that needs the old keys.
+const KEEP_BACKUP_RECORDS: Duration = Duration::from_secs(365 * 24 * 60 * 60);
+
+/// For sealed successors, which must not stay long after their overlap.
+const OFTEN: Duration = Duration::from_secs(5);
+
+/// For rows that do no harm while they stay.
+const NOW_AND_THEN: Duration = Duration::from_secs(60);
+
+/// One kind of rows that expire.
+#[derive(Debug, Clone)]
+pub struct Sweep {
+    /// The kind as in metrics: `overlaps`, `families`.
+    pub kind: &'static str,
+    job: DatabaseJob,
+    statement: &'static str,
+    /// How long a row is kept after it expires.
+    keep: Duration,
+    /// For rows that tenants keep for different times: the statement that lists the tenants, and their times.
+    by_tenant: Option<(&'static str, Arc<AuditRetention>)>,
+}
+
+impl Sweep {
+    /// Whether it must go by [`Database::overlap_time`].
+    pub fn ends_overlaps(&self) -> bool {
+        self.statement == CLEAR_OVERLAPS
+    }
+}
+
+macro_rules! sweep {
+    ($kind:literal, $statement:expr, $keep:expr) => {
+        sweep!($kind, $statement, $keep, NOW_AND_THEN, PORTION)
+    };
+    ($kind:literal, $statement:expr, $keep:expr, $every:expr, $portion:expr) => {
+        Sweep {
+            kind: $kind,
+            job: DatabaseJob { name: concat!("sweep.", $kind), every: $every, portion: $portion },
+            statement: $statement,
+            keep: $keep,
+            by_tenant: None,
+        }
+    };
+}
+
+/// Deletes rows by their primary key, because DELETE has no LIMIT.
+macro_rules! delete {
+    ($table:literal, $key:literal) => {
+        delete!($table, $key, "expires_at <= $1")
+    };
+    ($table:literal, $key:literal, $expired:literal) => {
+        concat!(
+            "DELETE FROM ",
+            $table,
+            " WHERE (",
+            $key,
+            ") IN (SELECT ",
+            $key,
+            " FROM ",
+            $table,
+            " WHERE ",
+            $expired,
+            " LIMIT $2 FOR UPDATE SKIP LOCKED)"
+        )
+    };
+}
+
+/// Deletes the due rows `s`, except those that are needed until a later time. These get that time in `$column`, so that
+/// no run reads them before. Both count towards the portion.
+macro_rules! delete_or_postpone {
+    ($table:literal, $due_at:literal, $column:literal, $needed_until:literal) => {
+        concat!(
+            "WITH due AS (SELECT s.ctid AS place, (",
+            $needed_until,
+            ") AS needed_until FROM ",
+            $table,
+            " s WHERE ",
+            $due_at,
+            " <= $1 LIMIT $2 FOR UPDATE OF s SKIP LOCKED), postponed AS (UPDATE ",
+            $table,
+            " s SET ",
+            $column,
+            " = due.needed_until FROM due WHERE s.ctid = due.place AND due.needed_until > $1), \
+            deleted AS (DELETE FROM ",
+            $table,
+            " s USING due WHERE s.ctid = due.place AND (due.needed_until > $1) IS NOT TRUE) \
+            SELECT 1 FROM due"
+        )
+    };
+}
+
+// A logout finds its work by this row, so it stays while tokens of the session live. Nobody knows how long a SAML party
+// keeps its own session, so a week is assumed.
+const SWEEP_BROWSER_SESSIONS: &str = delete_or_postpone!(
+    "browser_sessions",
+    "COALESCE(s.kept_until, s.expires_at)",
+    "kept_until",
+    "CASE WHEN s.revoked_at IS NULL THEN GREATEST( \
+        (SELECT max(f.expires_at) FROM token_families f \
+            WHERE f.tenant = s.tenant AND f.browser_session = COALESCE(s.sid, s.id) AND f.revoked_at IS NULL), \
+        (SELECT s.expires_at + interval '168 hours' FROM saml_sessions p \
+            WHERE p.tenant = s.tenant AND p.user_id = s.user_id AND p.sid IN (s.id, s.sid) LIMIT 1)) END"
+);
+
+// A party stays as long as the row of its browser session, whose own sweep may be behind.
+const SWEEP_SAML_SESSIONS: &str = delete_or_postpone!(
+    "saml_sessions",
+    "s.expires_at",
+    "expires_at",
+    "SELECT GREATEST(b.expires_at, b.kept_until, $1) + interval '24 hours' FROM browser_sessions b \
+        WHERE b.tenant = s.tenant AND b.user_id = s.user_id AND s.sid IN (b.id, b.sid) AND b.revoked_at IS NULL LIMIT 1"
+);
+
+/// All rows that expire.
+pub const SWEEPS: [Sweep; 35] = [
+    // Sealed successors of refresh tokens whose overlap has ended.
+    sweep!("overlaps", CLEAR_OVERLAPS, Duration::ZERO, OFTEN, PORTION),
+    sweep!("events", delete!("events", "tenant, seq"), Duration::ZERO),
+    sweep!("denials", delete!("denied_jti", "tenant, jti"), Duration::ZERO),
+    sweep!("families", delete!("token_families", "tenant, id"), KEEP_FAMILIES, NOW_AND_THEN, FAMILIES),
+    sweep!("mfa_tokens", delete!("mfa_tokens", "tenant, token_hash"), Duration::ZERO),
+    sweep!("enrolments", delete!("totp_enrolments", "tenant, user_id"), Duration::ZERO),
+    sweep!("trusted_devices", delete!("trusted_devices", "tenant, token_hash"), Duration::ZERO),
+    sweep!("mail_tokens", delete!("mail_tokens", "tenant, token_hash"), Duration::ZERO),
+    sweep!(
+        "mails",
+        delete!("mail_outbox", "tenant, id", "dead_at <= $1 OR expires_at <= $1"),
+        KEEP_DEAD_MAILS
+    ),
+    sweep!("mail_log", delete!("mail_log", "tenant, id", "created_at <= $1"), KEEP_MAIL_LOG),
+    sweep!("organization_invitations", delete!("organization_invitations", "tenant, id"), Duration::ZERO),
+    sweep!("membership_requests", delete!("membership_requests", "tenant, id"), Duration::ZERO),
+    sweep!("known_devices", delete!("known_devices", "tenant, user_id, device"), Duration::ZERO),
+    sweep!("browser_sessions", SWEEP_BROWSER_SESSIONS, Duration::ZERO),
+    sweep!("codes", delete!("authorization_codes", "tenant, code_hash"), KEEP_CODES),
+    sweep!("device_requests", delete!("device_requests", "tenant, device_hash"), KEEP_DEVICE_REQUESTS),
+    sweep!("pushed_requests", delete!("pushed_requests", "tenant, id"), Duration::ZERO),
+    sweep!("assertions", delete!("client_assertions", "tenant, client_uuid, jti_hash"), Duration::ZERO),
+    sweep!("attempts", delete!("finished_attempts", "tenant, hash"), Duration::ZERO),
+    sweep!("provider_logins", delete!("provider_logins", "tenant, hash"), Duration::ZERO),
+    sweep!("form_answers", delete!("form_answers", "tenant, hash"), Duration::ZERO),
+    sweep!("saml_sessions", SWEEP_SAML_SESSIONS, Duration::ZERO),
+    sweep!("scim_users", ERASE_DELETED, Duration::ZERO, NOW_AND_THEN, FAMILIES),
+    sweep!(
+        "test_users",
+        delete!("users", "tenant, id", "email_key = 'test-user@hellojohn.example' AND created_at <= $1"),
+        KEEP_TEST_USERS,
+        NOW_AND_THEN,
+        FAMILIES
+    ),
+    sweep!("sent_codes", delete!("sent_codes", "tenant, user_id, purpose"), Duration::ZERO),
+    sweep!("sms", delete!("sms_outbox", "tenant, id"), Duration::ZERO),
+    sweep!("webhook_messages", delete!("webhook_outbox", "tenant, webhook, seq"), Duration::ZERO),
+    sweep!("pending_audit", delete!("pending_audit", "owner, webhook, position"), Duration::ZERO),
+    sweep!("sms_counters", delete!("sms_counters", "tenant, counter"), Duration::ZERO),
+    sweep!(
+        "used_uris",
+        delete!("used_uris", "tenant, client_uuid, after_logout, uri, has_parameters", "last_used_at <= $1"),
+        KEEP_USED_URIS
+    ),
+    sweep!(
+        "client_revocations",
+        delete!("client_revocations", "tenant, client_uuid", "revoked_at <= $1"),
+        KEEP_CLIENT_REVOCATIONS
+    ),
+    sweep!("saml_metadata", delete!("saml_metadata", "tenant, url", "checked_at <= $1"), KEEP_SOURCE_ROWS),
+    sweep!(
+        "directory_errors",
+        delete!("directory_errors", "tenant, directory", "failed_at <= $1"),
+        KEEP_SOURCE_ROWS
+    ),
+    // Each directory and each SCIM source has a job of its own.
+    sweep!("jobs", delete!("jobs", "name", "name NOT LIKE 'sweep.%' AND next_at <= $1"), KEEP_SOURCE_ROWS),
+    // The last good backup with each set of master keys stays.
+    sweep!(
+        "backups",
+        delete!(
+            "backups",
+            "made_at",
+            "made_at <= $1 AND EXISTS (SELECT FROM backups later \
+             WHERE later.made_at > backups.made_at AND later.key_ids = backups.key_ids AND later.is_complete)"
+        ),
+        KEEP_BACKUP_RECORDS
+    ),
+];
+
+// Accounts that their SCIM source has deleted, unless an administrator has enabled them since.
+const ERASE_DELETED: &str = "DELETE FROM users WHERE (tenant, id) IN (SELECT u.tenant, u.id FROM scim_users s \
+    JOIN users u ON u.tenant = s.tenant AND u.id = s.user_id WHERE s.erase_at <= $1 AND u.status = 'disabled' \
+    LIMIT $2 FOR UPDATE OF u SKIP LOCKED)";
+
+const CLEAR_OVERLAPS: &str = "UPDATE refresh_tokens SET successor_sealed = NULL, overlap_until = NULL \
+    WHERE (tenant, id) IN (SELECT tenant, id FROM refresh_tokens WHERE overlap_until <= $1 \
+    LIMIT $2 FOR UPDATE SKIP LOCKED)";
+
+/// Security events that are older than the retention, and the hashes that lead to them.
+fn events(retention: &Arc<AuditRetention>) -> [Sweep; 2] {
+    let by_tenant =
+        |list: &'static str, sweep: Sweep| Sweep { by_tenant: Some((list, Arc::clone(retention))), ..sweep };
+    [
+        by_tenant(TENANTS_WITH_EVENTS, sweep!("audit_events", DELETE_EVENTS, Duration::ZERO)),
+        by_tenant(TENANTS_WITH_HASHES, sweep!("former_emails", DELETE_HASHES, Duration::ZERO)),
+    ]
+}
+
+impl Database {
+    /// Those of [`SWEEPS`] that are due. With a `retention`, also the removal of older security events. One cheap
+    /// statement when none is due.
+    ///
+    /// # Errors
+    /// `Unavailable`, also for a database that lacks the migration.
+    pub async fn due_sweeps(
+        &self,
+        retention: Option<&Arc<AuditRetention>>,
+    ) -> Result<Vec<Sweep>, StoreError> {
+        let mut all = Vec::from(SWEEPS);
+        if let Some(retention) = retention.filter(|retention| !retention.keeps_everything()) {
+            all.extend(events(retention));
+        }
+        let names: Vec<&'static str> = all.iter().map(|sweep| sweep.job.name).collect();
+        let due = self.due_jobs(&names).await?;
+        Ok(all.into_iter().filter(|sweep| due.iter().any(|name| name == sweep.job.name)).collect())
+    }
+
+    /// Deletes a portion of the rows that have expired at `now`, if it is due and no other node is doing it. Locked
+    /// rows are left for the next run.
+    ///
+    /// # Errors
+    /// What the database refuses. Nothing was removed then, and the sweep stays due.
+    pub async fn sweep(&self, sweep: &Sweep, now: Timestamp) -> Result<JobTurn, StoreError> {
+        let before = to_db_before(now, sweep.keep);
+        let limit = i64::try_from(sweep.job.portion).unwrap_or(i64::MAX);
+        self.run_portion(sweep.job, async |connection| {
+            if let Some((list, retention)) = &sweep.by_tenant {
+                return Box::pin(retention.delete_portion(connection, (*list, sweep.statement), now, limit))
+                    .await;
+            }
+            let query = sqlx::query(sweep.statement).bind(before).bind(limit);
+            Ok(connection.execute(query).await?.rows_affected())
+        })
+        .await
+    }
+}

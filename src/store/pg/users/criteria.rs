@@ -1,0 +1,204 @@
+//! The filters of a search for accounts.
+//!
+//! A filtered statement gets a common table expression named `users`, which hides the table. PostgreSQL inlines it, so it can
+//! begin at the index of the search or at that of a filter. A search without filters keeps its statement.
+
+use hellojohn_control::Timestamp;
+use hellojohn_control::documents::{SourceKind, Tenant};
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user_origin::UserOrigin;
+use hellojohn_domain::organizations::OrganizationId;
+use hellojohn_domain::roles::held_roles::roles_that_give;
+use hellojohn_domain::roles::role::Role;
+use sqlx::postgres::{PgArguments, PgRow};
+use sqlx::query::QueryAs;
+use sqlx::{AssertSqlSafe, FromRow, Postgres};
+
+use super::reach::{QUICK_ROWS, SearchReach};
+use crate::pg::factors::tables::all_factors;
+use crate::pg::rows::to_db;
+
+/// A condition that an account must meet.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum UserCriterion {
+    Email(Email),
+    /// The part of the address after the `@`, as in [`Email::key`].
+    Domain(String),
+    /// In lower case.
+    Username(String),
+    /// The custom attribute has this value. Numbers and booleans are compared as texts.
+    Custom {
+        name: String,
+        value: String,
+    },
+    /// It holds the role, directly or through a group.
+    Role(Role),
+    /// The same, and the role is a group.
+    Group(Role),
+    /// It is a member of the organization.
+    Organization(OrganizationId),
+    /// It is linked to no source.
+    Local,
+    /// It is linked to the source with this name.
+    Source(SourceKind, String),
+    /// It is linked to a source of any kind with this name.
+    AnySource(String),
+    /// Whether it has an open invitation: a mailed link, but neither a password nor a login.
+    Invited(bool),
+    /// Whether it has TOTP, a passkey or a phone number.
+    Mfa(bool),
+    Origin(UserOrigin),
+    /// It is a member of an organization, which may have created it.
+    MemberOfUnknownOrigin,
+    /// Includes accounts that never logged in.
+    LastLoginBefore(Timestamp),
+    /// Includes the time itself.
+    LastLoginAfter(Timestamp),
+}
+
+// `?` stands for the criterion's parameter, `@` for the time, and `~` for the end of a subquery.
+const HOLDS: &str =
+    "EXISTS (SELECT 1 FROM live_roles(@) r WHERE r.tenant = $1 AND r.user_id = u.id AND r.role = ANY(?)~)";
+const OF_ORGANIZATION: &str = "EXISTS (SELECT 1 FROM organization_members m \
+    WHERE m.tenant = $1 AND m.organization_id = ? AND m.user_id = u.id~)";
+const LOCAL: &str = "u.directory IS NULL \
+    AND NOT EXISTS (SELECT 1 FROM identities i WHERE i.tenant = $1 AND i.user_id = u.id~) \
+    AND NOT EXISTS (SELECT 1 FROM scim_users s WHERE s.tenant = $1 AND s.user_id = u.id~)";
+const OF_PROVIDER: &str =
+    "EXISTS (SELECT 1 FROM identities i WHERE i.tenant = $1 AND i.user_id = u.id AND i.provider = ?~)";
+const OF_SCIM: &str =
+    "EXISTS (SELECT 1 FROM scim_users s WHERE s.tenant = $1 AND s.user_id = u.id AND s.source = ?~)";
+const OF_ANY_SOURCE: &str = "(u.directory = (?)[2] \
+    OR EXISTS (SELECT 1 FROM identities i WHERE i.tenant = $1 AND i.user_id = u.id AND i.provider = (?)[1]~) \
+    OR EXISTS (SELECT 1 FROM scim_users s WHERE s.tenant = $1 AND s.user_id = u.id AND s.source = (?)[3]~))";
+const MEMBER_OF_UNKNOWN_ORIGIN: &str = "u.account_origin = 'unknown' \
+    AND EXISTS (SELECT 1 FROM organization_members m WHERE m.tenant = $1 AND m.user_id = u.id~)";
+macro_rules! is_invited {
+    () => {
+        "(u.password_hash IS NULL AND u.last_login_at IS NULL \
+         AND EXISTS (SELECT 1 FROM mail_tokens t WHERE t.tenant = $1 AND t.user_id = u.id AND t.purpose = 'reset'~))"
+    };
+}
+macro_rules! has_factor {
+    () => {
+        concat!(
+            "EXISTS (SELECT 1 FROM (",
+            all_factors!("tenant, user_id", ""),
+            ") f WHERE f.tenant = $1 AND f.user_id = u.id~)"
+        )
+    };
+}
+
+impl UserCriterion {
+    /// Whether an index has its matches in the order of their addresses, so that a quick search reads only those.
+    pub(super) fn has_ordered_index(&self) -> bool {
+        matches!(self, Self::Domain(_))
+    }
+
+    pub(crate) fn condition(&self) -> &'static str {
+        match self {
+            // The collation is that of the indexes.
+            Self::Email(_) => "u.email_key COLLATE \"C\" = ?",
+            // `chr(64)` is the at sign, which has another meaning here.
+            Self::Domain(_) => "split_part(u.email_key, chr(64), 2) = ?",
+            Self::Username(_) => "u.username COLLATE \"C\" = ?",
+            Self::Custom { .. } => "u.custom ->> (?)[1] = (?)[2]",
+            Self::Role(_) | Self::Group(_) => HOLDS,
+            Self::Organization(_) => OF_ORGANIZATION,
+            Self::Local => LOCAL,
+            Self::Source(SourceKind::Provider, _) => OF_PROVIDER,
+            Self::Source(SourceKind::Directory, _) => "u.directory = ?",
+            Self::Source(SourceKind::Scim, _) => OF_SCIM,
+            Self::AnySource(_) => OF_ANY_SOURCE,
+            Self::Invited(true) => is_invited!(),
+            Self::Invited(false) => concat!("NOT ", is_invited!()),
+            Self::Mfa(true) => has_factor!(),
+            Self::Mfa(false) => concat!("NOT ", has_factor!()),
+            Self::Origin(_) => "u.account_origin = ?",
+            Self::MemberOfUnknownOrigin => MEMBER_OF_UNKNOWN_ORIGIN,
+            Self::LastLoginBefore(_) => "(u.last_login_at IS NULL OR u.last_login_at < ?)",
+            Self::LastLoginAfter(_) => "u.last_login_at >= ?",
+        }
+    }
+}
+
+type SearchStatement<'q, Row> = QueryAs<'q, Postgres, Row, PgArguments>;
+
+/// Criteria, and the tenant whose groups and sources they name.
+#[derive(Clone, Copy)]
+pub(super) struct SearchFilters<'a> {
+    pub(crate) tenant: &'a Tenant,
+    pub(super) criteria: &'a [UserCriterion],
+    pub(crate) reach: &'a SearchReach,
+    pub(crate) now: Timestamp,
+}
+
+impl<'a> SearchFilters<'a> {
+    /// The statement over the accounts that meet the criteria. Bind its own parameters, then call [`Self::bind_to`].
+    pub(super) fn narrow<Row: for<'r> FromRow<'r, PgRow>>(
+        self,
+        statement: &'static str,
+    ) -> SearchStatement<'a, Row> {
+        if self.criteria.is_empty() {
+            return sqlx::query_as(statement);
+        }
+        let mut last = (1..u8::MAX).take_while(|number| statement.contains(&format!("${number}"))).count();
+        let (mut indexed, mut conditions) = (vec!["true".to_owned()], vec!["true".to_owned()]);
+        for criterion in self.criteria {
+            let condition = criterion.condition();
+            last += usize::from(condition.contains('?'));
+            let list = if criterion.has_ordered_index() { &mut indexed } else { &mut conditions };
+            list.push(condition.replace('?', &format!("${last}")));
+        }
+        let indexed = indexed.join(" AND ");
+        // `OFFSET 0` keeps PostgreSQL from reading a whole table to answer for a few accounts.
+        let fence = if matches!(self.reach, SearchReach::All) { "" } else { " OFFSET 0" };
+        let conditions =
+            conditions.join(" AND ").replace('~', fence).replace('@', &format!("'{}'", self.now));
+        let narrowed = match (self.reach, statement.strip_suffix("LIMIT $6")) {
+            (SearchReach::Among(_), _) => format!(
+                "WITH users AS MATERIALIZED (SELECT * FROM users u WHERE tenant = $1 AND id = ANY(${}) AND {indexed} AND {conditions}) {statement}",
+                last + 1
+            ),
+            (SearchReach::Window, Some(walk)) => format!(
+                "WITH users AS NOT MATERIALIZED (SELECT * FROM users u WHERE {indexed}) \
+                 SELECT * FROM (SELECT u.*, ({conditions}) IS TRUE AS is_match, row_number() OVER (ROWS UNBOUNDED PRECEDING) = {QUICK_ROWS} AS is_last \
+                 FROM ({walk} LIMIT {QUICK_ROWS}) u) u WHERE is_match OR is_last LIMIT $6"
+            ),
+            _ => format!(
+                "WITH users AS NOT MATERIALIZED (SELECT * FROM users u WHERE {indexed} AND {conditions}) {statement}"
+            ),
+        };
+        // It is planned each time, because a small group needs another plan than a large one.
+        sqlx::query_as::<Postgres, Row>(AssertSqlSafe(narrowed)).persistent(false)
+    }
+
+    pub(super) fn bind_to<Row>(self, query: SearchStatement<'a, Row>) -> SearchStatement<'a, Row> {
+        let Self { tenant, criteria, reach, .. } = self;
+        let query = criteria.iter().fold(query, |query, criterion| match criterion {
+            UserCriterion::Email(email) => query.bind(email.key()),
+            UserCriterion::Username(name) | UserCriterion::Domain(name) => query.bind(name.as_str()),
+            UserCriterion::Custom { name, value } => query.bind(vec![name.as_str(), value.as_str()]),
+            UserCriterion::Group(name) if !tenant.settings.groups.contains_key(name.as_str()) => {
+                query.bind(Vec::<String>::new())
+            }
+            UserCriterion::Role(name) | UserCriterion::Group(name) => {
+                query.bind(roles_that_give(tenant, name.as_str()))
+            }
+            UserCriterion::Organization(id) => query.bind(id.0),
+            UserCriterion::Source(kind, name) => query.bind(tenant.source_id(*kind, name)),
+            UserCriterion::LastLoginBefore(time) | UserCriterion::LastLoginAfter(time) => {
+                query.bind(to_db(*time))
+            }
+            UserCriterion::AnySource(name) => {
+                query.bind(Vec::from(SourceKind::ALL.map(|kind| tenant.source_id(kind, name))))
+            }
+            UserCriterion::Origin(origin) => query.bind(origin.as_str()),
+            UserCriterion::Local
+            | UserCriterion::Mfa(_)
+            | UserCriterion::Invited(_)
+            | UserCriterion::MemberOfUnknownOrigin => query,
+        });
+        if let SearchReach::Among(ids) = reach { query.bind(ids) } else { query }
+    }
+}

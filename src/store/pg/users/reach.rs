@@ -1,0 +1,79 @@
+//! Limits the number of accounts that a quick search reads.
+
+use hellojohn_control::documents::{SourceKind, Tenant};
+use hellojohn_domain::roles::held_roles::roles_that_give;
+use sqlx::query_scalar;
+use uuid::Uuid;
+
+use super::criteria::UserCriterion;
+use super::search::{UserQuery, UserSearch};
+use crate::error::StoreError;
+use crate::pg::factors::tables::all_factors;
+use crate::pg::statement::statement;
+
+/// Most accounts that a quick search reads from one index.
+pub(super) const QUICK_ROWS: u16 = 2000;
+
+/// The accounts that a search with filters looks at.
+pub(super) enum SearchReach {
+    All,
+    /// One filter leaves only these.
+    Among(Vec<Uuid>),
+    /// The next [`QUICK_ROWS`] in the order of the search.
+    Window,
+}
+
+// A range with an order fits only the index. With `=`, a plan could read the table until it meets the value.
+const HOLDERS: &str = "SELECT user_id FROM unnest($2::text[]) wanted, LATERAL (SELECT user_id FROM user_roles \
+    WHERE tenant = $1 AND role BETWEEN wanted AND wanted ORDER BY role LIMIT $3) r LIMIT $3";
+const LINKED: &str = "(SELECT user_id FROM identities WHERE tenant = $1 AND provider BETWEEN $2[1] AND $2[1] ORDER BY provider LIMIT $3) \
+    UNION ALL (SELECT id FROM users WHERE tenant = $1 AND directory BETWEEN $2[2] AND $2[2] ORDER BY directory LIMIT $3) \
+    UNION ALL (SELECT user_id FROM scim_users WHERE tenant = $1 AND source BETWEEN $2[3] AND $2[3] ORDER BY source LIMIT $3) LIMIT $3";
+const MEMBERS: &str = "SELECT user_id FROM organization_members WHERE tenant = $1 AND organization_id = $2[1]::uuid ORDER BY user_id LIMIT $3";
+const WITH_FACTOR: &str = concat!(all_factors!("user_id", "WHERE tenant = $1"), " LIMIT $3");
+const WITH_LINK: &str = "SELECT user_id FROM mail_tokens WHERE tenant = $1 AND purpose = 'reset' LIMIT $3";
+const ALL_MEMBERS: &str = "SELECT user_id FROM organization_members WHERE tenant = $1 LIMIT $3";
+
+impl UserSearch<'_> {
+    pub(super) async fn find_reach(
+        &mut self,
+        tenant: &Tenant,
+        query: &UserQuery,
+    ) -> Result<SearchReach, StoreError> {
+        // These find their one account in an index.
+        let is_unique = query
+            .criteria
+            .iter()
+            .any(|one| matches!(one, UserCriterion::Email(_) | UserCriterion::Username(_)));
+        if is_unique || !query.is_quick || query.criteria.iter().all(UserCriterion::has_ordered_index) {
+            return Ok(SearchReach::All);
+        }
+        for criterion in &query.criteria {
+            let (candidates, names): (&'static str, Vec<String>) = match criterion {
+                UserCriterion::Role(role) | UserCriterion::Group(role) => {
+                    (HOLDERS, roles_that_give(tenant, role.as_str()).into_iter().map(str::to_owned).collect())
+                }
+                UserCriterion::Source(_, name) | UserCriterion::AnySource(name) => {
+                    (LINKED, SourceKind::ALL.map(|kind| tenant.source_id(kind, name)).into())
+                }
+                UserCriterion::Organization(id) => (MEMBERS, vec![id.0.to_string()]),
+                UserCriterion::Mfa(true) => (WITH_FACTOR, Vec::new()),
+                UserCriterion::Invited(true) => (WITH_LINK, Vec::new()),
+                UserCriterion::MemberOfUnknownOrigin => (ALL_MEMBERS, Vec::new()),
+                _ => continue,
+            };
+            let most = i64::from(QUICK_ROWS);
+            let ids: Vec<Uuid> = statement!(
+                self.0,
+                "user_search.candidates",
+                query_scalar(candidates).persistent(false),
+                [names, most],
+                fetch_all
+            )?;
+            if ids.len() < usize::from(QUICK_ROWS) {
+                return Ok(SearchReach::Among(ids));
+            }
+        }
+        Ok(SearchReach::Window)
+    }
+}

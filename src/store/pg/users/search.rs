@@ -1,0 +1,458 @@
+//! Search for accounts by the beginning of an address or a name, page by page.
+//!
+//! A search scans several indexes one after the other, each in its order: by address, by family name, by given name.
+//! So the cost of a page depends on its length, not on the number of accounts. A cursor stores in which index the
+//! previous page ended, and where. An account whose username is the text comes last.
+
+use std::fmt;
+use std::str::FromStr;
+
+use hellojohn_control::documents::Tenant;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::{User, UserId, UserStatus, name_key};
+use sqlx::postgres::PgRow;
+use sqlx::{FromRow, Row as _};
+use time::OffsetDateTime;
+use unicode_normalization::UnicodeNormalization as _;
+use uuid::Uuid;
+
+use super::criteria::{SearchFilters, UserCriterion};
+use super::sorting::UserOrder;
+use crate::error::StoreError;
+use crate::pg::accounts::users::user_columns;
+use crate::pg::rows::DomainRow;
+use crate::pg::scan::{ScanResult, ScannedRow};
+use crate::unit_of_work::UnitOfWork;
+
+/// A search for accounts.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct UserQuery {
+    /// The beginning of the address, the family name or the given name, or a whole username, ignoring case. `None` for
+    /// all accounts. Two words are the beginnings of given and family name.
+    pub text: Option<String>,
+    /// Only accounts of this status.
+    pub status: Option<UserStatus>,
+    /// Only accounts that meet all of these.
+    pub criteria: Vec<UserCriterion>,
+    /// Reads a limited number of accounts, even if the page is not full then.
+    pub is_quick: bool,
+    /// `None` for the order of the indexes.
+    pub order: Option<UserOrder>,
+}
+
+/// A result and its cursor.
+#[derive(Debug, Clone, PartialEq)]
+pub struct FoundUser {
+    /// The account.
+    pub user: User,
+    /// The cursor for the page after it.
+    pub place: UserCursor,
+}
+
+/// A place in the order of a search.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum UserCursor {
+    /// In the index of addresses.
+    Email(String),
+    /// In the index of family names. Several accounts may have the same.
+    FamilyName(String, UserId),
+    /// In the index of given names.
+    GivenName(String, UserId),
+    /// At the account with this username, the last one.
+    Username(String),
+    /// In an order by time.
+    Time(OffsetDateTime, UserId),
+}
+
+/// A text that is no valid cursor.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("not a place in the order of a search")]
+pub struct InvalidUserCursor;
+
+impl fmt::Display for UserCursor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Email(key) => write!(f, "email:{key}"),
+            Self::FamilyName(key, id) => write!(f, "family:{id}:{key}"),
+            Self::GivenName(key, id) => write!(f, "given:{id}:{key}"),
+            Self::Username(name) => write!(f, "username:{name}"),
+            Self::Time(time, id) => write!(f, "time:{id}:{}", time.unix_timestamp_nanos()),
+        }
+    }
+}
+
+impl FromStr for UserCursor {
+    type Err = InvalidUserCursor;
+
+    fn from_str(text: &str) -> Result<Self, InvalidUserCursor> {
+        let (walk, rest) = text.split_once(':').ok_or(InvalidUserCursor)?;
+        let named = || {
+            let (id, key) = rest.split_once(':').ok_or(InvalidUserCursor)?;
+            Ok((key.to_owned(), id.parse().map_err(|_| InvalidUserCursor)?))
+        };
+        match walk {
+            "email" => Ok(Self::Email(rest.to_owned())),
+            "family" => named().map(|(key, id)| Self::FamilyName(key, id)),
+            "given" => named().map(|(key, id)| Self::GivenName(key, id)),
+            "username" => Ok(Self::Username(rest.to_owned())),
+            "time" => {
+                let (nanos, id): (String, UserId) = named()?;
+                let nanos: u64 = nanos.parse().map_err(|_| InvalidUserCursor)?;
+                let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(nanos));
+                Ok(Self::Time(time.map_err(|_| InvalidUserCursor)?, id))
+            }
+            _ => Err(InvalidUserCursor),
+        }
+    }
+}
+
+const BY_EMAIL: &str = concat!(
+    "SELECT email_key AS place, ",
+    user_columns!(),
+    " FROM users WHERE tenant = $1 AND email_key COLLATE \"C\" >= $2 AND email_key COLLATE \"C\" < $3 \
+      AND email_key COLLATE \"C\" > $4 AND ($5::text IS NULL OR status = $5) \
+      ORDER BY email_key COLLATE \"C\" LIMIT $6"
+);
+
+// Repeats the condition of the partial index for accounts that are not active, so that PostgreSQL uses it.
+const NOT_ACTIVE_BY_EMAIL: &str = concat!(
+    "SELECT email_key AS place, ",
+    user_columns!(),
+    " FROM users WHERE tenant = $1 AND email_key COLLATE \"C\" >= $2 AND email_key COLLATE \"C\" < $3 \
+      AND email_key COLLATE \"C\" > $4 AND status = $5 AND status <> 'active' \
+      ORDER BY email_key COLLATE \"C\" LIMIT $6"
+);
+
+macro_rules! family {
+    () => {
+        "COALESCE(family_key, lower(left(family_name, 64))) COLLATE \"C\""
+    };
+}
+
+macro_rules! given {
+    () => {
+        "COALESCE(given_key, lower(left(given_name, 64))) COLLATE \"C\""
+    };
+}
+
+// The start is one condition on both index columns. With two conditions PostgreSQL 15 may begin at the wrong one and
+// read everything in between. Accounts that an earlier index has shown are left out.
+const BY_FAMILY_NAME: &str = concat!(
+    "SELECT ",
+    family!(),
+    " AS place, ",
+    user_columns!(),
+    " FROM users WHERE tenant = $1 AND family_name IS NOT NULL AND (",
+    family!(),
+    ", id) >= ($2, $3) AND ",
+    family!(),
+    " < $4 AND ($5::text IS NULL OR status = $5) \
+      AND NOT (email_key COLLATE \"C\" >= $7 AND email_key COLLATE \"C\" < $8) \
+      AND ($9::text IS NULL OR (",
+    given!(),
+    " >= $9 AND ",
+    given!(),
+    " < $10)) ORDER BY ",
+    family!(),
+    ", id LIMIT $6"
+);
+
+const BY_GIVEN_NAME: &str = concat!(
+    "SELECT ",
+    given!(),
+    " AS place, ",
+    user_columns!(),
+    " FROM users WHERE tenant = $1 AND given_name IS NOT NULL AND (",
+    given!(),
+    ", id) >= ($2, $3) AND ",
+    given!(),
+    " < $4 AND ($5::text IS NULL OR status = $5) \
+      AND NOT (email_key COLLATE \"C\" >= $7 AND email_key COLLATE \"C\" < $8) \
+      AND NOT COALESCE(",
+    family!(),
+    " >= $9 AND ",
+    family!(),
+    " < $4, false) ORDER BY ",
+    given!(),
+    ", id LIMIT $6"
+);
+
+// Unless an index above has shown the account.
+const BY_USERNAME: &str = concat!(
+    "SELECT username AS place, ",
+    user_columns!(),
+    " FROM users WHERE tenant = $1 AND username COLLATE \"C\" = $2 AND ($3::text IS NULL OR status = $3) \
+      AND NOT (email_key COLLATE \"C\" >= $4 AND email_key COLLATE \"C\" < $5) \
+      AND NOT COALESCE(",
+    family!(),
+    " >= $2 AND ",
+    family!(),
+    " < $6, false) AND NOT COALESCE(",
+    given!(),
+    " >= $2 AND ",
+    given!(),
+    " < $6, false)"
+);
+
+/// What the statements above find together, as one condition. `$2` is the status, and `$3` is [`text_ranges`].
+macro_rules! matches_query {
+    () => {
+        concat!(
+            "tenant = $1 AND ($2::text IS NULL OR status = $2) AND ($3::text[] IS NULL \
+              OR (($3)[5] IS NULL AND (email_key COLLATE \"C\" BETWEEN ($3)[1] AND ($3)[2] \
+              OR username COLLATE \"C\" = ($3)[3] OR (given_name IS NOT NULL AND ",
+            $crate::pg::users::search::given!(),
+            " BETWEEN ($3)[3] AND ($3)[4]))) OR (family_name IS NOT NULL AND ",
+            $crate::pg::users::search::family!(),
+            " BETWEEN ($3)[3] AND ($3)[4] AND (($3)[5] IS NULL OR ",
+            $crate::pg::users::search::given!(),
+            " BETWEEN ($3)[5] AND ($3)[6])))"
+        )
+    };
+}
+pub(super) use {family, given, matches_query};
+
+/// The last code point. A text that begins with `x` sorts before `x` followed by it.
+const LAST: char = '\u{10FFFF}';
+
+/// The search for accounts of the unit of work's tenant.
+#[derive(Debug)]
+pub struct UserSearch<'a>(pub(crate) &'a mut UnitOfWork);
+
+struct UserSearchRow {
+    place: String,
+    user: User,
+}
+
+impl FromRow<'_, PgRow> for UserSearchRow {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self { place: row.try_get("place")?, user: User::read(row)? })
+    }
+}
+
+#[derive(Clone, Copy)]
+enum SearchIndex {
+    Email,
+    FamilyName,
+    GivenName,
+}
+
+/// The query as parameters of the statements.
+struct SearchBounds {
+    /// Beginning of an address.
+    email: String,
+    /// Beginning of a name; of the family name where there are two words.
+    name: String,
+    /// Beginning of the given name, where there are two words.
+    given: Option<String>,
+}
+
+impl SearchBounds {
+    fn of(text: Option<&str>) -> Self {
+        let text = text.unwrap_or_default().trim();
+        // A complete address has its own rules for upper and lower case in the domain.
+        let email = Email::parse(text).map(|email| email.key().to_owned());
+        let email = email.unwrap_or_else(|_| text.to_lowercase().nfc().collect());
+        match text.split_once(char::is_whitespace) {
+            Some((given, family)) => {
+                Self { email, name: name_key(family.trim()), given: Some(name_key(given)) }
+            }
+            None => Self { email, name: name_key(text), given: None },
+        }
+    }
+}
+
+/// The first and the last text for the address, the name and perhaps the given name. `None` for all accounts.
+pub(super) fn text_ranges(text: Option<&str>) -> Option<Vec<String>> {
+    let SearchBounds { email, name, given } = SearchBounds::of(text);
+    if name.is_empty() {
+        return None;
+    }
+    let prefixes = [email, name].into_iter().chain(given);
+    Some(prefixes.flat_map(|prefix| [prefix.clone(), upper_bound(&prefix)]).collect())
+}
+
+/// The end of the texts that begin with `prefix`.
+fn upper_bound(prefix: &str) -> String {
+    format!("{prefix}{LAST}")
+}
+
+/// Where a scan by name begins: at the first name with `prefix`, or after the last account of the previous page. A
+/// cursor from another search may lie before the prefix.
+fn first_place<'a>(prefix: &'a str, after: Option<(&'a str, UserId)>) -> (&'a str, Uuid) {
+    match after {
+        Some((key, id)) if key >= prefix => (key, Uuid::from_u128(id.0.as_u128().saturating_add(1))),
+        _ => (prefix, Uuid::nil()),
+    }
+}
+
+impl UserSearch<'_> {
+    /// At most `limit` accounts, in the order of the search, after `after`.
+    pub async fn page(
+        &mut self,
+        tenant: &Tenant,
+        query: &UserQuery,
+        after: Option<&UserCursor>,
+        limit: usize,
+    ) -> Result<ScanResult<FoundUser, UserCursor>, StoreError> {
+        let reach = self.find_reach(tenant, query).await?;
+        let now = self.0.roles().now()?;
+        let filters = SearchFilters { tenant, criteria: &query.criteria, reach: &reach, now };
+        if let Some(order) = query.order {
+            return self.sorted_page(order, query, filters, after, limit).await;
+        }
+        let bounds = SearchBounds::of(query.text.as_deref());
+        // All accounts have an address, and two words can only be names.
+        let walks: &[SearchIndex] = match (bounds.name.is_empty(), &bounds.given) {
+            (true, _) => &[SearchIndex::Email],
+            (false, None) => &[SearchIndex::Email, SearchIndex::FamilyName, SearchIndex::GivenName],
+            (false, Some(_)) => &[SearchIndex::FamilyName],
+        };
+        if let Some(UserCursor::Username(_)) = after {
+            return Ok(ScanResult { found: Vec::new(), stopped_at: None });
+        }
+        let mut found = Vec::new();
+        for walk in walks {
+            let from = match (walk, after) {
+                (SearchIndex::Email, Some(UserCursor::Email(key))) => {
+                    Some((key.as_str(), UserId(Uuid::nil())))
+                }
+                (SearchIndex::FamilyName, Some(UserCursor::FamilyName(key, id)))
+                | (SearchIndex::GivenName, Some(UserCursor::GivenName(key, id))) => Some((key.as_str(), *id)),
+                // This index was finished before, or has not begun.
+                (SearchIndex::Email, Some(UserCursor::FamilyName(..) | UserCursor::GivenName(..)))
+                | (SearchIndex::FamilyName, Some(UserCursor::GivenName(..))) => continue,
+                (SearchIndex::Email | SearchIndex::FamilyName | SearchIndex::GivenName, _) => None,
+            };
+            let left = limit.saturating_sub(found.len());
+            if left > 0 {
+                let walked = self.walk(*walk, &bounds, filters, query.status, from, left).await?;
+                found.extend(walked.found);
+                if walked.stopped_at.is_some() {
+                    return Ok(ScanResult { found, stopped_at: walked.stopped_at });
+                }
+            }
+        }
+        if found.len() < limit && !bounds.name.is_empty() && bounds.given.is_none() {
+            found.extend(self.by_username(&bounds, filters, query.status).await?);
+        }
+        Ok(ScanResult { found, stopped_at: None })
+    }
+
+    async fn by_username(
+        &mut self,
+        bounds: &SearchBounds,
+        filters: SearchFilters<'_>,
+        status: Option<UserStatus>,
+    ) -> Result<Option<FoundUser>, StoreError> {
+        let (connection, tenant, call) = self.0.call("user_search.by_username")?;
+        let query = filters
+            .narrow::<UserSearchRow>(BY_USERNAME)
+            .bind(tenant.as_str())
+            .bind(&bounds.name)
+            .bind(status.map(UserStatus::as_str))
+            .bind(&bounds.email)
+            .bind(upper_bound(&bounds.email))
+            .bind(upper_bound(&bounds.name));
+        let row = call.run(filters.bind_to(query).fetch_optional(connection)).await?;
+        Ok(row.map(|UserSearchRow { place, user }| FoundUser { user, place: UserCursor::Username(place) }))
+    }
+
+    async fn walk(
+        &mut self,
+        walk: SearchIndex,
+        bounds: &SearchBounds,
+        filters: SearchFilters<'_>,
+        status: Option<UserStatus>,
+        from: Option<(&str, UserId)>,
+        limit: usize,
+    ) -> Result<ScanResult<FoundUser, UserCursor>, StoreError> {
+        let (name, statement) = match (walk, status) {
+            (SearchIndex::Email, None | Some(UserStatus::Active)) => ("user_search.by_email", BY_EMAIL),
+            (SearchIndex::Email, Some(UserStatus::Disabled | UserStatus::Locked)) => {
+                ("user_search.not_active_by_email", NOT_ACTIVE_BY_EMAIL)
+            }
+            (SearchIndex::FamilyName, _) => ("user_search.by_family_name", BY_FAMILY_NAME),
+            (SearchIndex::GivenName, _) => ("user_search.by_given_name", BY_GIVEN_NAME),
+        };
+        let (connection, tenant, call) = self.0.call(name)?;
+        let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+        let status = status.map(UserStatus::as_str);
+        let query = filters.narrow::<ScannedRow<UserSearchRow>>(statement).bind(tenant.as_str());
+        let query = match walk {
+            SearchIndex::Email => {
+                let after = from.map_or("", |(key, _)| key);
+                query
+                    .bind(&bounds.email)
+                    .bind(upper_bound(&bounds.email))
+                    .bind(after)
+                    .bind(status)
+                    .bind(limit)
+            }
+            SearchIndex::FamilyName | SearchIndex::GivenName => {
+                let (key, id) = first_place(&bounds.name, from);
+                query
+                    .bind(key)
+                    .bind(id)
+                    .bind(upper_bound(&bounds.name))
+                    .bind(status)
+                    .bind(limit)
+                    .bind(&bounds.email)
+                    .bind(upper_bound(&bounds.email))
+            }
+        };
+        let query = match walk {
+            SearchIndex::FamilyName => {
+                query.bind(bounds.given.as_deref()).bind(bounds.given.as_deref().map(upper_bound))
+            }
+            SearchIndex::GivenName => query.bind(&bounds.name),
+            SearchIndex::Email => query,
+        };
+        let rows = call.run(filters.bind_to(query).fetch_all(connection)).await?;
+        let found =
+            rows.into_iter().map(|ScannedRow { row: UserSearchRow { place, user }, is_match, is_last }| {
+                let place = match walk {
+                    SearchIndex::Email => UserCursor::Email(place),
+                    SearchIndex::FamilyName => UserCursor::FamilyName(place, user.id),
+                    SearchIndex::GivenName => UserCursor::GivenName(place, user.id),
+                };
+                ScannedRow { row: FoundUser { user, place }, is_match, is_last }
+            });
+        Ok(ScanResult::of_rows(found.collect(), |last: &FoundUser| last.place.clone()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_walk_by_name_begins_at_the_prefix_or_after_the_page_before() {
+        let id = UserId(Uuid::from_u128(7));
+        let next = Uuid::from_u128(8);
+        assert_eq!(first_place("lee", None), ("lee", Uuid::nil()));
+        assert_eq!(first_place("lee", Some(("leeds", id))), ("leeds", next));
+        assert_eq!(first_place("lee", Some(("lee", id))), ("lee", next));
+        assert_eq!(first_place("lee", Some(("abel", id))), ("lee", Uuid::nil()), "of another question");
+    }
+
+    #[test]
+    fn a_place_comes_back_from_its_text() {
+        let id = UserId(Uuid::from_u128(7));
+        for place in [
+            UserCursor::Email("a:b@example.com".to_owned()),
+            UserCursor::FamilyName("o:neill".to_owned(), id),
+            UserCursor::GivenName(String::new(), id),
+            UserCursor::Username("ann-7f3k".to_owned()),
+            UserCursor::Time(
+                OffsetDateTime::UNIX_EPOCH + time::Duration::microseconds(1_800_000_000_000_001),
+                id,
+            ),
+        ] {
+            assert_eq!(place.to_string().parse(), Ok(place));
+        }
+        for bad in ["", "email", "name:a", "family:x:lee", "family:lee", &*format!("time:{id}:-1")] {
+            assert_eq!(bad.parse::<UserCursor>(), Err(InvalidUserCursor), "{bad}");
+        }
+    }
+}
