@@ -12,7 +12,7 @@ use hellojohn_domain::databases::servers::DatabaseServers;
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_host::claimant::cluster_on_disk;
 use hellojohn_host::node::{blacklist, sealers};
-use hellojohn_service::limits::RateLimiter;
+use hellojohn_service::request::limits::RateLimiter;
 use hellojohn_store::migrate::test_connection;
 use hellojohn_store::{MigrationError, MigrationState};
 use nix::unistd::{AccessFlags, access};

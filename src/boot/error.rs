@@ -1,12 +1,11 @@
 //! Why the process does not start, or ended. Every text names the setting or file and the remedy.
 
 use hellojohn_config::value::dsn_parts::InvalidDsn;
-use hellojohn_crypto::CipherFailure;
-use hellojohn_crypto::hash_pool;
 use hellojohn_crypto::password::HashParamsError;
 use hellojohn_crypto::sealed::MasterKeyError;
+use hellojohn_crypto::{CipherFailure, hash_pool};
 use hellojohn_http::server::router::RouteError;
-use hellojohn_service::limits::UnusableLimits;
+use hellojohn_service::request::limits::UnusableLimits;
 
 use crate::boot::listeners::BindError;
 use crate::boot::tls::TlsError;

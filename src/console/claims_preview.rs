@@ -4,7 +4,7 @@ use hellojohn_api::operations::rbac::{ClaimsPreview, ClaimsPreviewQuery, Preview
 use hellojohn_control::documents::ClientOrganizations;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::organizations::OrganizationRef;
-use hellojohn_service::explain::DecodedJwt;
+use hellojohn_service::console::explain::DecodedJwt;
 use hellojohn_service::{Code, Error};
 use serde_json::{Map, Value, json};
 

@@ -8,7 +8,7 @@ use hellojohn_api::operations::users::{CreateUser, NewUser, SearchUsers};
 use hellojohn_control::documents::{Client, GrantType};
 use hellojohn_crypto::pkce::new_verifier;
 use hellojohn_domain::roles::role::Role;
-use hellojohn_service::explain::DecodedJwt;
+use hellojohn_service::console::explain::DecodedJwt;
 use hellojohn_service::oauth::{ClientTrial, TrialStart};
 use hellojohn_service::saml::saml_url;
 use hellojohn_service::tokens::TokenSet;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::{fs, io};
 
 use hellojohn_config::Config;
-use hellojohn_service::heartbeats::RememberedHeartbeat;
+use hellojohn_service::health::heartbeats::RememberedHeartbeat;
 use hellojohn_service::{Error, Result};
 
 use crate::identity_file::replace_json;

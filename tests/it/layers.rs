@@ -133,7 +133,7 @@ fn writers_of_projected_files(source: &SourceFile) -> Option<String> {
 /// A `WriteContext` proves that the leader gate let the request through, so only the gate makes one.
 fn makers_of_write_contexts(source: &SourceFile) -> Option<String> {
     let allowed =
-        ["src/http/server/route.rs", "src/service/write_context.rs"].contains(&source.path.as_str());
+        ["src/http/server/route.rs", "src/service/request/write_context.rs"].contains(&source.path.as_str());
     (source.uses_suffix("WriteContext::after_gate") && !allowed)
         .then(|| format!("{}: only the leader gate makes a WriteContext", source.path))
 }

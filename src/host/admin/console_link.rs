@@ -6,8 +6,8 @@ use clap::Args;
 use hellojohn_cli::context::CommandContext;
 use hellojohn_cli::error::{CommandError, ExitKind};
 use hellojohn_config::value::url::BaseUrl;
-use hellojohn_service::break_glass::is_subject;
 use hellojohn_service::console::{ConsoleTickets, LINK_LIFE};
+use hellojohn_service::tokens::break_glass::is_subject;
 use serde_json::json;
 
 use crate::node::{node_config, node_name};

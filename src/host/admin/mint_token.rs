@@ -16,7 +16,7 @@ use hellojohn_control::documents::{Alg, KeySet, KeyState, SigningKey};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::rng::Rng;
-use hellojohn_service::break_glass::{self, BreakGlassRequest, mint_break_glass};
+use hellojohn_service::tokens::break_glass::{self, BreakGlassRequest, mint_break_glass};
 use serde_json::json;
 
 use crate::node::{node_config, sealers};

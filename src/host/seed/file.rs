@@ -13,7 +13,7 @@ use hellojohn_control::{ClientId, Slug, field};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::UserId;
-use hellojohn_service::account_fields::FieldErrors;
+use hellojohn_service::accounts::fields::FieldErrors;
 use hellojohn_service::control_plane::tenant_presets::secure_tenant;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};

@@ -12,7 +12,7 @@ use hellojohn_domain::accounts::password_policy::{Blacklist, PasswordContext, Pa
 use hellojohn_domain::accounts::user::{PasswordHash, User, UserId};
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::rng::{self, Rng};
-use hellojohn_service::new_accounts::create_seeded_account;
+use hellojohn_service::accounts::creation::create_seeded_account;
 use hellojohn_store::{self as store, Database, MigrationState, TenantGeneration};
 use tokio::task::spawn_blocking;
 

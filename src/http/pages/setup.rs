@@ -18,7 +18,7 @@ use hellojohn_crypto::pkce::new_verifier;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::console::{SetupAccess, SetupPart};
 use hellojohn_service::saml::saml_url;
-use hellojohn_service::social_logins::provider_redirect_uri;
+use hellojohn_service::sources::providers::provider_redirect_uri;
 use hellojohn_service::{Code, Error, Result};
 use hellojohn_texts::{fill, text};
 use minijinja::context;

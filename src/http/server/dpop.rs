@@ -3,7 +3,7 @@
 use axum::extract::Request;
 use axum::http::{Extensions, HeaderMap, HeaderName, header};
 use hellojohn_crypto::jwt::dpop_hash;
-use hellojohn_service::presenter::{DpopRequest, Presenter, SentDpop};
+use hellojohn_service::request::presenter::{DpopRequest, Presenter, SentDpop};
 
 use super::bearer::bearer_of;
 use super::edge::Edge;

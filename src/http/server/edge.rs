@@ -10,8 +10,8 @@ use hellojohn_config::Config;
 use hellojohn_control::View;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::runtime::rng::Rng;
-use hellojohn_service::explain::RecentRefusals;
-use hellojohn_service::limits::RateLimiter;
+use hellojohn_service::console::explain::RecentRefusals;
+use hellojohn_service::request::limits::RateLimiter;
 use hellojohn_service::{Authorizer, LeaderGate};
 use tokio::sync::Semaphore;
 

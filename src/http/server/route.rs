@@ -11,7 +11,7 @@ use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use hellojohn_api::CredentialFlow;
 pub use hellojohn_api::{Auth, Plane, Verb};
-use hellojohn_service::principal::ACCOUNT_SCOPE;
+use hellojohn_service::request::principal::ACCOUNT_SCOPE;
 use hellojohn_service::{Code, Error, IdempotencyKey, WriteContext};
 use hellojohn_store::RequestScope;
 

@@ -8,7 +8,8 @@ use axum::http::{HeaderMap, Uri, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{ClientId, Slug, View};
-use hellojohn_service::{Code, implied_tenant};
+use hellojohn_service::Code;
+use hellojohn_service::implied_tenant;
 use hellojohn_tasks::TaskContext;
 
 use super::edge::Edge;

@@ -14,7 +14,7 @@ use super::default_audiences::AllowingAudiences;
 use super::default_audiences::{self, DefaultAudience};
 use super::{AccessPoint, AccessRefusal, AllowedGrant, Grant, check_client, client_allows, login_rules_of};
 use crate::Result;
-use crate::authenticator::{invalid_token, narrow_claims};
+use crate::tokens::authenticator::{invalid_token, narrow_claims};
 use crate::user_store::UserStores;
 
 const SECRET_BITS: u128 = 0xffff_ffff;

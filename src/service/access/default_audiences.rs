@@ -7,7 +7,7 @@ use hellojohn_domain::roles::expiry::earlier_expiry;
 
 use super::login_rules::names_roles;
 use super::{AccessPolicy, AccessRequest, AccountFacts, Grant, passes_tokens_on};
-use crate::tokens::resources::find_allowed;
+use crate::access::resources::find_allowed;
 
 /// What a name in `default_audiences` stands for.
 pub(super) enum DefaultAudience<'a> {

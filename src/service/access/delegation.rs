@@ -9,8 +9,8 @@ use hellojohn_store::pg::tokens::status::SessionOfToken;
 use super::AccessRequest;
 use super::client_tokens::issued_at;
 use crate::Result;
-use crate::authenticator::invalid_token;
-use crate::tokens::resources::find_allowed;
+use crate::access::resources::find_allowed;
+use crate::tokens::authenticator::invalid_token;
 use crate::user_store::UserStores;
 
 /// The longest chain of exchanges.

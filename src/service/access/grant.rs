@@ -23,8 +23,8 @@ use super::default_audiences::{AllowingAudiences, DefaultAudience};
 use super::delegation::{allows_exchanged_scope, find_actor, find_target};
 use super::password_api::passes_tokens_on;
 use crate::Result;
+use crate::access::resources::{allows_scope_at_all, allows_scope_at_any, select_requested, still_allowed};
 use crate::tokens::OrganizationClaims;
-use crate::tokens::resources::{allows_scope_at_all, allows_scope_at_any, select_requested, still_allowed};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Grant {

@@ -3,6 +3,7 @@
 //! [`AccessPolicy::decide`] is the only function that answers this. Every login calls it, and so does every later use of a session or
 //! token, because the answer can change in between. The caller checks only that the session itself is not revoked.
 
+pub(crate) mod admin_rights;
 mod assumed_login;
 pub(crate) mod client_tokens;
 mod cohorts;
@@ -22,6 +23,7 @@ mod point;
 mod prediction;
 mod provisioned;
 mod refusal;
+pub(super) mod resources;
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -53,7 +55,7 @@ pub use self::point::AccessPoint;
 pub use self::prediction::AccountLoss;
 pub(crate) use self::prediction::PREDICTION_TIME;
 pub use self::refusal::AccessRefusal;
-use crate::social_logins::SocialLogins;
+use crate::sources::providers::SocialLogins;
 use crate::tokens::OrganizationClaims;
 use crate::{AdminRights, Result};
 

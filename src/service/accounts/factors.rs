@@ -12,8 +12,8 @@ use hellojohn_store::UnitOfWork;
 
 use super::{AccountChanges, LogoutCause, end_logins};
 use crate::audit::Requester;
-use crate::second_factors::passkey::VerifiedPasskey;
-use crate::second_factors::{has_own_factor, remove_second_factors};
+use crate::factors::passkey::VerifiedPasskey;
+use crate::factors::{has_own_factor, remove_second_factors};
 use crate::{Code, Error, Result};
 
 /// A change of the second factors. What it adds has been verified.

@@ -3,11 +3,17 @@
 //! Each knows who may make it, which logins end, and who is notified. All need the lock of the account's row. The layer
 //! test keeps other modules from these writes.
 
+pub mod attributes;
+pub mod creation;
+pub(crate) mod default_groups;
 mod email;
 mod factors;
+pub mod fields;
 mod logins;
 mod notices;
 mod password;
+pub mod settings;
+pub mod usernames;
 
 use hellojohn_control::documents::Tenant;
 use hellojohn_domain::accounts::user::User;

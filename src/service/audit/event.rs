@@ -13,7 +13,7 @@ use hellojohn_texts::Language;
 use uuid::Uuid;
 
 use crate::AdminRights;
-use crate::presenter::{Presenter, SentDpop};
+use crate::request::presenter::{Presenter, SentDpop};
 
 /// The origin of a request, for audit records, login rules and new tokens.
 #[derive(Debug, Clone)]

@@ -4,6 +4,8 @@
 //! cookie of its own. Every request looks the session and the user's rights up again, so both end at once. The console
 //! works through the administrators' API, with a token for each call.
 
+pub mod api_authorizer;
+pub mod explain;
 mod history;
 mod owner_setup;
 mod setup;
@@ -26,12 +28,13 @@ use uuid::Uuid;
 
 use self::tickets::{Holder, Ticket, TicketPurpose};
 use super::audit::{AccountAction, AccountEvent, AdminAction, AdminEvent, Administrator, Requester};
-use super::authenticator::invalid_token;
 use super::login::LoginService;
 use super::user_store::UserStores;
-use super::{AdminRights, Code, Principal, Result, break_glass};
+use super::{AdminRights, Code, Principal, Result};
 use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessVerdict, AllowedAccess, FactSource};
 use crate::sessions::BrowserUser;
+use crate::tokens::authenticator::invalid_token;
+use crate::tokens::break_glass;
 
 /// The console as a client in security events. No tenant can take this name.
 const CLIENT: &str = "_console";

@@ -8,8 +8,8 @@ use uuid::Uuid;
 
 use super::ControlPlaneService;
 use crate::Result;
-use crate::database_visits::run_on_each;
 use crate::user_store::UserStores;
+use crate::user_store::visits::run_on_each;
 
 /// The revision of a tenant, and those of its clients that limit their users.
 type AccessRevisions = (u64, Vec<(Uuid, u64)>);

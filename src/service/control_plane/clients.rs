@@ -12,16 +12,17 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::applications::client_secret::is_short_client_secret;
 use hellojohn_store::pg::sessions::refresh_tokens::RevokedSessions;
 
-use super::client_secrets::{SECRET, allows_short_secret_after, check_strength};
+use super::checks::client_secrets::{SECRET, allows_short_secret_after, check_strength};
+use super::checks::tenant_admin_rules;
 use super::new_documents::{complete_client, protect_public_client, share_usernames};
 use super::token_revocation::{
     DeletedDocument, TokenCleanup, revoke_all, revoke_client_tokens, wait_for_revocation,
 };
-use super::{CHECKED_ATTEMPTS, ControlPlaneService, errors, tenant_admin_rules, unexpected};
+use super::{CHECKED_ATTEMPTS, ControlPlaneService, errors, unexpected};
 use crate::access::passes_tokens_on;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::long_work::parse_message;
 use crate::oauth::client_authentication::allows_short_secret;
+use crate::request::long_work::parse_message;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Principal, Result, WriteCondition, WriteContext};
 
@@ -185,7 +186,7 @@ impl ControlPlaneService {
         parse_message(metadata_bytes, || {
             let view = self.plane.view();
             let stored = view.client(slug, client_id).and_then(|client| client.saml.as_ref());
-            super::saml_settings::complete_application(&mut patch, stored, view.format())
+            super::checks::saml_settings::complete_application(&mut patch, stored, view.format())
         })
         .await?;
         if patch.admin_role.as_set().is_some() && self.defaults.admin_tenants.contains(slug) {

@@ -10,7 +10,7 @@ use hellojohn_store::{Database, Outage, StoreError};
 
 use super::sweep::own_databases;
 use super::{ControlPlaneService, errors};
-use crate::database_visits::run_on_each;
+use crate::user_store::visits::run_on_each;
 use crate::user_store::{UserStores, failed, missing};
 use crate::{Error, Result, WriteContext};
 

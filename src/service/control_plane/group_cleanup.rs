@@ -11,9 +11,9 @@ use super::ControlPlaneService;
 use super::groups::clear_some;
 use super::token_revocation::CATCH_UP;
 use crate::Result;
-use crate::database_visits::run_on_each;
 use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;
+use crate::user_store::visits::run_on_each;
 
 impl ControlPlaneService {
     /// Empties the deleted and the former names of groups in the tenants that have changed. The leader's job.

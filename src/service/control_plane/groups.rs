@@ -8,7 +8,7 @@ use hellojohn_control::documents::{ClientPatch, GroupPatch, Patch, SettingsPatch
 use hellojohn_domain::roles::role::Role;
 use hellojohn_store::UnitOfWork;
 
-use super::login_settings::changed;
+use super::checks::login_settings::changed;
 use super::{CHECKED_ATTEMPTS, ControlPlaneService};
 use crate::user_store::UserStores;
 use crate::{Code, Error, Payload, Result, WriteCondition, WriteContext};

@@ -5,13 +5,11 @@
 
 mod access_cleanup;
 mod archive;
-mod attribute_mappings;
 mod audit_copy;
 mod changes;
-mod client_secrets;
+mod checks;
 mod clients;
 mod closed_sessions;
-mod database_change;
 mod database_identities;
 mod drafted_change;
 mod errors;
@@ -20,35 +18,23 @@ mod format;
 mod gate;
 mod group_cleanup;
 mod groups;
-mod key_import;
 mod keys;
 mod last_backup;
-mod login_settings;
 mod members;
 mod move_job;
 mod moves;
 pub(super) mod new_documents;
-mod own_network;
-mod pasted_settings;
 mod picture_cleanup;
-mod provisioning_settings;
-mod public_url;
 mod removed_sources;
 mod replaced_secrets;
-mod reseal;
 mod restore_tenant;
 mod revert;
-mod saml_settings;
 mod scopes;
 mod sources;
-mod spare_keys;
 mod sweep;
-mod tenant_admin_rules;
 pub mod tenant_presets;
-mod tenant_rules;
 mod tenants;
 mod token_revocation;
-mod webhook_settings;
 mod wildcards;
 
 use std::collections::BTreeMap;
@@ -76,10 +62,10 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use self::access_cleanup::CleanedTenants;
-use self::spare_keys::SpareKeys;
+use self::keys::spare::SpareKeys;
 use crate::access::AccessPolicy;
+use crate::request::write_context::WriteCondition;
 use crate::tokens::TokenLifetimes;
-use crate::write_context::WriteCondition;
 use crate::{Code, Error, Result, WriteContext};
 
 /// The configuration of the use cases.

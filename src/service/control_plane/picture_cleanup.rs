@@ -3,9 +3,9 @@
 use super::ControlPlaneService;
 use super::sweep::own_databases;
 use crate::Result;
-use crate::database_visits::run_on_each;
 use crate::pictures::{PictureService, delete_unused_objects};
 use crate::user_store::UserStores;
+use crate::user_store::visits::run_on_each;
 
 impl ControlPlaneService {
     /// The leader's job. Does nothing without a bucket.

@@ -11,9 +11,9 @@ use hellojohn_store::Database;
 use super::ControlPlaneService;
 use super::sweep::own_databases;
 use super::token_revocation::CATCH_UP;
-use crate::database_visits::run_on_each;
 use crate::organizations::{BoundSource, take_mapped_roles};
 use crate::user_store::UserStores;
+use crate::user_store::visits::run_on_each;
 use crate::{Error, Result};
 
 /// The tenant of a stored role, if it has removed the role's source. `only` is the tenant whose own database has the role.

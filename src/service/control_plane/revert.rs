@@ -10,7 +10,8 @@ use hellojohn_store::pg::audit::control_plane::ChangeQuery;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{CHECKED_ATTEMPTS, ControlPlaneService, tenant_admin_rules};
+use super::checks::tenant_admin_rules;
+use super::{CHECKED_ATTEMPTS, ControlPlaneService};
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};
 

@@ -12,9 +12,9 @@ use hellojohn_store::pg::upkeep::jobs::JobTurn;
 
 use super::ControlPlaneService;
 use crate::Result;
-use crate::clock_watch::DeletionClock;
-use crate::database_visits::run_on_each;
+use crate::health::clock_watch::DeletionClock;
 use crate::user_store::UserStores;
+use crate::user_store::visits::run_on_each;
 
 /// Most batches of one kind in one run. The next run continues.
 const PORTIONS: usize = 50;

@@ -7,16 +7,17 @@ use hellojohn_cluster::ProposeError;
 use hellojohn_control::documents::{Alg, IssuerMode, NewKey, Patch, Tenant, TenantStatus};
 use hellojohn_control::{Command, Outcome, Reject, Slug, TenantEntry, View};
 
+use super::checks::login_settings::check_passkey_domain;
+use super::checks::saml_settings::{generate_keys, metadata_bytes};
+use super::checks::tenant_admin_rules;
+use super::checks::tenant_rules::{TenantRules, check_dsn_is_known_to_all};
 use super::groups::empty_deleted_groups;
 use super::keys::check_known_to_all;
-use super::login_settings::check_passkey_domain;
 use super::new_documents::complete_tenant;
-use super::saml_settings::{generate_keys, metadata_bytes};
-use super::tenant_rules::{TenantRules, check_dsn_is_known_to_all};
 use super::token_revocation::{DeletedDocument, TokenCleanup, revoke_tenant_tokens, wait_for_revocation};
-use super::{CHECKED_ATTEMPTS, ControlPlaneService, errors, tenant_admin_rules, unexpected};
+use super::{CHECKED_ATTEMPTS, ControlPlaneService, errors, unexpected};
 use crate::control_plane::closed_sessions::touches_login_methods;
-use crate::long_work::parse_message;
+use crate::request::long_work::parse_message;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result, WriteContext};
 

@@ -16,9 +16,9 @@ use uuid::Uuid;
 
 use super::ControlPlaneService;
 use super::sweep::own_databases;
-use crate::database_visits::run_on_each;
 use crate::events::{close_unused_streams, has_events};
 use crate::user_store::UserStores;
+use crate::user_store::visits::run_on_each;
 use crate::{Error, Result};
 
 /// Whether the refresh tokens of a deleted document are revoked in the user database.

@@ -22,8 +22,8 @@ use hellojohn_tasks::KeyedTasks;
 use tokio::sync::Notify;
 
 use crate::Result;
-use crate::database_visits::BackgroundVisits;
 use crate::user_store::UserStores;
+use crate::user_store::visits::BackgroundVisits;
 
 /// How long a stop waits for messages that are being sent.
 const STOP: Duration = Duration::from_secs(5);
@@ -524,7 +524,7 @@ mod tests {
     use std::future::{pending, ready};
 
     use super::*;
-    use crate::database_visits::visit_database;
+    use crate::user_store::visits::visit_database;
 
     #[tokio::test(start_paused = true)]
     async fn a_database_stays_listed_after_a_visit_that_timed_out() {

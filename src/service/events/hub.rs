@@ -11,8 +11,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::fan_out::TenantFanOut;
 use super::{EventFeed, EventStart, lock};
-use crate::authenticator::Authenticator;
-use crate::limits::network;
+use crate::request::limits::network;
+use crate::tokens::authenticator::Authenticator;
 use crate::{Code, Error, Result};
 
 /// Sockets whose token is not accepted yet.

@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 
 use super::fan_out::{ListenerSignal, TenantFanOut};
 use super::hub::{ListenerHub, WaitingSocket};
-use crate::authenticator::session_state::{LiveTokenSession, TokenSessionState};
+use crate::tokens::authenticator::session_state::{LiveTokenSession, TokenSessionState};
 use crate::{Code, Error};
 
 /// How long a check may take, with its wait for a turn.

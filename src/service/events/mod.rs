@@ -9,6 +9,7 @@ mod listener;
 mod numbering;
 mod reading;
 mod switching_off;
+pub mod webhooks;
 mod writing;
 
 use std::collections::HashMap;

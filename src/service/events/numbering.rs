@@ -14,7 +14,7 @@ use hellojohn_tasks::TaskContext;
 use serde_json::json;
 
 use super::{EventFeed, close_unused_streams, has_events, lock};
-use crate::database_visits::visit_database;
+use crate::user_store::visits::visit_database;
 use crate::{Error, Result};
 
 /// Tenants of the global database that are served at once. Logins need the other connections.

@@ -5,7 +5,7 @@ use futures::future::BoxFuture;
 use super::LoginService;
 use crate::Error;
 use crate::audit::{AccountEvent, AuditedError, AuditedResult, Requester};
-use crate::limits::{LimitedAccount, LimitedAction};
+use crate::request::limits::{LimitedAccount, LimitedAction};
 
 impl LoginService {
     /// Writes the audit event of an error, unless it was written already. Returns the error for the caller.
@@ -29,7 +29,7 @@ impl LoginService {
         }
     }
 
-    /// As [`crate::limits::RateLimiter::count_guess`], for results that have a reason for the audit.
+    /// As [`crate::request::limits::RateLimiter::count_guess`], for results that have a reason for the audit.
     ///
     /// # Errors
     /// `too_many_requests`, before `work` starts; those of `work`.

@@ -9,7 +9,7 @@ use hellojohn_domain::login::return_to::ReturnTo;
 use crate::Result;
 use crate::audit::{AccountEvent, AuditedResult, Requester};
 use crate::login::{Credentials, LoginOutcome, LoginService};
-use crate::login_target::LoginTarget;
+use crate::request::login_target::LoginTarget;
 use crate::sessions::NewSession;
 
 /// The request to log in at a browser.

@@ -9,7 +9,7 @@ use super::sequence::{LoginOutcome, VerifiedLogin};
 use crate::Result;
 use crate::audit::{AccountAction, AccountEvent};
 use crate::delivery::mail::Recipient;
-use crate::second_factors::mailed_code;
+use crate::factors::mailed_code;
 
 /// Its name in the `methods` of a pending login.
 const METHOD: &str = "mail_code";

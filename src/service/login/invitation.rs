@@ -20,11 +20,11 @@ use super::{BrowserEntry, LoginService};
 use crate::access::linked_providers;
 use crate::accounts::{FactorChange, FactorChanger};
 use crate::audit::{AccountAction, AccountEvent, AuditedError, AuditedResult, Requester};
-use crate::limits::LimitedAction;
-use crate::login_target::LoginTarget;
-use crate::passkey_ceremonies::PasskeyProof;
-use crate::second_factors::passkey::{NewPasskey, PasskeyKind};
-use crate::second_factors::{SecondFactor as _, has_own_factor};
+use crate::factors::passkey::{NewPasskey, PasskeyKind};
+use crate::factors::passkey_ceremonies::PasskeyProof;
+use crate::factors::{SecondFactor as _, has_own_factor};
+use crate::request::limits::LimitedAction;
+use crate::request::login_target::LoginTarget;
 use crate::{Code, Result};
 
 /// What the page of an invitation offers.

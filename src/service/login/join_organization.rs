@@ -19,15 +19,15 @@ use super::LoginService;
 use super::directory::is_of_directory;
 use super::mailed_token::MailedToken;
 use crate::access::is_in_sso_only_domain;
-use crate::account_linker::StrangerCleanup;
+use crate::accounts::creation::{AccountOrigin, create_account};
+use crate::accounts::default_groups::could_register;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
-use crate::default_groups::could_register;
 use crate::delivery::mail::Recipient;
-use crate::new_accounts::{AccountOrigin, create_account};
 use crate::organizations::{
     LastOwner, LockedOrganization, checked_member_roles, lock_organizations_first, organization_settings,
 };
 use crate::sessions::BrowserUser;
+use crate::sources::linker::StrangerCleanup;
 use crate::{Code, Result};
 
 /// What the page of an invitation to an organization shows.

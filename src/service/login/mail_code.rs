@@ -18,9 +18,9 @@ use crate::access::{AccessRefusal, FactSource, check_status};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedError, AuditedResult, Requester};
 use crate::delivery::mail::Recipient;
 use crate::delivery::sent_codes::CodeUse;
-use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::BrowserEntry;
-use crate::login_target::LoginTarget;
+use crate::request::limits::{LimitedAccount, LimitedAction};
+use crate::request::login_target::LoginTarget;
 use crate::{Code, Error, Result};
 
 impl LoginService {

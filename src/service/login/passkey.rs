@@ -8,10 +8,10 @@ use serde_json::Value;
 use super::LoginService;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use crate::audit::{AccountEvent, AuditedError, AuditedResult, Requester};
-use crate::limits::LimitedAction;
+use crate::factors::passkey_ceremonies::PasskeyProof;
 use crate::login::BrowserEntry;
-use crate::login_target::LoginTarget;
-use crate::passkey_ceremonies::PasskeyProof;
+use crate::request::limits::LimitedAction;
+use crate::request::login_target::LoginTarget;
 use crate::{Code, Result};
 
 impl LoginService {

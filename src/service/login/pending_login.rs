@@ -19,12 +19,14 @@ use crate::access::check_status;
 use crate::audit::{
     AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, AuditedError, AuditedResult, Requester,
 };
-use crate::limits::{LimitedAccount, LimitedAction};
+use crate::factors::{SecondFactorProof, VerifiedFactor};
 use crate::login::LoginService;
-use crate::login::password_check::check_status_and_lockout;
+use crate::login::password::check::check_status_and_lockout;
 use crate::login::sequence::{SecondFactorInput, VerifiedLogin};
-use crate::login_target::{BrowserTarget, LoginTarget, RequestedTokens, TenantClient, referenced_client};
-use crate::second_factors::{SecondFactorProof, VerifiedFactor};
+use crate::request::limits::{LimitedAccount, LimitedAction};
+use crate::request::login_target::{
+    BrowserTarget, LoginTarget, RequestedTokens, TenantClient, referenced_client,
+};
 use crate::sessions::NewSession;
 use crate::{Code, Error, Result};
 

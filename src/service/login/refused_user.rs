@@ -11,10 +11,10 @@ use hellojohn_domain::accounts::user::UserId;
 use super::LoginService;
 use super::constant_time::with_constant_time;
 use super::directory::DirectoryRoute;
-use super::typed_name::TypedName;
-use crate::account_linker::find_provider_link;
+use super::password::typed_name::TypedName;
 use crate::audit::{AccountEvent, AuditedError};
-use crate::limits::LimitedAction;
+use crate::request::limits::LimitedAction;
+use crate::sources::linker::find_provider_link;
 use crate::{Code, Error};
 
 impl LoginService {

@@ -14,12 +14,12 @@ use hellojohn_store::UnitOfWork;
 use super::LoginService;
 use super::constant_time::with_constant_time;
 use crate::access::check_tenant;
-use crate::account_fields::FieldErrors;
+use crate::accounts::fields::FieldErrors;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::authenticator::token_user_of;
 use crate::delivery::mail::Recipient;
-use crate::limits::{LimitedAccount, LimitedAction};
-use crate::principal::Authorizer as _;
+use crate::request::limits::{LimitedAccount, LimitedAction};
+use crate::request::principal::Authorizer as _;
+use crate::tokens::authenticator::token_user_of;
 use crate::{Code, Error, Principal, Result};
 
 /// The request for a mail with a link.

@@ -12,13 +12,13 @@ use super::mailed_token::{MailedToken, event};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
 use crate::access::check_password_api;
-use crate::account_fields::{FieldErrors, password_policy_of};
 use crate::accounts::PasswordUpdate;
+use crate::accounts::fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::limits::LimitedAction;
-use crate::login_target::{LoginTarget, RequestedTokens, TenantClient};
 use crate::oauth::PresentedClient;
 use crate::organizations::lock_organizations_first;
+use crate::request::limits::LimitedAction;
+use crate::request::login_target::{LoginTarget, RequestedTokens, TenantClient};
 use crate::sessions::start::needs_no_consent_page;
 use crate::{Code, Error, Result};
 

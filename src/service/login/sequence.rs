@@ -27,10 +27,10 @@ use crate::access::{
 };
 use crate::audit::{AccountAction, AccountEvent, AuditedError, AuditedResult};
 use crate::events::report_login;
+use crate::factors::{SecondFactorProof, VerifiedFactor, trusted_device};
 use crate::login::pending_login::MfaRequired;
-use crate::login_target::LoginTarget;
 use crate::organizations::BoundSource;
-use crate::second_factors::{SecondFactorProof, VerifiedFactor, trusted_device};
+use crate::request::login_target::LoginTarget;
 use crate::sessions::NewSession;
 use crate::{Code, Error};
 

@@ -6,7 +6,7 @@ use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_domain::login::return_to::ReturnTo;
 
 use super::LoginService;
-use crate::login_target::{BrowserTarget, TenantClient};
+use crate::request::login_target::{BrowserTarget, TenantClient};
 use crate::{Code, Error, Result};
 
 impl LoginService {

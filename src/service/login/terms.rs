@@ -20,7 +20,7 @@ use super::LoginService;
 use super::pending_login::AwaitedStep;
 use super::sequence::{SecondFactorInput, VerifiedLogin};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedError, AuditedResult, Requester};
-use crate::second_factors::{VerifiedFactor, earlier_factor, trusted_device};
+use crate::factors::{VerifiedFactor, earlier_factor, trusted_device};
 use crate::sessions::NewSession;
 use crate::{Code, Error, Result};
 

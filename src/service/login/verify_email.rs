@@ -5,9 +5,9 @@ use hellojohn_crypto::secret::SecretString;
 
 use super::LoginService;
 use super::mailed_token::event;
-use crate::account_linker::is_session_of_creator;
 use crate::audit::{AccountAction, Requester};
-use crate::limits::LimitedAction;
+use crate::request::limits::LimitedAction;
+use crate::sources::linker::is_session_of_creator;
 use crate::{Code, Result};
 
 impl LoginService {

@@ -13,7 +13,7 @@ use hellojohn_domain::audit::truncate_visible;
 
 use super::client_authentication::{check_enabled, invalid_client};
 use super::{ClientProof, OAuthService, PresentedClient, TenantHint};
-use crate::login_target::TenantClient;
+use crate::request::login_target::TenantClient;
 use crate::{Code, Error, Result};
 
 /// No name of a client has a slash.

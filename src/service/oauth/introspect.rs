@@ -15,10 +15,10 @@ use subtle::ConstantTimeEq as _;
 
 use super::{ClientProof, OAuthService, PresentedClient, TenantHint};
 use crate::access::{AccessPoint, AccessRequest, FactSource, Grant};
-use crate::authenticator::invalid_token;
-use crate::dpop::token_type_of;
-use crate::login_target::TenantClient;
+use crate::request::dpop::token_type_of;
+use crate::request::login_target::TenantClient;
 use crate::sessions::start::may_refresh;
+use crate::tokens::authenticator::invalid_token;
 use crate::tokens::{join_scopes, renew_organization_claims, user_claims};
 use crate::{Code, Error, Result};
 

@@ -17,8 +17,8 @@ use hellojohn_domain::sessions::browser_session::BrowserSession;
 use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_tasks::TaskContext;
 
-use super::authorization_request::invalid_parameter;
-use super::id_token_hint::{LogoutHint, read_logout_hint};
+use super::authorize::id_token_hint::{LogoutHint, read_logout_hint};
+use super::authorize::request::invalid_parameter;
 use super::{AuthorizationResponse, OAuthService, PageTenant, Params, TenantHint};
 use crate::Result;
 use crate::audit::Requester;

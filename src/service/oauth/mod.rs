@@ -4,51 +4,40 @@
 //! redirect URIs. Grants without a user do not use the user database.
 
 mod agents;
-mod assertion;
-mod authorization_request;
 mod authorize;
-mod authorize_outcome;
-mod claims_parameter;
 pub(crate) mod client_authentication;
-mod client_credentials;
-mod consented_code;
 mod csrf_token;
-mod current_login;
-mod device;
-mod exchange_code;
 mod forward_auth;
-mod id_token_hint;
+mod grants;
 mod introspect;
 mod logout;
 mod page_tenant;
 mod params;
 mod paserk;
-mod password_grant;
-mod pushed_request;
 mod refresh_logout;
 mod registration;
 mod revoke;
 mod rights;
 pub(crate) mod scope;
-mod short_secret;
 mod tenant_lookup;
-mod token_exchange;
-mod token_request;
 mod trial;
-mod unlocked_exchange;
+mod used_uris;
 mod userinfo;
-mod workload;
 
 use std::sync::Arc;
 
-pub use authorize::{AuthorizeInput, ConsentButton};
-pub use authorize_outcome::{
+pub use authorize::outcome::{
     AuthorizationResponse, AuthorizeOutcome, ConsentPrompt, LoginPrompt, OrganizationPrompt, with_query,
 };
+pub use authorize::pushed_request::PushedRequestUri;
+pub use authorize::{AuthorizeInput, ConsentButton};
+pub use client_authentication::short_secret::ProvenSecrets;
 pub use client_authentication::{ClientProof, PresentedClient};
-pub use device::{DeviceCodes, device_user_code};
 pub(crate) use forward_auth::site_headers;
 pub use forward_auth::{ProtectedSite, ProxiedUser};
+pub use grants::RequestedGrant;
+pub use grants::device::{DeviceCodes, device_user_code};
+pub use grants::token_exchange::ACCESS_TOKEN_TYPE;
 use hellojohn_cluster::ControlPlane;
 use hellojohn_config::Config;
 use hellojohn_connectors::providers::ClientMetadataCache;
@@ -64,21 +53,17 @@ pub use introspect::{Introspection, IntrospectionCaller};
 pub use logout::{LogoutInput, LogoutOutcome};
 pub use page_tenant::PageTenant;
 pub use params::{ParameterError, Params};
-pub use pushed_request::PushedRequestUri;
 pub use registration::{AgentRegistration, AgentRegistrationRequest};
 pub use rights::{TokenRights, UserRights};
-pub use short_secret::ProvenSecrets;
 pub use tenant_lookup::{NamedClient, TenantHint};
-pub use token_exchange::ACCESS_TOKEN_TYPE;
-pub use token_request::RequestedGrant;
 pub use trial::{ClientTrial, TrialStart};
 
-use super::authenticator::Authenticator;
 use super::login::LoginService;
 use super::tokens::TokenIssuer;
 use super::user_store::UserStores;
 use crate::access::AccessPolicy;
 use crate::sessions::Sessions;
+use crate::tokens::authenticator::Authenticator;
 
 /// Settings of the OAuth endpoints.
 #[derive(Debug, Clone)]

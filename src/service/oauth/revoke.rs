@@ -9,7 +9,7 @@ use hellojohn_domain::sessions::refresh_token::{RevocationReason, TokenHash};
 
 use super::{OAuthService, PresentedClient, TenantHint};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::login_target::TenantClient;
+use crate::request::login_target::TenantClient;
 use crate::{Code, Error, Result};
 
 impl OAuthService {

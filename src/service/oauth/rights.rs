@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::{ClientProof, Introspection, IntrospectionCaller, OAuthService, PresentedClient, TenantHint};
 use crate::access::{check_account, check_tenant};
-use crate::dpop::check_bearer_use;
+use crate::request::dpop::check_bearer_use;
 use crate::tokens::OrganizationClaims;
 use crate::tokens::rights_claims::RightsClaims;
 use crate::{AdminRights, AdminTask, Code, Error, Result};

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use hellojohn_control::{ClientId, Slug, TenantEntry, View};
 
 use super::agents::is_metadata_url;
-use super::token_request::tenant_of_grant;
+use super::grants::tenant_of_grant;
 use super::{OAuthService, Params};
-use crate::implied_tenant::tenants_of_client;
-use crate::login_target::TenantClient;
+use crate::request::implied_tenant::tenants_of_client;
+use crate::request::login_target::TenantClient;
 use crate::{Code, Error, Result};
 
 /// What a request says about its tenant. All of it must agree.

@@ -3,19 +3,21 @@
 //! The `state` is a mark over client, address and PKCE challenge, so only a request that an administrator began is answered
 //! there. The tokens are made to be looked at: their session is never stored.
 
+use std::net::IpAddr;
+
 use hellojohn_control::documents::GrantType;
 use hellojohn_control::{ClientId, ScopeName, Slug};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_domain::oauth::consent::ADMIN_SCOPE;
 use url::form_urlencoded::Serializer;
 
-use super::authorization_request::invalid_parameter;
 use super::authorize::MAX_LOGIN_MILLIS;
+use super::authorize::request::invalid_parameter;
 use super::client_authentication::check_enabled;
-use super::exchange_code::CodeRedemption;
+use super::grants::exchange_code::CodeRedemption;
 use super::{OAuthService, Params, TenantHint};
 use crate::audit::Requester;
-use crate::login_target::TenantClient;
+use crate::request::login_target::TenantClient;
 use crate::tokens::TokenSet;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 
@@ -30,6 +32,8 @@ pub struct ClientTrial<'a> {
     pub return_address: &'a str,
     /// The PKCE verifier, which only the administrator's browser has.
     pub verifier: &'a str,
+    /// The administrator's IP address, to which a service's login rules apply.
+    pub ip: IpAddr,
 }
 
 impl std::fmt::Debug for ClientTrial<'_> {
@@ -62,7 +66,9 @@ impl OAuthService {
             }
             check_enabled(&tenant_client)
                 .map_err(|_| invalid_parameter("the client is disabled, or its tenant is suspended"))?;
-            return self.client_credentials(&tenant_client, &Params::default(), None).map(TrialStart::Tokens);
+            return self
+                .client_credentials(&tenant_client, &Params::default(), trial.ip, None)
+                .map(TrialStart::Tokens);
         }
         let challenge = CodeChallenge::of(trial.verifier).text();
         let state =

@@ -5,8 +5,8 @@ use serde_json::{Map, Value};
 
 use super::OAuthService;
 use crate::access::AccessPoint;
-use crate::authenticator::TokenOwner;
-use crate::presenter::Presenter;
+use crate::request::presenter::Presenter;
+use crate::tokens::authenticator::TokenOwner;
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::user_claims;
 use crate::{Code, Error, Result};

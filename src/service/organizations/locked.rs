@@ -17,7 +17,7 @@ use hellojohn_store::pg::sessions::live_clients::LiveSessions;
 use serde_json::{Value, json};
 
 use super::{checked_member_roles, organization_not_found, organization_settings};
-use crate::account_fields::FieldErrors;
+use crate::accounts::fields::FieldErrors;
 use crate::{Code, Error, FieldError, Result};
 
 /// Whether a change may leave an organization without an owner.

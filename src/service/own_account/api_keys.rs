@@ -15,13 +15,13 @@ use hellojohn_domain::values::pasted;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
+use crate::access::resources::{allows_scope_at_any, find_allowed};
 use crate::access::{
     AccessPoint, AccessRefusal, AccessRequest, AccountFacts, FactSource, Grant, GrantWidening,
     only_organization, organization_choices,
 };
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::sessions::api_keys::{ListedApiKeys, read_api_keys};
-use crate::tokens::resources::{allows_scope_at_any, find_allowed};
 use crate::{Code, Error, Principal, Result};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);

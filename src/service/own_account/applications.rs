@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::OwnAccountService;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::authenticator::token_user_of;
+use crate::tokens::authenticator::token_user_of;
 use crate::{Code, Principal, Result};
 
 /// A client that may act for a user.

@@ -11,10 +11,10 @@ use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
 use crate::accounts::EmailChanger;
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::token_user_of;
 use crate::delivery::mail::Recipient;
 use crate::delivery::sent_codes::{CodeUse, too_recent};
-use crate::limits::{LimitedAccount, LimitedAction};
+use crate::request::limits::{LimitedAccount, LimitedAction};
+use crate::tokens::authenticator::token_user_of;
 use crate::{Code, Principal, Result};
 
 impl OwnAccountService {

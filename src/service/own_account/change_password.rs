@@ -17,15 +17,15 @@ use crate::access::{
 };
 use crate::accounts::PasswordUpdate;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedResult, Requester};
-use crate::authenticator::{TokenUser, token_user_of};
-use crate::limits::{LimitedAccount, LimitedAction};
+use crate::factors::both_factors::ShownBothFactors;
+use crate::factors::{SecondFactorProof, events_with_factor};
 use crate::login::parse_password;
-use crate::login_target::{LoginTarget, RequestedTokens};
-use crate::second_factors::both_factors::ShownBothFactors;
-use crate::second_factors::{SecondFactorProof, events_with_factor};
+use crate::request::limits::{LimitedAccount, LimitedAction};
+use crate::request::login_target::{LoginTarget, RequestedTokens};
 use crate::sessions::start::NewTokenFamily;
 use crate::sessions::{BrowserUser, NewBrowserSession, NewSession};
 use crate::tokens::TokenSet;
+use crate::tokens::authenticator::{TokenUser, token_user_of};
 use crate::{Code, Error, Principal, Result};
 
 /// Who changes the password, and in which session.

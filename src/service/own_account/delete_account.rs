@@ -8,12 +8,12 @@ use hellojohn_store::UnitOfWork;
 
 use super::{OwnAccountService, event};
 use crate::audit::{AccountAction, AccountEvent, AuditedResult, Requester};
-use crate::authenticator::{TokenUser, token_user_of};
-use crate::limits::{LimitedAccount, LimitedAction};
+use crate::factors::both_factors::ShownBothFactors;
+use crate::factors::{SecondFactorProof, events_with_factor};
 use crate::login::parse_password;
 use crate::organizations::LockedOrganization;
-use crate::second_factors::both_factors::ShownBothFactors;
-use crate::second_factors::{SecondFactorProof, events_with_factor};
+use crate::request::limits::{LimitedAccount, LimitedAction};
+use crate::tokens::authenticator::{TokenUser, token_user_of};
 use crate::{Code, Error, Principal, Result};
 
 impl OwnAccountService {

@@ -14,10 +14,10 @@ use super::{OwnAccountService, event};
 use crate::access::is_closed_to_an_organization;
 use crate::accounts::{FactorChange, FactorChanger};
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::authenticator::TokenUser;
-use crate::second_factors::both_factors::has_both_factors;
-use crate::second_factors::recovery_code::RecoveryCodeKind;
-use crate::second_factors::{SecondFactor, has_own_factor};
+use crate::factors::both_factors::has_both_factors;
+use crate::factors::recovery_code::RecoveryCodeKind;
+use crate::factors::{SecondFactor, has_own_factor};
+use crate::tokens::authenticator::TokenUser;
 use crate::{Code, Error, Principal, Result};
 
 /// The codes that come with an account's first second factor; empty with a later one.

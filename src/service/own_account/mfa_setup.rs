@@ -17,12 +17,12 @@ use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, event};
 use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, Grant, GrantWidening};
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::TokenUser;
-use crate::limits::{LimitedAccount, LimitedAction};
-use crate::second_factors::passkey::PasskeyKind;
-use crate::second_factors::totp::{NewTotpSecret, TotpKind};
-use crate::second_factors::{SecondFactor as _, has_own_factor};
+use crate::factors::passkey::PasskeyKind;
+use crate::factors::totp::{NewTotpSecret, TotpKind};
+use crate::factors::{SecondFactor as _, has_own_factor};
+use crate::request::limits::{LimitedAccount, LimitedAction};
 use crate::sessions::BrowserUser;
+use crate::tokens::authenticator::TokenUser;
 use crate::{Code, Result};
 
 /// What a browser session must do about required MFA.

@@ -36,19 +36,19 @@ pub use second_factor::{MfaStatus, Reauthentication};
 pub use tiles::ApplicationTile;
 
 use crate::access::AccessPolicy;
-use crate::account_settings::AccountSettings;
 use crate::accounts::AccountChanges;
+use crate::accounts::settings::AccountSettings;
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::authenticator::{TokenUser, token_user_of};
 use crate::delivery::sent_codes::SentCodes;
-use crate::limits::RateLimiter;
+use crate::factors::SecondFactors;
+use crate::factors::passkey_ceremonies::PasskeyCeremonies;
+pub use crate::factors::totp::NewTotpSecret;
 use crate::login::LoginService;
-use crate::passkey_ceremonies::PasskeyCeremonies;
 use crate::pictures::PictureService;
-use crate::second_factors::SecondFactors;
-pub use crate::second_factors::totp::NewTotpSecret;
+use crate::request::limits::RateLimiter;
 use crate::sessions::Sessions;
-use crate::social_logins::SocialLogins;
+use crate::sources::providers::SocialLogins;
+use crate::tokens::authenticator::{TokenUser, token_user_of};
 use crate::user_store::UserStores;
 use crate::{Code, Principal, Result};
 

@@ -10,9 +10,9 @@ use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, Passkey, event};
 use crate::accounts::FactorChange;
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::token_user_of;
-use crate::second_factors::SecondFactor;
-use crate::second_factors::passkey::{MAX_PASSKEYS, NewPasskey, PasskeyKind};
+use crate::factors::SecondFactor;
+use crate::factors::passkey::{MAX_PASSKEYS, NewPasskey, PasskeyKind};
+use crate::tokens::authenticator::token_user_of;
 use crate::{Code, Principal, Result};
 
 /// Bytes of a name.

@@ -7,11 +7,11 @@ use super::factor_change::{FreshAccount, NewRecoveryCodes};
 use super::{OwnAccountService, event};
 use crate::accounts::FactorChange;
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::token_user_of;
 use crate::delivery::sent_codes::CodeUse;
-use crate::limits::{LimitedAccount, LimitedAction};
-use crate::second_factors::SecondFactor;
-use crate::second_factors::sms::SmsCodeKind;
+use crate::factors::SecondFactor;
+use crate::factors::sms::SmsCodeKind;
+use crate::request::limits::{LimitedAccount, LimitedAction};
+use crate::tokens::authenticator::token_user_of;
 use crate::{Code, Error, Principal, Result};
 
 impl OwnAccountService {

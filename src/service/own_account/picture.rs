@@ -7,8 +7,8 @@ use hellojohn_domain::accounts::user::User;
 
 use super::{OwnAccountService, event, update_account};
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::token_user_of;
 use crate::pictures::PictureShape;
+use crate::tokens::authenticator::token_user_of;
 use crate::{Code, Principal, Result};
 
 impl OwnAccountService {

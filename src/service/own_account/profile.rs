@@ -10,12 +10,12 @@ use hellojohn_store::{
 use serde_json::{Map, Value};
 
 use super::{OwnAccountService, event};
-use crate::account_fields::FieldErrors;
+use crate::accounts::attributes::{WritableAttributes, shown_declaration};
+use crate::accounts::fields::FieldErrors;
 use crate::audit::{AccountAction, AuditChanges, Requester};
-use crate::authenticator::token_user_of;
-use crate::declared_attributes::{WritableAttributes, shown_declaration};
 use crate::login::BUSY_RETRY;
 use crate::pictures::picture_id;
+use crate::tokens::authenticator::token_user_of;
 use crate::user_store::UserStores;
 use crate::{Code, Error, Principal, Result};
 

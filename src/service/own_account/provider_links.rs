@@ -7,12 +7,12 @@ use hellojohn_store::pg::sources::identities::ProviderLink;
 
 use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
-use crate::account_linker::remove_provider_roles;
 use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AccountAction, Requester};
-use crate::authenticator::token_user_of;
-use crate::limits::{LimitedAccount, LimitedAction};
 use crate::login::{ProviderRedirect, SocialStart, SocialTarget};
+use crate::request::limits::{LimitedAccount, LimitedAction};
+use crate::sources::linker::remove_provider_roles;
+use crate::tokens::authenticator::token_user_of;
 use crate::{Code, Error, Principal, Result};
 
 /// A link as its user sees it.

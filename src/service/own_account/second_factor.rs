@@ -10,15 +10,15 @@ use hellojohn_store::UnitOfWork;
 use super::{OwnAccountService, event};
 use crate::accounts::{FactorChange, FactorChanger};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditedError, AuditedResult, Requester};
-use crate::authenticator::{TokenUser, token_user_of};
-use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login::parse_password;
-use crate::second_factors::recovery_code::RecoveryCodeKind;
-use crate::second_factors::totp::{NewTotpSecret, TotpKind};
-use crate::second_factors::{
+use crate::factors::recovery_code::RecoveryCodeKind;
+use crate::factors::totp::{NewTotpSecret, TotpKind};
+use crate::factors::{
     SecondFactor as _, SecondFactorProof, VerifiedFactor, events_with_factor, has_own_factor,
     is_by_recovery_link,
 };
+use crate::login::parse_password;
+use crate::request::limits::{LimitedAccount, LimitedAction};
+use crate::tokens::authenticator::{TokenUser, token_user_of};
 use crate::{Code, Error, Principal, Result};
 
 /// The factors that a user shows again.

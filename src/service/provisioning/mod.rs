@@ -28,9 +28,9 @@ use self::goals::TargetSetup;
 use self::sender::TargetSender;
 use crate::Result;
 use crate::access::AccessPolicy;
-use crate::database_visits::BackgroundVisits;
 use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;
+use crate::user_store::visits::BackgroundVisits;
 
 /// Applications to which a node sends at the same time, and further ones for tenants that have none.
 const SENDERS: (usize, usize) = (32, 8);

@@ -18,7 +18,7 @@ use uuid::Uuid;
 
 use super::SamlService;
 use crate::audit::Requester;
-use crate::long_work::parse_message;
+use crate::request::long_work::parse_message;
 use crate::{Code, Error, Result};
 
 /// How long a party may take.

@@ -14,7 +14,7 @@ use hellojohn_control::documents::Tenant;
 use hellojohn_domain::saml::SamlParty;
 
 use super::SamlService;
-use crate::long_work::parse_message;
+use crate::request::long_work::parse_message;
 use crate::{Code, Error, Result};
 
 const REFRESH: Duration = Duration::from_secs(60 * 60);

@@ -24,8 +24,8 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::saml::NewSamlSession;
 
 use super::SamlService;
-use crate::long_work::parse_message;
-use crate::mapped_attributes::{describe_attributes, log_left_out};
+use crate::request::long_work::parse_message;
+use crate::sources::mapped_attributes::{describe_attributes, log_left_out};
 use crate::{Code, Error, Result};
 
 /// What the id of a request begins with: a login's, and a test's.

@@ -21,8 +21,8 @@ use super::Sessions;
 use crate::access::{
     AccessPoint, AccessRefusal, AccessRequest, AllowedGrant, FactSource, Grant, check_tenant,
 };
-use crate::authenticator::invalid_token;
 use crate::tokens::AuthorizedGrant;
+use crate::tokens::authenticator::invalid_token;
 use crate::tokens::rights_claims::RightsClaims;
 use crate::{Code, Result};
 

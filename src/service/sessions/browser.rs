@@ -25,8 +25,8 @@ use crate::access::{
     AccessPoint, AccessRequest, AccountFacts, AllowedGrant, FactSource, Grant, GrantWidening,
 };
 use crate::audit::{AccountEvent, Requester};
-use crate::login_target::{BrowserTarget, client_ref, referenced_client};
-use crate::second_factors::both_factors::has_both_factors;
+use crate::factors::both_factors::has_both_factors;
+use crate::request::login_target::{BrowserTarget, client_ref, referenced_client};
 use crate::sessions::Sessions;
 use crate::sessions::logout::logout_event;
 use crate::sessions::start::attach_provider_login;

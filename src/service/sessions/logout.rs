@@ -9,9 +9,9 @@ use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason, Toke
 
 use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::authenticator::{TokenUser, token_user_of};
-use crate::login_target::TenantClient;
+use crate::request::login_target::TenantClient;
 use crate::sessions::Sessions;
+use crate::tokens::authenticator::{TokenUser, token_user_of};
 use crate::{Code, Principal, Result};
 
 /// The tokens of a logout. Both are optional and may have expired.

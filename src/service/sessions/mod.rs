@@ -22,9 +22,9 @@ pub use self::logout::LogoutTokens;
 pub use self::refresh::{AuthenticatedRefresh, RefreshRequest};
 pub use self::start::NewSession;
 use crate::access::AccessPolicy;
-use crate::account_settings::AccountSettings;
-use crate::authenticator::Authenticator;
+use crate::accounts::settings::AccountSettings;
 use crate::tokens::TokenIssuer;
+use crate::tokens::authenticator::Authenticator;
 use crate::user_store::UserStores;
 
 /// The parts of [`Sessions`].

@@ -27,7 +27,7 @@ use crate::access::{
     AccessPoint, AccessRefusal, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening,
 };
 use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
-use crate::dpop::ProvenKey;
+use crate::request::dpop::ProvenKey;
 use crate::sessions::Sessions;
 use crate::sessions::start::may_refresh;
 use crate::tokens::rights_claims::RightsClaims;

@@ -16,14 +16,14 @@ use hellojohn_domain::sessions::refresh_token::{
 use hellojohn_store::UnitOfWork;
 
 use crate::access::{AccessPoint, AccessRequest, AllowedGrant, Grant, GrantWidening};
+use crate::accounts::usernames::{AddressSource, give_usernames};
 use crate::audit::Requester;
-use crate::dpop::ProvenKey;
-use crate::login_target::{LoginTarget, RequestedTokens, TenantClient};
-use crate::presenter::SentDpop;
+use crate::request::dpop::ProvenKey;
+use crate::request::login_target::{LoginTarget, RequestedTokens, TenantClient};
+use crate::request::presenter::SentDpop;
 use crate::sessions::{NewBrowserSession, Sessions};
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, RoleClaims, TokenSet};
-use crate::usernames::{AddressSource, give_usernames};
 use crate::{Code, Error, Result};
 
 /// A new session.

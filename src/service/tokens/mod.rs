@@ -3,6 +3,8 @@
 //! Tokens are signed only with the active key of the tenant's key set and the chosen algorithm. The claim `custom`
 //! is only for tenants that may administer.
 
+pub mod authenticator;
+pub mod break_glass;
 pub(super) mod exchanged;
 mod id_token;
 mod keycloak_claims;
@@ -11,7 +13,6 @@ mod organization_claims;
 pub mod paseto;
 mod preview;
 mod refresh_cookie;
-pub(super) mod resources;
 pub(super) mod rights_claims;
 pub(super) mod source_values;
 pub(super) mod user_claims;
@@ -41,11 +42,11 @@ pub use self::organization_claims::OrganizationClaims;
 pub(crate) use self::organization_claims::renew_organization_claims;
 pub use self::refresh_cookie::RefreshCookieTerms;
 use self::rights_claims::RightsClaims;
-use super::principal::ADMIN_SCOPE;
 use super::{Code, Error, Result};
 use crate::access::AllowedGrant;
 use crate::access::client_tokens::new_token_id;
-use crate::dpop::token_type_of;
+use crate::request::dpop::token_type_of;
+use crate::request::principal::ADMIN_SCOPE;
 
 /// The claim with an administrator's rights, inside `custom`.
 pub const SYS_CLAIM: &str = "urn:hellojohn:sys";
@@ -323,8 +324,8 @@ impl TokenIssuer {
             TokenFormat::Jwt => {
                 let is_for_client = claims.aud.contains(&claims.client_id);
                 let requested: &[String] = if is_for_client { &[] } else { &claims.aud };
-                let alg =
-                    resources::find_signing_alg(&entry.tenant, requested).map_err(IssueError::Target)?;
+                let alg = crate::access::resources::find_signing_alg(&entry.tenant, requested)
+                    .map_err(IssueError::Target)?;
                 let alg = alg.unwrap_or_else(|| access_alg(entry, client));
                 let key = self.signing_key(view, entry, alg).map_err(IssueError::Key)?;
                 let signed = if has_keycloaks_form(client, claims) {

@@ -13,12 +13,12 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::accounts::usernames::ProposedUsername;
 
 use super::UserService;
-use crate::account_fields::{FieldErrors, password_policy_of};
+use crate::accounts::attributes::check_new_attributes;
+use crate::accounts::creation::{AccountOrigin, create_account};
+use crate::accounts::fields::{FieldErrors, password_policy_of};
+use crate::accounts::usernames::{USERNAME_TAKEN, reserve_preferred_username};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::declared_attributes::check_new_attributes;
 use crate::login::{hash_pool_error, parse_password};
-use crate::new_accounts::{AccountOrigin, create_account};
-use crate::usernames::{USERNAME_TAKEN, reserve_preferred_username};
 use crate::{Code, Error, Result};
 
 impl UserService {

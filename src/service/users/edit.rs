@@ -10,14 +10,14 @@ use serde_json::{Map, Value};
 
 use super::expiry::check_account_does_not_outlast;
 use super::{UserService, lock_user};
-use crate::account_fields::FieldErrors;
-use crate::account_linker::unlink_directory;
+use crate::accounts::attributes::convert_attribute_patch;
+use crate::accounts::fields::FieldErrors;
+use crate::accounts::usernames::reserve_preferred_username;
 use crate::accounts::{EmailChanger, PasswordUpdate};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::declared_attributes::convert_attribute_patch;
 use crate::organizations::lock_organizations_first;
 use crate::own_account::{check_profile, update_account};
-use crate::usernames::reserve_preferred_username;
+use crate::sources::linker::unlink_directory;
 use crate::{Code, Result};
 
 /// The part of a patch that changes the account's row.

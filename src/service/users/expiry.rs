@@ -15,8 +15,8 @@ use hellojohn_store::{Database, UnitOfWork};
 
 use super::UserService;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::clock_watch::DeletionClock;
-use crate::database_visits::run_on_each;
+use crate::health::clock_watch::DeletionClock;
+use crate::user_store::visits::run_on_each;
 use crate::{Code, Error, Result};
 
 /// A tenant's own database that was used within this time is visited as often as the global one.

@@ -13,8 +13,8 @@ use uuid::Uuid;
 use super::status::blocks;
 use super::{UserService, find_user, lock_user};
 use crate::Result;
-use crate::account_linker::{unlink_directory, unlink_provider, unlink_scim};
 use crate::accounts::{LogoutCause, end_logins};
+use crate::sources::linker::{unlink_directory, unlink_provider, unlink_scim};
 use crate::users::{AdminEvent, Administrator};
 
 /// Names one link of an account. It is derived from the link, because links have no id of their own.

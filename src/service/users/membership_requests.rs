@@ -19,7 +19,7 @@ use uuid::Uuid;
 use super::UserService;
 use super::expiry::check_added_roles_expire;
 use crate::access::{AccessPoint, AccessRefusal, AccountFacts, FactSource, check_account};
-use crate::account_fields::FieldErrors;
+use crate::accounts::fields::FieldErrors;
 use crate::audit::{AccountAction, AccountEvent, AdminAction, AdminEvent, Administrator, Requester};
 use crate::sessions::BrowserUser;
 use crate::{AdminRights, Code, Error, Result};

@@ -17,10 +17,10 @@ use hellojohn_domain::values::pasted;
 use super::UserService;
 use super::organizations::member_body;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
-use crate::authenticator::{TokenUser, token_user_of};
 use crate::delivery::DAY;
 use crate::organizations::{LastOwner, LockedOrganization, MemberLogin, organization_settings};
 use crate::sessions::BrowserUser;
+use crate::tokens::authenticator::{TokenUser, token_user_of};
 use crate::{Code, Error, Principal, Result};
 
 const CREATIONS_PER_DAY: i64 = 10;

@@ -8,7 +8,7 @@ use hellojohn_domain::delivery::mail::MailKind;
 
 use super::{UserService, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::authenticator::token_user_of;
+use crate::tokens::authenticator::token_user_of;
 use crate::{Code, Error, Principal, Result};
 
 impl UserService {

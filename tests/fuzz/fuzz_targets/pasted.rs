@@ -4,7 +4,7 @@
 
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../../src/service/explain/pasted.rs"]
+#[path = "../../../src/service/console/explain/pasted.rs"]
 mod pasted;
 
 fuzz_target!(|text: &str| {

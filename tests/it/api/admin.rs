@@ -6,7 +6,7 @@ use hellojohn_control::Command;
 use hellojohn_control::documents::{Alg, KeySet};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::runtime::rng::OsRng;
-use hellojohn_service::break_glass::{BreakGlassRequest, MAX_LIFE, MintError, mint_break_glass};
+use hellojohn_service::tokens::break_glass::{BreakGlassRequest, MAX_LIFE, MintError, mint_break_glass};
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::json;
 

@@ -8,7 +8,7 @@ use hellojohn_control::documents::KeySet;
 use hellojohn_crypto::jwt::AccessClaims;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::runtime::rng::OsRng;
-use hellojohn_service::break_glass::{BreakGlassRequest, mint_break_glass};
+use hellojohn_service::tokens::break_glass::{BreakGlassRequest, mint_break_glass};
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use serde_json::{Value, json};

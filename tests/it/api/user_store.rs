@@ -5,7 +5,7 @@ use std::time::Duration;
 use hellojohn_control::documents::KeySet;
 use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_service::Code;
-use hellojohn_service::break_glass::{BreakGlassRequest, mint_break_glass};
+use hellojohn_service::tokens::break_glass::{BreakGlassRequest, mint_break_glass};
 use serde_json::json;
 
 use crate::cli::import::{ran, serve};

@@ -16,8 +16,8 @@ use hellojohn_control::documents::Alg;
 use hellojohn_control::{FORMAT, Timestamp};
 use hellojohn_domain::runtime::rng::OsRng;
 use hellojohn_http::{Edge, EdgeParts, EdgeSettings};
-use hellojohn_service::limits::RateLimiter;
-use hellojohn_service::presenter::Presenter;
+use hellojohn_service::request::limits::RateLimiter;
+use hellojohn_service::request::presenter::Presenter;
 use hellojohn_service::{
     Authorizer, Code, Error, LeaderGate, Principal, Result, WriteCondition, WriteContext,
 };

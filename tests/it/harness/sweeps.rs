@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use hellojohn_control::Timestamp;
-use hellojohn_service::clock_watch::DeletionClock;
+use hellojohn_service::health::clock_watch::DeletionClock;
 use hellojohn_store::Database;
 use hellojohn_store::pg::audit::retention::AuditRetention;
 use hellojohn_store::pg::upkeep::jobs::JobTurn;

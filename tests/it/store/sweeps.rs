@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
-use hellojohn_service::clock_watch::DeletionClock as _;
+use hellojohn_service::health::clock_watch::DeletionClock as _;
 use hellojohn_store::Database;
 use hellojohn_store::pg::upkeep::expired_rows::Sweep;
 use hellojohn_store::pg::upkeep::jobs::JobTurn;

@@ -9,7 +9,7 @@ use data_encoding::HEXLOWER;
 use futures::future::join_all;
 use hellojohn_api::operations::explain::{Explain, ExplainRequest, Explanation};
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::explain::RefusalsByNode;
+use hellojohn_service::console::explain::RefusalsByNode;
 
 use crate::server::extract::{Extracted, JsonBody};
 use crate::server::forward::ask_node;

@@ -9,7 +9,7 @@ use hellojohn_api::operations::webhooks::{
 use hellojohn_control::Slug;
 use hellojohn_domain::events::webhook::WebhookDelivery;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::webhooks::{WebhookAction, WebhookService};
+use hellojohn_service::events::webhooks::{WebhookAction, WebhookService};
 use hellojohn_service::{Code, Error};
 
 use crate::server::extract::{Caller, Extracted, JsonBody, Page, PageOf, PathParam, Query, Segment};

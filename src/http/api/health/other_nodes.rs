@@ -7,7 +7,7 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use hellojohn_api::operations::health::Readiness;
 use hellojohn_cluster::ControlPlane;
-use hellojohn_service::clock_watch::CLOCK_DIFFERS;
+use hellojohn_service::health::clock_watch::CLOCK_DIFFERS;
 use hellojohn_service::health::{HealthReport, RequiredRole};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;

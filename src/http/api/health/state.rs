@@ -7,7 +7,7 @@ use std::sync::Arc;
 use hellojohn_domain::runtime::build_info::BuildInfo;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_service::health::HealthService;
-use hellojohn_service::lost_time::LostTimeService;
+use hellojohn_service::health::lost_time::LostTimeService;
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio_util::sync::CancellationToken;
 

@@ -3,7 +3,7 @@
 use hellojohn_crypto::recovery_code::RecoveryCode;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::factors::mfa::TotpCode;
-use hellojohn_service::second_factors::SecondFactorProof;
+use hellojohn_service::factors::SecondFactorProof;
 use hellojohn_service::{Error, Result};
 
 /// The second factor of a body, if it has one.

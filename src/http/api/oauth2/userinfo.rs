@@ -5,7 +5,7 @@ use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, header};
 use hellojohn_service::oauth::OAuthService;
-use hellojohn_service::presenter::Presenter;
+use hellojohn_service::request::presenter::Presenter;
 use hellojohn_service::{Code, Error};
 use serde_json::{Map, Value};
 

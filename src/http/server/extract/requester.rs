@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use hellojohn_service::audit::{Administrator, Requester};
-use hellojohn_service::presenter::Presenter;
+use hellojohn_service::request::presenter::Presenter;
 use hellojohn_texts::Language;
 
 use super::{Caller, ClientInfo, Extracted};

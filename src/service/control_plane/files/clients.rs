@@ -14,10 +14,10 @@ use serde_json::{Map, Value, json};
 
 use super::draft::TenantDraft;
 use super::patch::NONE_STORED;
-use crate::control_plane::client_secrets::check_strength;
+use crate::control_plane::checks::client_secrets::check_strength;
+use crate::control_plane::checks::tenant_admin_rules;
 use crate::control_plane::clients::has_secret;
 use crate::control_plane::new_documents::{complete_client, share_usernames};
-use crate::control_plane::tenant_admin_rules;
 use crate::{AdminRights, Error, Result};
 
 impl TenantDraft<'_> {

@@ -9,7 +9,8 @@ use hellojohn_control::documents::{ClientPatch, Patch, Tenant};
 use hellojohn_domain::control_plane::tenant_files::TenantFiles;
 
 use super::draft::TenantDraft;
-use crate::control_plane::{ControlPlaneService, tenant_admin_rules};
+use crate::control_plane::ControlPlaneService;
+use crate::control_plane::checks::tenant_admin_rules;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result, WriteContext};
 

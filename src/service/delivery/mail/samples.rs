@@ -21,7 +21,7 @@ use super::content::MailContent;
 use super::sender::{BudgetReceipt, sender_of};
 use super::{MailOutbox, ORGANIZATION_INVITATION_LIFE, Recipient};
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
-use crate::limits::{LimitedAccount, LimitedAction, RateLimiter};
+use crate::request::limits::{LimitedAccount, LimitedAction, RateLimiter};
 use crate::sessions::BrowserUser;
 use crate::user_store::UserStores;
 use crate::{AdminRights, AdminTask, Error, Result};

@@ -14,16 +14,16 @@ use hellojohn_texts::Language;
 
 use super::directory_failed;
 use super::route::has_domain;
-use crate::account_linker::EmailClaim;
 use crate::accounts::EmailChanger;
+use crate::accounts::creation::{AccountOrigin, create_account};
+use crate::accounts::default_groups::groups_from_source;
+use crate::accounts::usernames::AddressSource;
 use crate::audit::AccountAction;
-use crate::default_groups::groups_from_source;
 use crate::login::{BUSY_RETRY, LoginService};
-use crate::login_target::LoginTarget;
-use crate::mapped_attributes::follow_attributes;
-use crate::new_accounts::{AccountOrigin, create_account};
 use crate::organizations::BoundSource;
-use crate::usernames::AddressSource;
+use crate::request::login_target::LoginTarget;
+use crate::sources::linker::EmailClaim;
+use crate::sources::mapped_attributes::follow_attributes;
 use crate::{Code, Error, Result};
 
 /// Attempts when a parallel login makes the account.

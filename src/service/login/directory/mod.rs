@@ -21,10 +21,10 @@ pub(super) use self::route::{DirectoryRoute, is_of_directory};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{Credentials, LoginService, parse_password};
 use crate::audit::{AccountEvent, AuditedError, AuditedResult, Requester};
-use crate::limits::{LimitedAccount, LimitedAction};
-use crate::login_target::LoginTarget;
-use crate::mapped_attributes::describe_attributes;
 use crate::organizations::BoundSource;
+use crate::request::limits::{LimitedAccount, LimitedAction};
+use crate::request::login_target::LoginTarget;
+use crate::sources::mapped_attributes::describe_attributes;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 
 impl LoginService {

@@ -19,16 +19,16 @@ use hellojohn_store::pg::sources::identities::{NewIdentity, ProviderLink, Provid
 
 use super::profile::{describe, follow_names, profile_of};
 use crate::access::{AccessPolicy, check_status};
-use crate::account_linker::{EmailClaim, find_provider_link};
+use crate::accounts::attributes::exclude_provisioned;
+use crate::accounts::creation::{AccountOrigin, create_account};
+use crate::accounts::default_groups::is_in_registration_domains;
 use crate::audit::{AccountAction, AccountEvent};
-use crate::declared_attributes::exclude_provisioned;
-use crate::default_groups::is_in_registration_domains;
 use crate::delivery::mail::Recipient;
-use crate::limits::LimitedAction;
 use crate::login::LoginService;
-use crate::mapped_attributes::follow_attributes;
-use crate::new_accounts::{AccountOrigin, create_account};
 use crate::organizations::BoundSource;
+use crate::request::limits::LimitedAction;
+use crate::sources::linker::{EmailClaim, find_provider_link};
+use crate::sources::mapped_attributes::follow_attributes;
 use crate::{Code, Error, Result};
 
 /// Attempts when others change the account at the same time.

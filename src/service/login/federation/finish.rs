@@ -22,10 +22,10 @@ use super::start::{ProviderRedirect, SocialStart, SocialTarget, provider_failed,
 use super::state::SocialState;
 use super::trusted_mfa::ProviderFactors;
 use crate::audit::{AccountAction, AccountEvent, AuditedResult, Requester};
-use crate::limits::LimitedAction;
 use crate::login::LoginService;
 use crate::login::sequence::{LoginOutcome, VerifiedLogin};
-use crate::login_target::{BrowserTarget, LoginTarget};
+use crate::request::limits::LimitedAction;
+use crate::request::login_target::{BrowserTarget, LoginTarget};
 use crate::sessions::NewSession;
 use crate::{Code, Error, Result};
 

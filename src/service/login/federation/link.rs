@@ -5,10 +5,10 @@ use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::delivery::mail::MailKind;
 
 use super::account::ProviderLogin;
-use crate::account_linker::find_provider_link;
 use crate::audit::{AccountAction, AccountEvent};
 use crate::delivery::mail::Recipient;
 use crate::login::LoginService;
+use crate::sources::linker::find_provider_link;
 use crate::{Code, Result};
 
 impl LoginService {

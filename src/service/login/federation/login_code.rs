@@ -21,11 +21,11 @@ use subtle::ConstantTimeEq as _;
 
 use super::trusted_mfa::ProviderFactors;
 use crate::audit::{AccountEvent, AuditedError, AuditedResult, Requester};
-use crate::limits::LimitedAction;
 use crate::login::LoginService;
 use crate::login::pending_login::fingerprint;
 use crate::login::sequence::{LoginOutcome, VerifiedLogin};
-use crate::login_target::{LoginTarget, RequestedTokens, client_ref};
+use crate::request::limits::LimitedAction;
+use crate::request::login_target::{LoginTarget, RequestedTokens, client_ref};
 use crate::{Code, Error, Result};
 
 /// The request to redeem a login code.

@@ -13,8 +13,8 @@ use hellojohn_store::pg::sources::identities::ProviderProfile;
 
 use super::account::ProviderLogin;
 use crate::Result;
-use crate::account_fields::FieldErrors;
 use crate::accounts::EmailChanger;
+use crate::accounts::fields::FieldErrors;
 use crate::login::LoginService;
 
 /// The valid values of what the provider says.

@@ -13,7 +13,7 @@ use url::Url;
 use crate::access::check_client;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::login::LoginService;
-use crate::social_logins::GOOGLE;
+use crate::sources::providers::GOOGLE;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 
 /// A way to log in that the login page offers.

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::state::SocialState;
 use crate::access::{login_rules_of, longest_login_age};
 use crate::login::LoginService;
-use crate::login_target::check_redirect_uri;
+use crate::request::login_target::check_redirect_uri;
 use crate::{Code, Error, Result};
 
 /// Longest `state` of an application, in bytes.

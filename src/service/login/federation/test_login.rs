@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::finish::{ANSWER, SocialReturn};
 use crate::login::LoginService;
-use crate::mapped_attributes::describe_attributes;
+use crate::sources::mapped_attributes::describe_attributes;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 
 /// What the `state` of a test begins with. That of a login is a token or base64url.

@@ -8,8 +8,8 @@ use hellojohn_domain::login::provider_mfa::{AMR_PROVIDER_MFA, has_trusted_mfa};
 use hellojohn_store::UnitOfWork;
 
 use crate::Result;
+use crate::factors::{VerifiedFactor, has_own_factor};
 use crate::login::sequence::SecondFactorInput;
-use crate::second_factors::{VerifiedFactor, has_own_factor};
 
 /// What decides about the second factor of a login at a provider.
 pub(super) struct ProviderFactors<'a> {

@@ -13,11 +13,11 @@ use url::form_urlencoded::Serializer;
 use super::{ProtectedSite, SESSION, SiteSession};
 use crate::access::login_rules_of;
 use crate::audit::Requester;
-use crate::authenticator::TokenUser;
-use crate::login_target::TenantClient;
 use crate::oauth::Params;
-use crate::oauth::authorization_request::invalid_parameter;
-use crate::oauth::exchange_code::CodeRedemption;
+use crate::oauth::authorize::request::invalid_parameter;
+use crate::oauth::grants::exchange_code::CodeRedemption;
+use crate::request::login_target::TenantClient;
+use crate::tokens::authenticator::TokenUser;
 use crate::{Code, Error, Result};
 
 /// The purpose of a sealed [`SiteLogin`].

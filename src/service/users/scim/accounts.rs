@@ -14,13 +14,13 @@ use serde_json::Value;
 
 use super::profile::follow_profile;
 use super::{ScimCaller, ScimResource};
-use crate::account_linker::{EmailClaim, unlink_scim};
 use crate::accounts::EmailChanger;
+use crate::accounts::creation::{AccountOrigin, create_account};
+use crate::accounts::default_groups::groups_from_source;
+use crate::accounts::usernames::AddressSource;
 use crate::audit::{AdminAction, AuditChanges};
-use crate::default_groups::groups_from_source;
-use crate::mapped_attributes::follow_attributes;
-use crate::new_accounts::{AccountOrigin, create_account};
-use crate::usernames::AddressSource;
+use crate::sources::linker::{EmailClaim, unlink_scim};
+use crate::sources::mapped_attributes::follow_attributes;
 use crate::users::UserService;
 use crate::{Code, Error, Result};
 

@@ -24,9 +24,9 @@ use uuid::Uuid;
 use super::UserService;
 use crate::access::check_tenant;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
-use crate::long_work::parse_message;
-use crate::mapped_attributes::log_left_out;
 use crate::organizations::BoundSource;
+use crate::request::long_work::parse_message;
+use crate::sources::mapped_attributes::log_left_out;
 use crate::{Code, Error, Result};
 
 /// Most bytes of a resource without its members.

@@ -5,7 +5,7 @@ use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::sources::scim::ScimObject;
 use serde_json::Value;
 
-use crate::account_fields::FieldErrors;
+use crate::accounts::fields::FieldErrors;
 
 /// Values that are invalid here are left out, because the same request may disable the user.
 pub(super) fn follow_profile(user: &mut User, before: Option<&ScimObject>, after: &ScimObject) {

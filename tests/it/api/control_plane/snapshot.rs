@@ -44,7 +44,7 @@ async fn one_snapshot_at_a_time_is_made_or_sent() {
             request_id: "r".to_owned(),
             ip: IpAddr::V4(Ipv4Addr::LOCALHOST),
             user_agent: None,
-            dpop: hellojohn_service::presenter::SentDpop::default(),
+            dpop: hellojohn_service::request::presenter::SentDpop::default(),
         },
     };
     let state = &node.assembled.services.state;

@@ -1,0 +1,89 @@
+//! A passkey as the second factor. Its authenticator need not verify the user then.
+
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::webauthn::PasskeyAnswer;
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::factors::mfa::AMR_MFA;
+use hellojohn_domain::login::first_factor::AMR_PASSKEY;
+use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::factors::passkeys::Passkey;
+use serde_json::Value;
+
+use super::{FactorAccount, FactorVerdict, SecondFactor};
+use crate::factors::SecondFactorProof;
+use crate::{Code, Error, Result};
+
+/// Most passkeys of an account.
+pub(crate) const MAX_PASSKEYS: usize = 20;
+
+pub(crate) struct PasskeyKind;
+
+/// The answer of a new passkey.
+pub(crate) struct NewPasskey<'a> {
+    pub(crate) answer: &'a PasskeyAnswer,
+    pub(crate) name: String,
+    /// The session or the form cookie that got the challenge.
+    pub(crate) holder: String,
+}
+
+/// A passkey that the account may get.
+pub(crate) struct VerifiedPasskey {
+    pub(crate) relying_party: String,
+    pub(crate) passkey: Passkey,
+}
+
+impl SecondFactor for PasskeyKind {
+    const NAME: &'static str = "passkey";
+    const AMR: &'static [&'static str] = &[AMR_PASSKEY, AMR_MFA];
+
+    type Enrolment<'a> = NewPasskey<'a>;
+    type Enrolled = VerifiedPasskey;
+    /// The options for the browser.
+    type Challenge = Value;
+
+    async fn is_enrolled(account: &mut FactorAccount<'_>) -> Result<bool> {
+        let FactorAccount { work, tenant, user, .. } = account;
+        Ok(tenant.settings.passkey_domain().is_some() && !work.passkeys().of_user(user.id).await?.is_empty())
+    }
+
+    async fn enrol(
+        account: &mut FactorAccount<'_>,
+        NewPasskey { answer, name, holder }: Self::Enrolment<'_>,
+    ) -> Result<VerifiedPasskey> {
+        let refused = |why| Error::new(Code::InvalidMfaCode).context(why);
+        let FactorAccount { parts, work, tenant, user, .. } = account;
+        let party = parts.passkeys.relying_party(tenant)?;
+        let credential = answer.verify_new(party).map_err(refused)?;
+        if !parts
+            .passkeys
+            .use_challenge(work, ["create", tenant.slug.as_str(), holder.as_str()], answer)
+            .await?
+        {
+            return Err(refused("stale_challenge"));
+        }
+        if work.passkeys().of_user(user.id).await?.len() >= MAX_PASSKEYS {
+            return Err(refused("too_many_passkeys"));
+        }
+        let passkey = Passkey { credential, name, created_at: parts.clock.now(), last_used_at: None };
+        Ok(VerifiedPasskey { relying_party: party.id.to_owned(), passkey })
+    }
+
+    async fn challenge(account: &mut FactorAccount<'_>, browser: &SecretString) -> Result<Option<Value>> {
+        let FactorAccount { parts, work, tenant, user, .. } = account;
+        let known = work.passkeys().of_user(user.id).await?;
+        Ok(parts.passkeys.request_options(tenant, browser, &known).filter(|_| !known.is_empty()))
+    }
+
+    async fn verify(
+        account: &mut FactorAccount<'_>,
+        proof: &SecondFactorProof,
+    ) -> Result<Option<FactorVerdict>> {
+        let FactorAccount { parts, work, tenant, user, .. } = account;
+        let SecondFactorProof::Passkey(proof) = proof else { return Ok(None) };
+        Ok(Some(parts.passkeys.use_passkey(work, (tenant, user.id), proof).await?.map(drop)))
+    }
+
+    async fn remove(work: &mut UnitOfWork, user: UserId) -> Result<()> {
+        Ok(work.passkeys().delete(user, None).await.map(drop)?)
+    }
+}

@@ -1,0 +1,121 @@
+//! Writes this node's heartbeats to the databases that it uses, and so notices one that has gone back in time.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use hellojohn_cluster::ProposeError;
+use hellojohn_control::Slug;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_store::Database;
+use hellojohn_store::pg::health::node_heartbeats::NodeHeartbeat;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::Result;
+use crate::delivery::outbox::lock;
+use crate::health::clock_watch::ClockWatch;
+use crate::health::lost_time::LostTimeService;
+use crate::user_store::UserStores;
+use crate::user_store::visits::run_on_each;
+
+/// A tenant's own database gets a heartbeat as often as the global one for this long after a request.
+const USED: Duration = Duration::from_secs(60);
+
+/// A node's last heartbeat in one database. The node keeps it on its disk.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RememberedHeartbeat {
+    /// `None` for the global database.
+    tenant: Option<Slug>,
+    /// Another database in its place has lost nothing.
+    identity: Uuid,
+    heartbeat: NodeHeartbeat,
+}
+
+#[derive(Debug)]
+pub struct HeartbeatWriter {
+    stores: UserStores,
+    clock: Arc<dyn Clock>,
+    clock_watch: Arc<ClockWatch>,
+    lost_time: Arc<LostTimeService>,
+    last: Mutex<BTreeMap<Option<Slug>, RememberedHeartbeat>>,
+}
+
+impl HeartbeatWriter {
+    pub fn new(
+        stores: UserStores,
+        clock: Arc<dyn Clock>,
+        clock_watch: Arc<ClockWatch>,
+        lost_time: Arc<LostTimeService>,
+        remembered: Vec<RememberedHeartbeat>,
+    ) -> Self {
+        let last = Mutex::new(remembered.into_iter().map(|last| (last.tenant.clone(), last)).collect());
+        Self { stores, clock, clock_watch, lost_time, last }
+    }
+
+    /// The last heartbeat in each database that the cluster still uses.
+    pub fn remembered(&self) -> Vec<RememberedHeartbeat> {
+        let mut last = lock(&self.last);
+        if self.stores.plane().node().caught_up() {
+            let view = self.stores.view();
+            last.retain(|tenant, _| {
+                tenant.as_ref().is_none_or(|slug| view.database_identities().tenants.contains_key(slug))
+            });
+        }
+        last.values().cloned().collect()
+    }
+
+    pub async fn write_global(&self) -> Result<()> {
+        let Some(global) = self.stores.pools().global() else { return Ok(()) };
+        self.write(None, global).await
+    }
+
+    /// To the tenants' own databases that this node has just used.
+    pub async fn write_used(&self) -> Result<()> {
+        let used = self.stores.pools().used_by_slug(USED);
+        run_on_each(used, |(slug, database)| async move { self.write(Some(slug), &database).await }).await
+    }
+
+    /// To all own databases, so that no restored cluster takes an idle one. A node that hears a leader leaves it to that one.
+    pub async fn write_everywhere(&self) -> Result<()> {
+        if matches!(
+            self.stores.plane().node().check_writable(),
+            Err(ProposeError::NotLeader { leader: Some(_) })
+        ) {
+            return Ok(());
+        }
+        run_on_each(self.stores.tenants_with_own_database(), |slug| async move {
+            let Some(database) = self.stores.own_database(&slug)? else { return Ok(()) };
+            self.write(Some(slug), &database).await
+        })
+        .await
+    }
+
+    async fn write(&self, tenant: Option<Slug>, database: &Database) -> Result<()> {
+        if !self.stores.plane().node().caught_up() || self.stores.view().formation().is_none() {
+            return Ok(());
+        }
+        let identity = database.expected_identity();
+        let last = || {
+            let known = lock(&self.last);
+            known.get(&tenant).filter(|last| Some(last.identity) == identity).map(|last| last.heartbeat)
+        };
+        let node = (self.stores.plane().node().name(), &*self.clock);
+        // A wrong clock would end sessions that are yet to begin, or none.
+        let on_loss = (self.lost_time.on_loss(), || self.clock_watch.agreed_time());
+        let Some(written) = database.write_heartbeat(node, last(), on_loss).await? else { return Ok(()) };
+        // Two jobs can write to one database, and finish in either order.
+        if let Some(identity) = identity
+            && last().is_none_or(|last| last.number < written.heartbeat.number)
+        {
+            let remembered =
+                RememberedHeartbeat { tenant: tenant.clone(), identity, heartbeat: written.heartbeat };
+            lock(&self.last).insert(tenant.clone(), remembered);
+        }
+        self.lost_time.note(tenant.as_ref(), written.lost_time);
+        if let Some(lost) = written.lost_time.filter(|_| written.is_first_to_notice) {
+            self.lost_time.report(tenant.as_ref(), lost).await;
+        }
+        Ok(())
+    }
+}

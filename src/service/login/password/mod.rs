@@ -1,0 +1,227 @@
+//! Log in with a password.
+//!
+//! Every kind of wrong credentials gets the same answer after the same work: one query, one hash comparison, and one statement
+//! that counts the failure without waiting for the disk. Finding a row takes longer than finding none, so a wait hides the time of
+//! the statements.
+
+pub(crate) mod check;
+pub(super) mod demanded;
+mod replacement;
+pub(super) mod typed_name;
+
+use std::time::Duration;
+
+use hellojohn_control::documents::Tenant;
+use hellojohn_control::format::GRANTS_FORMAT;
+use hellojohn_control::{ClientId, Slug};
+use hellojohn_crypto::password::{Password, PasswordCheck};
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::accounts::user::{PasswordHash, User};
+use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::organizations::OrganizationRef;
+use tokio::time::Instant;
+
+use self::typed_name::TypedName;
+use super::constant_time::hide_time_of_statements;
+use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use super::{LoginService, parse_password};
+use crate::access::resources::find_allowed;
+use crate::access::{check_password_api, check_secret, check_status};
+use crate::accounts::store_rehashed_password;
+use crate::audit::{AccountEvent, AuditedResult, Requester};
+use crate::factors::SecondFactorProof;
+use crate::oauth::PresentedClient;
+use crate::request::limits::LimitedAction;
+use crate::request::login_target::{LoginTarget, RequestedTokens, TenantClient};
+use crate::{Code, Error, Result};
+
+/// The request to log in with a password.
+#[derive(Debug, Clone)]
+pub struct Credentials {
+    /// The tenant.
+    pub tenant: Slug,
+    /// The email address, or the username.
+    pub email: String,
+    /// The password as typed.
+    pub password: SecretString,
+    /// The second factor, if the client sends it in the same request.
+    pub proof: Option<SecondFactorProof>,
+    /// The cookie of trusted devices.
+    pub device: Option<SecretString>,
+}
+
+/// The resource as it is registered.
+fn check_resource(TenantClient { view, entry, client }: &TenantClient, resource: &str) -> Result<String> {
+    // After the second factor, an older node would issue a token with all rights of the user.
+    if view.format() < GRANTS_FORMAT {
+        return Err(Code::UpgradePending.into());
+    }
+    let refused = |why| Error::new(Code::InvalidTarget).detail(why);
+    if client.is_agent() {
+        return Err(refused("an agent needs the user's consent: use /oauth2/authorize"));
+    }
+    find_allowed(&entry.tenant, client, resource)
+        .cloned()
+        .ok_or_else(|| refused("add this resource to the client's resources"))
+}
+
+impl LoginService {
+    /// Starts a session, or a pending login if the account has a second factor.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `client_not_found`, `tenant_suspended`, `client_disabled`, `provider_not_allowed`;
+    /// `unauthorized_client`, `invalid_client`, `invalid_target`, `upgrade_pending`;
+    /// `invalid_parameter` for a password over 1,024 bytes; `invalid_credentials` for any wrong credentials; after the right
+    /// password only: `account_disabled`, `account_locked` and `invalid_mfa_code`;
+    /// `too_many_requests`; `busy`; `storage_unavailable`.
+    pub async fn log_in_for_tokens(
+        &self,
+        requester: &Requester,
+        client_id: &ClientId,
+        caller: Option<&PresentedClient>,
+        (resource, organization): (Option<&str>, Option<OrganizationRef>),
+        credentials: &Credentials,
+    ) -> Result<LoginOutcome> {
+        let tenant_client = self.client_for_users(&credentials.tenant, client_id)?;
+        check_password_api(&tenant_client.client, caller, self.0.clock.now())?;
+        if resource.is_some() {
+            check_secret(&tenant_client.client, caller, self.0.clock.now())?;
+        }
+        let resource = resource.map(|resource| check_resource(&tenant_client, resource)).transpose()?;
+        let target = LoginTarget::Tokens(tenant_client, RequestedTokens::OwnApi(resource, organization));
+        self.log_in_within_limits(requester, &target, credentials).await
+    }
+
+    /// Logs in with a password within the rate limits.
+    pub(crate) async fn log_in_within_limits(
+        &self,
+        requester: &Requester,
+        target: &LoginTarget,
+        credentials: &Credentials,
+    ) -> Result<LoginOutcome> {
+        if let Some(route) = self.directory_route(&target.entry().tenant, &credentials.email).await? {
+            return Box::pin(self.log_in_at_directory(requester, target, &route, credentials)).await;
+        }
+        if let Err(refusal) =
+            self.0.access.check_method(target.entry(), target.client(), &FirstFactor::Password)
+        {
+            let event = event(requester, target, None);
+            return Err(
+                Box::pin(self.refuse_typed_name(event, &credentials.email, None, refusal.into())).await
+            );
+        }
+        let typed = parse_password(&credentials.password)?;
+        let name = TypedName::parse(&target.entry().tenant, &credentials.email);
+        // An invalid name belongs to no account, so it counts for the caller's IP address only.
+        let account = name.counter(&credentials.tenant);
+        let guess = async |account| {
+            let login = self.log_in_with_password(requester, target, credentials, &name, typed.clone());
+            self.0.limits.count_guess(LimitedAction::Login, requester.ip, account, Box::pin(login)).await
+        };
+        let mut outcome = guess(account).await;
+        if let (Err(error), Some(email)) = (&outcome, &name.email)
+            && let Some(since) = self.counter_since_reset(&target.entry().tenant, email, error).await
+        {
+            outcome = guess(Some(since)).await;
+        }
+        if let Err(error) = &outcome
+            && error.code() == Code::TooManyRequests
+        {
+            let event = event(requester, target, None);
+            self.0.stores.record_refusal(&event, error.code().as_str(), error).await;
+        }
+        outcome
+    }
+
+    async fn log_in_with_password(
+        &self,
+        requester: &Requester,
+        target: &LoginTarget,
+        credentials: &Credentials,
+        name: &TypedName,
+        typed: Password,
+    ) -> Result<LoginOutcome> {
+        let tenant = &target.entry().tenant;
+        let (user, verified, lookup_time) = self.compare(tenant, name, typed.clone()).await?;
+        let user = match user {
+            Some(user) if verified.ok => user,
+            user => {
+                let why = if user.is_some() { "wrong_password" } else { "unknown_user" };
+                let event = event(requester, target, user.as_ref());
+                let begun = Instant::now();
+                self.count_failed_login(tenant, user.as_ref(), &event, why).await?;
+                hide_time_of_statements(lookup_time + begun.elapsed()).await;
+                return Err(Error::new(Code::InvalidCredentials).context(why));
+            }
+        };
+        let event = event(requester, target, Some(&user));
+        let outcome = self.continue_after_password(&event, target, &user, credentials, typed, verified).await;
+        self.audit_result(&event, outcome).await
+    }
+
+    /// Finds the account and compares the password. Holds no database connection while the hash is computed.
+    /// Also returns the time of the lookup.
+    async fn compare(
+        &self,
+        tenant: &Tenant,
+        name: &TypedName,
+        typed: Password,
+    ) -> Result<(Option<User>, PasswordCheck, Duration)> {
+        let admitted = self.admit_to_hashing(tenant)?;
+        let begun = Instant::now();
+        let mut work = self.0.stores.read(tenant).await?;
+        let user = name.find_user(&mut work).await?;
+        work.commit().await?;
+        let lookup_time = begun.elapsed();
+        let verified = self.verify_password(admitted, user.as_ref(), typed).await?;
+        Ok((user, verified, lookup_time))
+    }
+
+    /// Continues after the right password.
+    async fn continue_after_password(
+        &self,
+        event: &AccountEvent<'_>,
+        target: &LoginTarget,
+        user: &User,
+        credentials: &Credentials,
+        typed: Password,
+        verified: PasswordCheck,
+    ) -> AuditedResult<LoginOutcome> {
+        check_status(user)?;
+        let renewed = if verified.needs_rehash { self.rehash(target, user, typed).await } else { None };
+        let mut work = self.0.stores.begin(&target.entry().tenant).await?;
+        work.read_roles_with_lock(target.is_restricted());
+        // This lock keeps the account, its password and its second factor as they are until the commit.
+        let mut user = self.lock_verified_account(&mut work, user).await?;
+        if let Some(new) = renewed {
+            store_rehashed_password(&mut work, &mut user, new).await?;
+        }
+        let (proof, device) = (credentials.proof.as_ref(), credentials.device.as_ref());
+        let login = VerifiedLogin {
+            target,
+            user: &user,
+            first: &FirstFactor::Password,
+            first_factor_at: None,
+            second: SecondFactorInput::SameRequest { proof, device },
+            preceding: None,
+            event: *event,
+        };
+        self.complete_login(work, login).await
+    }
+
+    /// Hashes the password with the current parameters. An error does not fail the login; the next login tries again.
+    async fn rehash(&self, target: &LoginTarget, user: &User, typed: Password) -> Option<PasswordHash> {
+        match self.0.hashes.hash(target.entry().tenant.slug.as_str(), typed).await {
+            Ok(hash) => Some(PasswordHash::new(hash)),
+            Err(error) => {
+                tracing::warn!(user = %user.id, %error, "a password hash could not be replaced");
+                None
+            }
+        }
+    }
+}
+
+fn event<'a>(requester: &'a Requester, target: &'a LoginTarget, user: Option<&User>) -> AccountEvent<'a> {
+    let tenant = &target.entry().tenant.slug;
+    AccountEvent::of_login(requester, tenant, user.map(|user| user.id), target.client_id())
+}

@@ -1,0 +1,5 @@
+//! Identity providers, directories and SCIM sources: which account an outside identity gets, and what they may fill.
+
+pub mod linker;
+pub(crate) mod mapped_attributes;
+pub mod providers;
