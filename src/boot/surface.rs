@@ -1,7 +1,7 @@
 //! Every route of the public listener, so that tests can compare them with the OpenAPI description; and the console.
 
 use hellojohn_console::ConsoleState;
-use hellojohn_console::own_admin_ui::{self, OwnAdminUi};
+use hellojohn_console::frame::own_admin_ui::{self, OwnAdminUi};
 use hellojohn_http::api::{admin, auth, health, me, mfa, oauth2, openapi, scim, session, social, well_known};
 use hellojohn_http::server::response_cache::ListenerService;
 use hellojohn_http::server::router::RouteError;

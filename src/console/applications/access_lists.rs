@@ -1,0 +1,87 @@
+//! The users who may open an application, and the applications that a user may open, as pages and as CSV.
+
+use axum::http::{HeaderValue, header};
+use axum::response::IntoResponse as _;
+use hellojohn_api::operations::access_lists::{
+    AllowedApplication, AllowedUser, ListAllowedApplications, ListAllowedUsers,
+};
+use hellojohn_api::page::{CountedPage, MAX_LIMIT};
+use hellojohn_api::{ApiCall, Operation};
+use hellojohn_service::{AdminTask, Code, Error};
+use serde::de::DeserializeOwned;
+use serde_json::json;
+
+use super::pages::OpenApplication;
+use crate::Shown;
+use crate::frame::api::ApiProblem;
+use crate::frame::visit::Visit;
+use crate::users::list::UserLine;
+
+/// Most rows of a download, which must be ready within the time limit of a request.
+const MAX_DOWNLOAD_ROWS: usize = 20_000;
+
+pub(crate) async fn users(visit: Visit) -> Shown {
+    let (open, call) = (OpenApplication::read(&visit).await?, ListAllowedUsers::call(&visit.slug, &visit.id));
+    if visit.value("format") == "csv" {
+        return download(&visit.id, AllowedUser::to_csv(&read_all(&visit, call).await?));
+    }
+    let page = visit.read(call.cursor(visit.value("cursor"))).await?;
+    open.show_tab(&visit, "users", json!({"page": page}), None)
+}
+
+pub(crate) async fn applications(visit: Visit) -> Shown {
+    let user = UserLine::read(&visit, &visit.id).await?;
+    let call = ListAllowedApplications::call(&visit.id).tenant(&visit.slug);
+    if visit.value("format") == "csv" {
+        return download(
+            &user.account.id.to_string(),
+            AllowedApplication::to_csv(&read_all(&visit, call).await?),
+        );
+    }
+    let page = visit.read(call.cursor(visit.value("cursor"))).await?;
+    visit.show("person_applications", json!({"user": user, "applications": page}))
+}
+
+/// The beginning of the list, for the user's page. `None` if the visitor may not read applications.
+pub(crate) async fn read_first_applications(
+    visit: &Visit,
+    user: &str,
+) -> Result<Option<CountedPage<AllowedApplication>>, ApiProblem> {
+    if !visit.rights().may(AdminTask::Read) {
+        return Ok(None);
+    }
+    visit.read(ListAllowedApplications::call(user).tenant(&visit.slug)).await.map(Some)
+}
+
+/// A file with only a part of the list would pass for the whole, so a longer list is refused.
+async fn read_all<T, O>(visit: &Visit, call: ApiCall<O>) -> Result<Vec<T>, ApiProblem>
+where
+    T: DeserializeOwned,
+    O: Operation<Response = CountedPage<T>> + Clone,
+{
+    let (mut items, mut cursor) = (Vec::new(), String::new());
+    while items.len() < MAX_DOWNLOAD_ROWS {
+        let page: CountedPage<T> =
+            visit.send(call.clone().limit(MAX_LIMIT).cursor(&cursor)).await?.parse()?;
+        if page.total > Some(MAX_DOWNLOAD_ROWS as u64) {
+            break;
+        }
+        items.extend(page.items);
+        let Some(next) = page.next_cursor else { return Ok(items) };
+        cursor = next;
+    }
+    let detail = format!(
+        "a download has at most {MAX_DOWNLOAD_ROWS} rows; use 'hellojohn admin clients users' with --csv"
+    );
+    Err(Error::bad_input(Code::InvalidParameter, detail).into())
+}
+
+fn download(of: &str, csv: String) -> Shown {
+    let name = of.replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
+    let disposition = format!("attachment; filename=\"access-{name}.csv\"");
+    let headers = [
+        (header::CONTENT_TYPE, HeaderValue::from_static("text/csv; charset=utf-8")),
+        (header::CONTENT_DISPOSITION, HeaderValue::try_from(disposition).map_err(Error::internal)?),
+    ];
+    Ok((headers, csv).into_response())
+}

@@ -1,0 +1,17 @@
+//! Connecting and managing applications and workloads, with their access, scopes and APIs.
+
+pub(crate) mod access_lists;
+pub(crate) mod claims_preview;
+pub(crate) mod client_access;
+pub(crate) mod connect;
+pub(crate) mod connect_tiles;
+mod example_programs;
+pub(crate) mod exceptions;
+pub(crate) mod instructions;
+pub(crate) mod pages;
+pub(crate) mod provisioning;
+pub(crate) mod scopes;
+pub(crate) mod tenant_apis;
+pub(crate) mod trial;
+mod workload_steps;
+pub(crate) mod workloads;

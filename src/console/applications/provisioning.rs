@@ -1,0 +1,72 @@
+//! The tab of an application for outbound SCIM: its state, dry run, results and settings.
+
+use hellojohn_api::operations::provisioning::{
+    GetProvisioning, ListProvisionedUsers, PlanProvisioning, ProvisionedUserQuery, ProvisioningState,
+    StartProvisioning,
+};
+use hellojohn_control::documents::{ShownObject, Tenant};
+use hellojohn_control::field;
+use serde_json::json;
+
+use super::pages::OpenApplication;
+use crate::Shown;
+use crate::forms::editor::Editor;
+use crate::forms::fields::PROVISIONING;
+use crate::frame::api::segment;
+use crate::frame::visit::{Visit, go_to};
+
+const TAB: &str = "provisioning";
+/// Users on a page.
+const PAGE_SIZE: usize = 50;
+
+fn go_to_tab(visit: &Visit, done: &str) -> Shown {
+    go_to(&visit.tenant_page(&format!("/applications/{}/{TAB}?done={done}", segment(&visit.id))))
+}
+
+/// Shows the dry run wherever it offers a start that would send something new.
+pub(crate) async fn show(visit: Visit) -> Shown {
+    let open = OpenApplication::read(&visit).await?;
+    if !open.entry.tenant.settings.provisioning.contains_key(&visit.id) {
+        return open.show_tab(&visit, TAB, json!({}), None);
+    }
+    let mut problem = None;
+    if visit.is_post() {
+        match visit.send(StartProvisioning::call(&visit.slug, &visit.id)).await {
+            Ok(_) => return go_to_tab(&visit, "provisioning_start"),
+            Err(refusal) => problem = Some(refusal),
+        }
+    }
+    let status = visit.read(GetProvisioning::call(&visit.slug, &visit.id)).await?;
+    let only = visit.value("only");
+    let call = ListProvisionedUsers::call(&visit.slug, &visit.id)
+        .query(&ProvisionedUserQuery { only: only.to_owned() });
+    let page = visit.read(call.cursor(visit.value("cursor")).limit(PAGE_SIZE)).await?;
+    let plan = if matches!(status.state, ProvisioningState::NotStarted | ProvisioningState::Paused) {
+        Some(visit.read(PlanProvisioning::call(&visit.slug, &visit.id)).await?)
+    } else {
+        None
+    };
+    let query = format!("only={}", segment(only));
+    let values = json!({"scim": status, "plan": plan, "page": page, "only": only, "query": query});
+    open.show_tab(&visit, TAB, values, problem.as_ref())
+}
+
+pub(crate) async fn edit(visit: Visit) -> Shown {
+    let open = OpenApplication::read(&visit).await?;
+    let entry = field!(Tenant.settings.provisioning[&visit.id]);
+    let editor = Editor::new(&visit, &PROVISIONING)
+        .at(&entry.dotted())
+        .section("", &["url", "token", "userName", "groups", "onLeave"])
+        .rest();
+    let mut problem = None;
+    if visit.is_post() {
+        match editor.save_tenant(entry.patch(editor.patch())).await {
+            Ok(_) => return go_to_tab(&visit, "saved"),
+            Err(refusal) => problem = Some(refusal),
+        }
+    }
+    let tenant = &open.entry.tenant;
+    let stored = tenant.settings.provisioning.get(&visit.id).map(ShownObject);
+    let form = editor.view(&stored, tenant.revision, problem.as_ref());
+    open.show_tab(&visit, TAB, json!({"form": form, "is_stored": stored.is_some()}), problem.as_ref())
+}

@@ -1,0 +1,204 @@
+//! Security events: filters, a live tail, and downloads.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use axum::http::{HeaderValue, header};
+use axum::response::IntoResponse as _;
+use hellojohn_api::operations::audit::{AuditItem, AuditListQuery, ListAuditEvents};
+use hellojohn_api::page::{DEFAULT_LIMIT, MAX_LIMIT};
+use hellojohn_control::Slug;
+use hellojohn_domain::values::spreadsheet::as_text;
+use hellojohn_service::{AdminTask, Code, Error};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::events::{EventList, action_of, read_events};
+use super::names::UserNames;
+use super::sentences::action_choices;
+use crate::Shown;
+use crate::frame::api::ApiProblem;
+use crate::frame::visit::{Visit, with_query};
+use crate::users::offered_names::OfferedNames;
+
+const FILTERS: [&str; 12] = [
+    "tenant_id",
+    "user",
+    "client_id",
+    "action",
+    "outcome",
+    "reason",
+    "routine",
+    "actor",
+    "target",
+    "from",
+    "to",
+    "changed",
+];
+const COLUMNS: [&str; 17] = [
+    "at",
+    "tenant_id",
+    "action",
+    "outcome",
+    "reason",
+    "actor",
+    "target",
+    "client_id",
+    "ip",
+    "user_agent",
+    "request_id",
+    "actor_email",
+    "target_email",
+    "added",
+    "removed",
+    "fields",
+    "omitted",
+];
+/// Most pages of 200 events in a download. `hellojohn admin audit` has no limit.
+const DOWNLOAD_PAGES: usize = 50;
+/// How long a download waits for the email addresses of its users.
+const DOWNLOAD_PATIENCE: Duration = Duration::from_secs(10);
+
+#[derive(Serialize)]
+struct AuditView<'a> {
+    filters: BTreeMap<&'a str, &'a str>,
+    query: &'a str,
+    is_first: bool,
+    events: EventList,
+    action_choices: Vec<(&'static str, String)>,
+    known: OfferedNames,
+}
+
+pub(crate) async fn show(visit: Visit) -> Shown {
+    let cursor = visit.value("cursor");
+    let (events, problem) = match read_page(&visit, cursor).await {
+        Ok(events) => (events, None),
+        Err(problem) if problem.status == 400 => (EventList::default(), Some(problem)),
+        Err(problem) => return Err(problem),
+    };
+    let given = FILTERS.map(|name| (name, visit.value(name)));
+    let (query, view) = (with_query("", &given), visit.app().control_plane.plane().view());
+    let entry =
+        Slug::parse(visit.value("tenant_id")).ok().and_then(|slug| visit.rights().tenant(&view, &slug).ok());
+    let page = AuditView {
+        filters: given.into(),
+        query: query.trim_start_matches('?'),
+        is_first: cursor.is_empty(),
+        events,
+        action_choices: action_choices(visit.requester.language),
+        known: entry.map(|entry| OfferedNames::of(&visit, entry)).unwrap_or_default(),
+    };
+    visit.show_again("audit", page, problem.as_ref())
+}
+
+/// The part of the page that its script renews.
+pub(crate) async fn live(visit: Visit) -> Shown {
+    let events = read_page(&visit, "").await?;
+    visit.show("events", json!({"events": events}))
+}
+
+pub(crate) async fn download(visit: Visit) -> Shown {
+    let (query, mut all, mut cursor) = (query_of(&visit)?, Vec::new(), String::new());
+    for _ in 0..DOWNLOAD_PAGES {
+        let page = visit.read(ListAuditEvents::call().query(&query).limit(MAX_LIMIT).cursor(&cursor)).await?;
+        all.extend(page.items);
+        let Some(next) = page.next_cursor else { break };
+        cursor = next;
+    }
+    let actions: Vec<_> = all.iter().map(action_of).collect();
+    let names = UserNames::read_within(&visit, &actions, DOWNLOAD_PATIENCE).await;
+    let row = if visit.value("format") == "csv" { csv_row } else { with_emails };
+    let all: Vec<Value> = all.iter().map(|event| row(event, &names)).collect();
+
+    let (kind, name, body) = if visit.value("format") == "csv" {
+        ("text/csv; charset=utf-8", "attachment; filename=\"audit.csv\"", csv(&all).map_err(Error::internal)?)
+    } else {
+        let lines = all.iter().flat_map(|event| format!("{}\n", json!(event)).into_bytes());
+        ("application/jsonl", "attachment; filename=\"audit.jsonl\"", lines.collect())
+    };
+    let headers = [(header::CONTENT_TYPE, kind), (header::CONTENT_DISPOSITION, name)];
+    Ok((headers.map(|(name, value)| (name, HeaderValue::from_static(value))), body).into_response())
+}
+
+/// The event with the present email addresses of its users.
+fn with_emails(event: &AuditItem, names: &UserNames<'_>) -> Value {
+    let (mut row, [actor, target]) = (json!(event), names.emails_of(&action_of(event)));
+    row["actor_email"] = json!(actor);
+    row["target_email"] = json!(target);
+    row
+}
+
+/// The same, with a text for each part of `changes`.
+fn csv_row(event: &AuditItem, names: &UserNames<'_>) -> Value {
+    let mut row = with_emails(event, names);
+    if let Some(changes) = &event.changes {
+        row["added"] = json!(changes.added.join(","));
+        row["removed"] = json!(changes.removed.join(","));
+        row["fields"] = json!(changes.fields.join(","));
+        row["omitted"] = json!(changes.omitted.to_string());
+    }
+    row
+}
+
+async fn read_page(visit: &Visit, cursor: &str) -> Result<EventList, ApiProblem> {
+    read_events(visit, query_of(visit)?, DEFAULT_LIMIT, cursor).await
+}
+
+fn query_of(visit: &Visit) -> Result<AuditListQuery, Error> {
+    let [tenant_id, user, client_id, action, outcome, reason, routine, actor, target, from, to, changed] =
+        FILTERS.map(|name| visit.given(name));
+    // A browser's field for a time has no zone, and no seconds. Its label says UTC.
+    let complete = |time: String| if time.len() == "2026-01-31T08:00".len() { time + ":00Z" } else { time };
+    let (from, to) = (from.map(complete), to.map(complete));
+    let Ok(routine) = routine.map(|text| text.parse()).transpose() else {
+        visit.rights().check_task(AdminTask::Read)?;
+        return Err(Error::bad_input(Code::InvalidParameter, "routine must be true or false"));
+    };
+    Ok(AuditListQuery {
+        tenant_id,
+        user,
+        client_id,
+        action,
+        outcome,
+        reason,
+        routine,
+        actor,
+        target,
+        from,
+        to,
+        changed,
+        quick: None,
+    })
+}
+
+/// RFC 4180, with the mark by which spreadsheets know UTF-8.
+fn csv(events: &[impl Serialize]) -> Result<Vec<u8>, csv::Error> {
+    let mut bytes = "\u{feff}".as_bytes().to_vec();
+    let mut writer = csv::WriterBuilder::new()
+        .quote_style(csv::QuoteStyle::Always)
+        .terminator(csv::Terminator::CRLF)
+        .from_writer(&mut bytes);
+    writer.write_record(COLUMNS)?;
+    for event in events {
+        // The columns are the fields of the JSON download.
+        let event = json!(event);
+        writer.write_record(COLUMNS.map(|column| as_text(event[column].as_str().unwrap_or_default())))?;
+    }
+    writer.flush()?;
+    drop(writer);
+    Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cells_stay_text_in_a_spreadsheet() {
+        let agents = ["=1+1", " @SUM(A1)", "curl;=cmd()", "Mozilla/5.0 (X11; Linux) \"ñ\""];
+        let bytes = csv(&agents.map(|agent| json!({"user_agent": agent}))).unwrap();
+        let rows = csv::Reader::from_reader(bytes.as_slice()).into_records();
+        let cells: Vec<String> = rows.map(|row| row.unwrap()[9].to_owned()).collect();
+        assert_eq!(cells, ["'=1+1", "' @SUM(A1)", "curl;'=cmd()", agents[3]]);
+    }
+}

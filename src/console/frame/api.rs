@@ -1,0 +1,206 @@
+//! Calls the administrators' API inside this process, as the visitor.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use axum::body::{Body, to_bytes};
+use axum::http::{HeaderMap, HeaderName, Method, Request, StatusCode, header};
+use axum::response::Response;
+use futures::future::BoxFuture;
+use hellojohn_api::json::from_value;
+use hellojohn_api::operations::sources::ListSources;
+use hellojohn_api::problem::Problem;
+use hellojohn_api::{ApiCall, FieldError, Operation, UntypedCall};
+use hellojohn_control::TenantEntry;
+use hellojohn_control::documents::SourceField;
+use hellojohn_control::format::APPLICATIONS_FORMAT;
+use hellojohn_http::server::edge::Connection;
+use hellojohn_http::server::error::{problem, status_of};
+use hellojohn_http::server::extract::{ClientInfo, conditions};
+use hellojohn_http::server::middleware::render::log;
+use hellojohn_http::server::read_view::APPLIED_INDEX;
+use hellojohn_http::server::request_id;
+use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use tower::ServiceExt as _;
+
+use super::visit::{Cookie, VisitParts};
+
+/// Largest answer of the API that is read.
+const MAX_ANSWER: usize = 16 * 1024 * 1024;
+/// All but the unreserved characters of RFC 3986 §2.3.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+/// A refusal, as the API tells it (RFC 9457).
+#[derive(Debug)]
+pub(crate) struct ApiProblem {
+    pub(crate) status: StatusCode,
+    /// `None` if a page refused, because that is HTML.
+    pub(crate) body: Option<Box<Problem>>,
+}
+
+impl From<Error> for ApiProblem {
+    fn from(error: Error) -> Self {
+        log(&error);
+        let status = status_of(error.code());
+        Self { status, body: Some(Box::new(problem::problem_of(&error, status.as_u16(), "", None))) }
+    }
+}
+
+/// A successful answer.
+#[derive(Debug)]
+pub(crate) struct ApiReply {
+    pub(crate) body: Value,
+    /// The revision in its `ETag`; 0 without one.
+    pub(crate) revision: u64,
+}
+
+impl ApiReply {
+    pub(crate) fn parse<T: DeserializeOwned>(&self) -> Result<T, ApiProblem> {
+        Ok(from_value(&self.body).map_err(Error::internal)?)
+    }
+}
+
+/// Boxed, so that the transport is compiled once and the futures of pages stay small.
+pub(crate) type ApiFuture<'a, T = ApiReply> = BoxFuture<'a, Result<T, ApiProblem>>;
+
+/// A text as one segment of a path, or as a value in a query.
+pub(crate) fn segment(text: &str) -> String {
+    utf8_percent_encode(text, RESERVED).to_string()
+}
+
+impl VisitParts {
+    /// A page below the tenant of this page.
+    pub(crate) fn tenant_page(&self, below: &str) -> String {
+        format!("/tenants/{}{below}", segment(&self.slug))
+    }
+
+    /// Makes a call, and reads its response.
+    pub(crate) async fn read<O>(&self, call: ApiCall<O>) -> Result<O::Response, ApiProblem>
+    where
+        O: Operation<Response: DeserializeOwned>,
+    {
+        self.send(call).await?.parse()
+    }
+
+    /// Makes a call whose response is not needed, or is a tenant or a client. Read those with `field!`.
+    pub(crate) fn send<O>(&self, call: ApiCall<O>) -> ApiFuture<'_> {
+        self.call(call.untyped, WriteCondition::None)
+    }
+
+    /// Reads what the visitor has typed as the field `name` of a write. A bad value is refused as the API would refuse it.
+    pub(crate) fn parse_field<T: DeserializeOwned>(&self, name: &str, typed: &Value) -> Result<T, Error> {
+        from_value(typed).map_err(|error| self.refuse_field(name, error))
+    }
+
+    fn refuse_field(&self, name: &str, error: FieldError) -> Error {
+        match self.rights().check_task(AdminTask::Manage) {
+            Ok(()) => FieldError { field: format!("{name}{}", error.field).into(), ..error }.into(),
+            Err(forbidden) => forbidden,
+        }
+    }
+
+    /// The tenant of this page with its clients and scopes, if the API lets the visitor read it.
+    ///
+    /// It holds encrypted secrets. Templates get `ShownTenant` and `ShownClient` in its place.
+    pub(crate) async fn read_tenant(&self) -> Result<Arc<TenantEntry>, ApiProblem> {
+        // The API decides who may read. This call has the guard of `GetTenant`, and does not grow with the tenant.
+        let call = ListSources::call(&self.slug, &SourceField::SetupLinks).limit(1);
+        self.call_raw(call.untyped, WriteCondition::None).await?;
+        Ok(Arc::clone(self.rights().tenant(&self.app().control_plane.plane().view(), &self.tenant()?)?))
+    }
+
+    /// Makes one call whose response is JSON.
+    pub(crate) fn call(&self, call: UntypedCall, condition: WriteCondition) -> ApiFuture<'_> {
+        Box::pin(async move {
+            let (parts, body) = self.call_raw(call, condition).await?.into_parts();
+            Ok(ApiReply {
+                body: json_of(body).await?,
+                revision: number(&parts.headers, &header::ETAG).unwrap_or(0),
+            })
+        })
+    }
+
+    /// Makes one call, and leaves its body unread.
+    pub(crate) fn call_raw(&self, call: UntypedCall, condition: WriteCondition) -> ApiFuture<'_, Response> {
+        Box::pin(async move {
+            // Such a write creates a document or fails.
+            if !matches!(condition, WriteCondition::Absent) {
+                Box::pin(self.ask_before(&call)).await?;
+            }
+            self.exchange(call.spec.verb.method(), &call.target, &call.body, condition).await
+        })
+    }
+
+    /// Makes one request, and returns the answer unless it is a refusal. A read waits until this node has the visitor's last write.
+    pub(crate) async fn exchange(
+        &self,
+        method: Method,
+        path: &str,
+        body: &Value,
+        condition: WriteCondition,
+    ) -> Result<Response, ApiProblem> {
+        let (client, is_read) = (ClientInfo::of(&self.parts.extensions), method == Method::GET);
+        if !is_read {
+            self.check_write(body).await?;
+        }
+        let mut request = Request::builder()
+            .method(method)
+            .uri(path)
+            .extension(Connection { peer: SocketAddr::new(client.ip, 0), tls: client.https })
+            .header(request_id::HEADER, &self.requester.request_id)
+            .header(header::ACCEPT_LANGUAGE, self.requester.language.tag());
+        if let Some(agent) = self.parts.headers.get(header::USER_AGENT) {
+            request = request.header(header::USER_AGENT, agent);
+        }
+        if let Some(user) = &self.user {
+            request = request.header(
+                header::AUTHORIZATION,
+                format!("Bearer {}", self.app().console.api_token(user)?.expose()),
+            );
+        }
+        let earlier = self.cookie(Cookie::Index).and_then(|index| index.parse().ok());
+        let index = self.written.load(Ordering::Relaxed).max(earlier.unwrap_or(0));
+        request = match condition {
+            WriteCondition::Revision(revision) => request.header(header::IF_MATCH, format!("\"{revision}\"")),
+            WriteCondition::Absent => request.header(header::IF_NONE_MATCH, "*"),
+            WriteCondition::None | WriteCondition::Any if is_read && index > 0 => {
+                request.header(conditions::MIN_INDEX, index)
+            }
+            WriteCondition::None | WriteCondition::Any => request,
+        };
+        let body = if body.is_null() { Body::empty() } else { Body::from(body.to_string()) };
+        let request = request.body(body).map_err(Error::internal)?;
+        let Ok(response) = self.state.0.api.clone().oneshot(request).await;
+        let status = response.status();
+        // After a refusal too: the page that tells of a conflict must show the other change.
+        if let Some(index) = number(response.headers(), &APPLIED_INDEX).filter(|_| !is_read) {
+            self.written.fetch_max(index, Ordering::Relaxed);
+        }
+        // The visitor was let in a moment ago, so the leader is of a release that does not know the console's tokens.
+        if status == StatusCode::UNAUTHORIZED
+            && !is_read
+            && self.app().control_plane.plane().view().format() < APPLICATIONS_FORMAT
+        {
+            let detail = "an older node leads; use the command line until the upgrade is complete";
+            return Err(Error::new(Code::UpgradePending).detail(detail).into());
+        }
+        if !status.is_success() {
+            let body = from_value(&json_of(response.into_body()).await?).ok();
+            return Err(ApiProblem { status, body });
+        }
+        Ok(response)
+    }
+}
+
+async fn json_of(body: Body) -> Result<Value, Error> {
+    Ok(serde_json::from_slice(&to_bytes(body, MAX_ANSWER).await.map_err(Error::internal)?)
+        .unwrap_or_default())
+}
+
+fn number(headers: &HeaderMap, name: &HeaderName) -> Option<u64> {
+    headers.get(name)?.to_str().ok()?.trim_matches('"').parse().ok()
+}

@@ -1,0 +1,49 @@
+//! The style sheet and the script that every page of the console carries.
+
+use std::sync::LazyLock;
+
+use hellojohn_http::pages::hash_for_policy;
+
+macro_rules! styles {
+    ($($name:literal,)+) => { concat!($(include_str!(concat!("../styles/", $name, ".css"))),+) };
+}
+
+/// Each file gets a block of its own, so that their names do not meet.
+macro_rules! scripts {
+    ($($name:literal,)+) => {
+        concat!("'use strict';", $("{", include_str!(concat!("../scripts/", $name, ".js")), "}"),+)
+    };
+}
+
+pub(super) const STYLE: &str = styles! {
+    "base",
+    "components",
+    "frame",
+    "cluster",
+    "overview",
+    "connections",
+    "connect",
+    "forms",
+    "history",
+    "users",
+    "look",
+};
+
+/// Comforts only: every page works without it.
+pub(super) const SCRIPT: &str = scripts! {
+    "copy",
+    "forms",
+    "connect",
+    "counting",
+    "live",
+    "local_time",
+    "panels",
+    "select_all",
+    "look",
+    "submit_once",
+};
+
+/// The directives of the content security policy that allow both.
+pub(super) static POLICY: LazyLock<String> = LazyLock::new(|| {
+    format!("style-src '{}'; script-src '{}'", hash_for_policy(STYLE), hash_for_policy(SCRIPT))
+});

@@ -1,0 +1,12 @@
+//! What every page shares: the request and its checks, calls of the API, rendering, navigation and the console's own login.
+
+pub(crate) mod api;
+mod assets;
+pub(crate) mod icons;
+pub(crate) mod list_total;
+pub(crate) mod login;
+pub mod own_admin_ui;
+mod render;
+pub(crate) mod search;
+mod side_bar;
+pub(crate) mod visit;

@@ -1,0 +1,427 @@
+//! A request to the console: who makes it and what it says, and the checks in front of every page.
+
+use std::ops::Deref;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use axum::extract::{FromRequestParts as _, RawPathParams, Request};
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, Method, header};
+use axum::response::Response;
+use futures::future::BoxFuture;
+use hellojohn_control::Slug;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_http::CredentialFlow;
+use hellojohn_http::pages::language::console_language;
+use hellojohn_http::server::cookies::value_of;
+use hellojohn_http::server::extract::{ClientInfo, Extracted};
+use hellojohn_http::server::middleware::failover::time_before;
+use hellojohn_http::server::redirect::redirect;
+use hellojohn_http::server::state::AppState;
+use hellojohn_service::audit::{Administrator, Requester};
+use hellojohn_service::console::ConsoleUser;
+use hellojohn_service::{AdminRights, AdminTask, Code, Error};
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+use tokio::time::{Instant, timeout_at};
+use url::form_urlencoded;
+
+use super::api::ApiProblem;
+use crate::forms::access_question::AccessQuestion;
+use crate::forms::form;
+use crate::users::list::FILTERS;
+use crate::{ConsoleState, Shown};
+
+/// How long reads wait for the visitor's last write. After that every working node has it.
+const INDEX_LIFE: Duration = Duration::from_secs(30);
+/// How long a form that was opened after a recent login can be saved.
+pub(crate) const TIME_TO_FILL_IN: Duration = Duration::from_secs(30 * 60);
+/// How long before the request's time limit a page gives up. At the limit itself, the listener answers with JSON.
+const TIME_TO_SHOW_PROBLEM: Duration = Duration::from_millis(500);
+/// The hidden field of every form.
+const FORM_TOKEN: &str = "form_token";
+/// The parameters that say what a page shows. A posted form takes only these and the [`FILTERS`] from the query, because browsers
+/// post to the page's URL, and a stranger's link must not add fields.
+const PAGE_PARAMETERS: [&str; 8] = ["cursor", "kind", "link", "new", "of", "only", "tab", "tenant_id"];
+
+/// Who may open a page.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Audience {
+    Anybody(CredentialFlow),
+    /// A user who is logged in. The API decides what they may do.
+    Administrator,
+    /// The same, or the user of a console link.
+    Operator,
+}
+
+/// What a page asks a recent login for: steps that lock users out, let others in, or cannot be undone.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum RecentLogin {
+    Never,
+    /// For these requests. The visitor is led through the login first.
+    ToOpen(fn(&VisitParts) -> bool),
+    /// For calls of the API that change something with such a body. The page keeps what was typed, and offers the login in another tab.
+    ToWrite(fn(&VisitParts, &Value) -> bool),
+    /// The same for a page that is mainly a form. A visitor who may write is led through the login before it opens, and then has
+    /// [`TIME_TO_FILL_IN`].
+    ToEdit(fn(&VisitParts, &Value) -> bool),
+}
+
+/// The cookies of the console.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Cookie {
+    /// A user's session.
+    Session,
+    /// The session of a console link, which begins at a node's own address and so may lack TLS.
+    Host,
+    /// The verifier of a login that is under way.
+    Login,
+    /// The verifier of trials of applications.
+    Trial,
+    /// The log index of the last write.
+    Index,
+}
+
+/// A request to the console. Cheap to clone.
+#[derive(Debug, Clone)]
+pub(crate) struct Visit(OpaqueArc<VisitParts>);
+
+#[derive(Debug)]
+pub(crate) struct VisitParts {
+    pub(crate) state: ConsoleState,
+    pub(crate) parts: Parts,
+    pub(crate) requester: Requester,
+    pub(crate) user: Option<ConsoleUser>,
+    recent_login: RecentLogin,
+    /// `{slug}` and `{id}` of the path; empty if it has none.
+    pub(crate) slug: String,
+    pub(crate) id: String,
+    /// The fields of the form, then the parameters of the query.
+    values: Vec<(String, String)>,
+    /// How many of them are the form's.
+    posted: usize,
+    /// Proves that this page was opened after a recent login. Its forms carry it in their token.
+    form_pass: OnceLock<String>,
+    /// The log index of a write in this request; 0 without one.
+    pub(crate) written: AtomicU64,
+    /// What a write of this request would do to access, if the visitor must confirm that first.
+    pub(crate) question: OnceLock<AccessQuestion>,
+    /// Whether the visitor has done so.
+    pub(crate) is_confirmed: bool,
+}
+
+impl Deref for Visit {
+    type Target = VisitParts;
+
+    fn deref(&self) -> &VisitParts {
+        &self.0
+    }
+}
+
+type PageHandler = dyn Fn(Visit) -> BoxFuture<'static, Shown> + Send + Sync;
+
+/// Checks the visitor, calls the handler, and shows what went wrong.
+pub(crate) async fn answer(
+    state: ConsoleState,
+    request: Request,
+    (audience, recent_login): (Audience, RecentLogin),
+    handler: &PageHandler,
+) -> Response {
+    let (mut parts, body) = request.into_parts();
+    let limit = state.0.app.settings.http.request_timeout;
+    let taken = time_before(&parts.extensions).unwrap_or_default();
+    let deadline = Instant::now() + limit.saturating_sub(taken + TIME_TO_SHOW_PROBLEM.min(limit / 4));
+    let Ok(Extracted(mut requester)) = Extracted::<Requester>::from_request_parts(&mut parts, &()).await;
+    requester.language = console_language(&parts.uri, &parts.headers, None);
+    let named = RawPathParams::from_request_parts(&mut parts, &()).await.ok();
+    let named =
+        |name| named.iter().flatten().find(|(key, _)| *key == name).map_or("", |(_, value)| value).to_owned();
+    let mut form = form::fields(&parts, body).await;
+    let mut values = form.as_mut().map(std::mem::take).unwrap_or_default();
+    let posted = if parts.method == Method::POST { values.len() } else { 0 };
+    let query = parts.uri.query().unwrap_or_default();
+    values.extend(form_urlencoded::parse(query.as_bytes()).into_owned().filter(|(name, _)| {
+        parts.method != Method::POST
+            || PAGE_PARAMETERS.contains(&name.as_str())
+            || FILTERS.contains(&name.as_str())
+    }));
+    let (slug, id) = (named("slug"), named("id"));
+    let mut visit = VisitParts {
+        state,
+        parts,
+        requester,
+        user: None,
+        recent_login,
+        slug,
+        id,
+        values,
+        posted,
+        form_pass: OnceLock::new(),
+        written: AtomicU64::new(0),
+        question: OnceLock::new(),
+        is_confirmed: false,
+    };
+    let admitted = match form {
+        Ok(_) => timeout_at(deadline, visit.admit(audience))
+            .await
+            .unwrap_or_else(|_| Err(Code::DeadlineExceeded.into()))
+            .and_then(|()| visit.resume_confirmed_form()),
+        Err(error) => Err(error),
+    };
+    let visit = Visit(OpaqueArc::new(visit));
+    let shown = match admitted {
+        Ok(()) => timeout_at(deadline, open(&visit, handler))
+            .await
+            .unwrap_or_else(|_| Err(Error::new(Code::DeadlineExceeded).into())),
+        Err(error) if error.code() == Code::InvalidToken => visit.log_in_again(false),
+        Err(error) => Err(error.into()),
+    };
+    let shown = visit.question.get().map_or(shown, |question| visit.show_question(question));
+    let mut response = shown.unwrap_or_else(|problem| visit.show_problem(&problem));
+    let written = visit.written.load(Ordering::Relaxed);
+    if written > 0 {
+        visit.set_cookie(&mut response, Cookie::Index, &written.to_string(), Some(INDEX_LIFE));
+    }
+    response
+}
+
+async fn open(visit: &Visit, handler: &PageHandler) -> Shown {
+    match visit.recent_login {
+        RecentLogin::ToOpen(asks) if asks(visit) && !visit.has_recent_login().await? => {
+            return visit.log_in_again(true);
+        }
+        RecentLogin::ToEdit(_) if !visit.is_post() && visit.rights().may(AdminTask::Manage) => {
+            if visit.has_recent_login().await? {
+                visit
+                    .form_pass
+                    .get_or_init(|| visit.seal_for_form(FORM_TOKEN, "", TIME_TO_FILL_IN).unwrap_or_default());
+            } else if visit.value("done").is_empty() {
+                // The page that confirms a change opens without a login, and so without a pass.
+                return visit.log_in_again(true);
+            }
+        }
+        _ => {}
+    }
+    handler(visit.clone()).await
+}
+
+impl VisitParts {
+    async fn admit(&mut self, audience: Audience) -> Result<(), Error> {
+        if self.is_post() {
+            self.state.0.origins.check_form(&self.parts.headers)?;
+        }
+        if matches!(audience, Audience::Anybody(_)) {
+            return Ok(());
+        }
+        let user = self.find_user(audience).await?;
+        let locale = user.login.as_ref().and_then(|login| login.user.locale.as_deref());
+        self.requester.language = console_language(&self.parts.uri, &self.parts.headers, locale);
+        let is_allowed = self.is_form_of(&user);
+        self.user = Some(user);
+        if let Ok(slug) = Slug::parse(&self.slug) {
+            self.rights().check_tenant(&slug)?;
+        }
+        if is_allowed { Ok(()) } else { Err(Code::CsrfRefused.into()) }
+    }
+
+    /// Puts the form that the visitor has confirmed in the place of the question's fields.
+    fn resume_confirmed_form(&mut self) -> Result<(), Error> {
+        if let Some(mut values) = self.read_confirmed_form()? {
+            let posted = values.len();
+            values.extend(self.values.drain(self.posted..));
+            (self.values, self.posted, self.is_confirmed) = (values, posted, true);
+        }
+        Ok(())
+    }
+
+    /// Whether the request has no form, or one that was shown to this user.
+    fn is_form_of(&self, user: &ConsoleUser) -> bool {
+        // Hashes, so that the time of the comparison tells nothing.
+        !self.is_post() || Sha256::digest(self.sent_token().0) == Sha256::digest(user.form_token.to_string())
+    }
+
+    /// The session's token and the page's pass, as the form has sent them.
+    fn sent_token(&self) -> (&str, &str) {
+        let token = self.value(FORM_TOKEN);
+        token.split_once('.').unwrap_or((token, ""))
+    }
+
+    /// What the forms of this page must send. A form that comes again after a refusal keeps its pass.
+    pub(super) fn form_token(&self) -> Option<String> {
+        let token = self.user.as_ref()?.form_token;
+        let pass = self.form_pass.get().map_or(self.sent_token().1, String::as_str);
+        Some(if pass.is_empty() { token.to_string() } else { format!("{token}.{pass}") })
+    }
+
+    /// Encrypts a value for one control of this page, in this session.
+    pub(crate) fn seal_for_form(&self, control: &str, value: &str, life: Duration) -> Option<String> {
+        let sealed =
+            self.app().console.seal_form_value(self.user.as_ref()?, &self.place_of(control), value, life);
+        Some(sealed.ok()?.expose().to_owned())
+    }
+
+    pub(crate) fn open_from_form(&self, control: &str, sealed: &str) -> Option<SecretString> {
+        self.app().console.open_form_value(self.user.as_ref()?, &self.place_of(control), sealed)
+    }
+
+    fn place_of(&self, control: &str) -> String {
+        format!("{} {control}", self.parts.uri.path())
+    }
+
+    async fn find_user(&self, audience: Audience) -> Result<ConsoleUser, Error> {
+        let (console, ip) = (&self.app().console, self.requester.ip);
+        // First, because it is for the times when a user's session cannot be looked up.
+        if let Some(cookie) = self.cookie(Cookie::Host).filter(|_| audience == Audience::Operator)
+            && let Ok(user) = console.user(&cookie, ip).await
+            && user.login.is_none()
+            && self.is_form_of(&user)
+        {
+            return Ok(user);
+        }
+        let user = console.user(&self.cookie(Cookie::Session).unwrap_or_default(), ip).await?;
+        if user.login.is_some() { Ok(user) } else { Err(Code::InvalidToken.into()) }
+    }
+
+    pub(crate) fn app(&self) -> &AppState {
+        &self.state.0.app
+    }
+
+    /// The tenant of the path.
+    pub(crate) fn tenant(&self) -> Result<Slug, Error> {
+        Slug::parse(&self.slug).map_err(|_| Code::TenantNotFound.into())
+    }
+
+    /// The base of the URLs of that tenant, or else of the installation.
+    pub(crate) fn public_url(&self) -> String {
+        let app = self.app();
+        self.tenant()
+            .map_or_else(|_| app.settings.server.public_url.to_string(), |slug| app.public_url_of(&slug))
+    }
+
+    pub(crate) fn is_post(&self) -> bool {
+        self.parts.method == Method::POST
+    }
+
+    pub(crate) fn rights(&self) -> &AdminRights {
+        self.user.as_ref().map_or(&AdminRights::None, |user| &user.principal.rights)
+    }
+
+    /// The visitor, for a use case that the console calls without the API.
+    pub(crate) fn administrator(&self) -> Result<Administrator, Error> {
+        let actor = self.user.as_ref().ok_or(Code::InvalidToken)?.principal.actor();
+        let rights_expire_at = self.user.as_ref().and_then(|user| user.principal.rights_expire_at);
+        Ok(Administrator {
+            actor,
+            rights: self.rights().clone(),
+            rights_expire_at,
+            requester: self.requester.clone(),
+        })
+    }
+
+    /// The fields of the posted form. The query is left out, because a link from a stranger can set it.
+    pub(crate) fn posted(&self) -> &[(String, String)] {
+        &self.values[..self.posted]
+    }
+
+    /// All values of a field or parameter.
+    pub(crate) fn values<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
+        self.values.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.trim())
+    }
+
+    /// A field or parameter without blanks at its ends; empty if there is none.
+    pub(crate) fn value(&self, name: &str) -> &str {
+        self.values(name).next().unwrap_or_default()
+    }
+
+    /// The same for an optional field of a call; `None` if it is empty.
+    pub(crate) fn given(&self, name: &str) -> Option<String> {
+        Some(self.value(name)).filter(|value| !value.is_empty()).map(str::to_owned)
+    }
+
+    /// Path and query of the request.
+    pub(crate) fn here(&self) -> &str {
+        self.parts.uri.path_and_query().map_or("/", |here| here.as_str())
+    }
+
+    /// Leads through the login and back to this page. With `fresh`, an older login does not count.
+    pub(super) fn log_in_again(&self, fresh: bool) -> Shown {
+        let tenant = self.cookie(Cookie::Session).and_then(|cookie| self.app().console.tenant_of(&cookie));
+        // The form is lost, and this route has no page.
+        let next = if self.parts.uri.path() == "/cluster/hand-over" { "/cluster" } else { self.here() };
+        let next = if next == "/logout" { "/" } else { next };
+        let tenant = tenant.as_ref().map_or("", |tenant| tenant.as_str());
+        go_to(&with_query(
+            "/login",
+            &[("tenant", tenant), ("next", next), ("fresh", if fresh { "1" } else { "" })],
+        ))
+    }
+
+    async fn has_recent_login(&self) -> Result<bool, ApiProblem> {
+        match self.user.as_ref().and_then(|user| user.login.as_ref()) {
+            Some(login) => Ok(self.app().console.is_fresh(login).await?),
+            None => Ok(false),
+        }
+    }
+
+    /// Refuses a write after an old login, if the page's declaration says so.
+    pub(crate) async fn check_write(&self, body: &Value) -> Result<(), ApiProblem> {
+        if matches!(self.recent_login, RecentLogin::ToWrite(asks) | RecentLogin::ToEdit(asks) if asks(self, body))
+            && self.open_from_form(FORM_TOKEN, self.sent_token().1).is_none()
+            && !self.has_recent_login().await?
+        {
+            return Err(Error::new(Code::ReauthenticationRequired).into());
+        }
+        Ok(())
+    }
+
+    /// The name of a cookie, and whether it needs TLS. With `__Host-` no other host of the domain can set it.
+    fn cookie_name(&self, cookie: Cookie) -> (String, bool) {
+        let name = match cookie {
+            Cookie::Host => {
+                return ("hj_console_host".to_owned(), ClientInfo::of(&self.parts.extensions).https);
+            }
+            Cookie::Session => "hj_console",
+            Cookie::Login => "hj_console_login",
+            Cookie::Trial => "hj_console_trial",
+            Cookie::Index => "hj_console_index",
+        };
+        let secure = self.state.0.is_https;
+        (if secure { format!("__Host-{name}") } else { name.to_owned() }, secure)
+    }
+
+    pub(crate) fn cookie(&self, cookie: Cookie) -> Option<String> {
+        value_of(&self.parts.headers, &self.cookie_name(cookie).0).map(|value| value.expose().to_owned())
+    }
+
+    /// Sets a cookie, without `life` until the browser closes.
+    pub(crate) fn set_cookie(
+        &self,
+        response: &mut Response,
+        cookie: Cookie,
+        value: &str,
+        life: Option<Duration>,
+    ) {
+        let (name, secure) = self.cookie_name(cookie);
+        let life = life.map(|life| format!("; Max-Age={}", life.as_secs())).unwrap_or_default();
+        let secure = if secure { "; Secure" } else { "" };
+        // The values are base64url or digits.
+        let line =
+            HeaderValue::try_from(format!("{name}={value}; Path=/; HttpOnly; SameSite=Lax{life}{secure}"));
+        response.headers_mut().extend(line.ok().map(|line| (header::SET_COOKIE, line)));
+    }
+}
+
+pub(crate) fn go_to(address: &str) -> Shown {
+    Ok(redirect(address)?)
+}
+
+/// An address with those parameters that have a value.
+pub(crate) fn with_query(path: &str, parameters: &[(&str, &str)]) -> String {
+    let given = parameters.iter().filter(|(_, value)| !value.is_empty());
+    match form_urlencoded::Serializer::new(String::new()).extend_pairs(given).finish() {
+        query if query.is_empty() => path.to_owned(),
+        query => format!("{path}?{query}"),
+    }
+}

@@ -1,0 +1,58 @@
+//! The checklist of a new tenant. It does not count what the seed or a trial has made, or what the node's settings give.
+
+use hellojohn_api::operations::users::{SearchUsers, UserBody};
+use hellojohn_control::TenantEntry;
+use hellojohn_domain::users::stats::TenantStats;
+use serde::Serialize;
+
+use super::settings::MAIL_TAB;
+use crate::applications::trial::TEST_USER;
+use crate::frame::api::ApiProblem;
+use crate::frame::visit::Visit;
+
+/// The client of the default seed and of the Helm chart. The command line logs in with it.
+const SEEDED_CLIENT: &str = "local-web";
+/// A tenant with more users than this has added some.
+const USERS_READ: usize = 10;
+
+#[derive(Serialize)]
+pub(super) struct FirstStep {
+    /// The name of its texts and its icon.
+    name: &'static str,
+    page: &'static str,
+    is_done: bool,
+}
+
+/// Empty once the tenant is in use.
+pub(super) async fn find_first_steps(
+    visit: &Visit,
+    entry: &TenantEntry,
+    stats: &TenantStats,
+) -> Result<Vec<FirstStep>, ApiProblem> {
+    // A tenant may do without some steps. One active user can be its administrator, who is still trying it out.
+    if stats.counted_at.is_none() || (stats.users.active_30_days > 1 && !stats.clients.is_empty()) {
+        return Ok(Vec::new());
+    }
+    let settings = &entry.tenant.settings;
+    let mut steps = vec![
+        ("applications", "/connect", entry.clients.keys().any(|id| id.as_str() != SEEDED_CLIENT)),
+        ("mail", MAIL_TAB, settings.smtp.is_some()),
+        ("users", "/invite", has_added_users(visit).await?),
+        ("look", "/look", settings.branding.as_ref().is_some_and(|branding| branding.logo_url.is_some())),
+    ];
+    if visit.app().settings.smtp.host.is_some() {
+        steps.retain(|(name, ..)| *name != "mail");
+    }
+    if steps.iter().all(|(.., is_done)| *is_done) {
+        return Ok(Vec::new());
+    }
+    Ok(steps.into_iter().map(|(name, page, is_done)| FirstStep { name, page, is_done }).collect())
+}
+
+async fn has_added_users(visit: &Visit) -> Result<bool, ApiProblem> {
+    let own = visit.user.as_ref().and_then(|user| user.login.as_ref()).map(|login| login.user.id);
+    let users = visit.read(SearchUsers::call().tenant(&visit.slug).limit(USERS_READ)).await?;
+    // The seed marks its administrators with `sys_admin`.
+    let is_added = |user: &UserBody| !user.sys_admin && Some(user.id) != own && user.email != TEST_USER;
+    Ok(users.next_cursor.is_some() || users.items.iter().any(is_added))
+}

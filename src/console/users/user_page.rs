@@ -1,0 +1,297 @@
+//! Everything about one user.
+
+use std::collections::BTreeMap;
+
+use hellojohn_api::operations::access_lists::AllowedApplication;
+use hellojohn_api::operations::api_keys::{ApiKeyBody, ListUserApiKeys};
+use hellojohn_api::operations::audit::AuditListQuery;
+use hellojohn_api::operations::consents::{ConsentBody, ListUserConsents, UserConsentFilter};
+use hellojohn_api::operations::help_desk::{ListUserHistory, ListUserTerms};
+use hellojohn_api::operations::organizations::{ListUserOrganizations, UserOrganization};
+use hellojohn_api::operations::rbac::{
+    AccessQuery, ChangeUserRoles, GetUserAccess, GetUserRoles, RoleChange, UserAccess,
+};
+use hellojohn_api::operations::users::{
+    AccountLink, EditUser, GetUserMfa, ListUserLinks, ListUserPasskeys, ListUserSessions, SessionBody,
+    UserPasskey, UserPatch,
+};
+use hellojohn_api::page::{CountedPage, MAX_LIMIT};
+use hellojohn_api::{FieldError, PageOf};
+use hellojohn_control::documents::Patch;
+use hellojohn_control::{TenantEntry, Timestamp};
+use hellojohn_domain::accounts::terms::UserTerms;
+use hellojohn_domain::roles::role::Role;
+use hellojohn_http::pages::attribute_fields::{AttributeForm, AttributeOffer, SHOWN, read_attribute_patch};
+use hellojohn_service::sessions::offers_api_keys;
+use hellojohn_service::{AdminTask, Error};
+use hellojohn_texts::{device, text};
+use serde::Serialize;
+use serde_json::{Map, Value, json};
+
+use super::groups::find_user;
+use super::list::UserLine;
+use super::offered_names::OfferedNames;
+use super::user_mails::{MailList, read_mails};
+use crate::Shown;
+use crate::applications::access_lists::read_first_applications;
+use crate::audit::events::{EventList, read_events, tell_events};
+use crate::audit::names::name_client;
+use crate::audit::sentences::SentencePart;
+use crate::forms::expiry_field::read_expiry;
+use crate::frame::api::{ApiProblem, ApiReply, segment};
+use crate::frame::visit::{Visit, VisitParts, go_to};
+
+/// Events and sessions on the page.
+const LATEST: usize = 15;
+
+const TABS: [&str; 4] = ["profile", "access", "security", "history"];
+
+#[derive(Serialize)]
+struct UserView<'a> {
+    tabs: [&'static str; 4],
+    tab: &'static str,
+    user: UserLine,
+    attributes: AttributeForm<'a>,
+    attribute_labels: BTreeMap<String, &'a str>,
+    /// The sessions.
+    page: PageOf<SessionLine>,
+    factors: Vec<String>,
+    passkeys: Vec<UserPasskey>,
+    api_keys: Vec<ApiKeyBody>,
+    links: Vec<AccountLink>,
+    mails: MailList,
+    /// `None` in a tenant without terms.
+    terms: Option<UserTerms>,
+    roles: Vec<Role>,
+    roles_expire_at: BTreeMap<String, Timestamp>,
+    /// The role and the expiries of a refused form.
+    typed: BTreeMap<&'static str, &'a str>,
+    organizations: Vec<UserOrganization>,
+    has_organizations: bool,
+    consents: Vec<ConsentBody>,
+    events: EventList,
+    /// The application that the visitor has asked about, the answer, and the groups that it allows.
+    check: &'a str,
+    access: Option<UserAccess>,
+    allowed: Vec<String>,
+    applications: Option<CountedPage<AllowedApplication>>,
+    known: OfferedNames,
+    is_admin_tenant: bool,
+    /// Whether the tenant has logins with a password.
+    has_passwords: bool,
+    /// Such a user gets no recovery link.
+    is_administrator: bool,
+}
+
+#[derive(Serialize)]
+struct SessionLine {
+    device: String,
+    application: Option<SentencePart>,
+    session: SessionBody,
+}
+
+/// Shows a user, and takes the forms that change their profile, attributes and roles.
+pub(crate) async fn show(visit: Visit) -> Shown {
+    let (id, mut problem) = (segment(&visit.id), None);
+    let entry = visit.tenant_entry().await?;
+    let posted = visit.posted().iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let custom = read_attribute_patch(&entry.tenant, posted);
+    if visit.is_post() {
+        match change(&visit, &entry, &custom).await {
+            Ok(_) => {
+                return go_to(
+                    &visit.tenant_page(&format!("/people/{id}?tab={}&done=saved", choose_tab(&visit))),
+                );
+            }
+            Err(refusal) => problem = Some(refusal),
+        }
+    }
+    let body = problem.as_ref().and_then(|problem| problem.body.as_ref());
+    let errors = body.map(|body| body.errors.as_slice()).unwrap_or_default();
+    let page = Box::pin(read_page(&visit, &visit.id, &entry, (&custom, errors))).await?;
+    visit.show_again("person", page, problem.as_ref())
+}
+
+fn is_role_form(visit: &Visit) -> bool {
+    visit.values("email").next().is_none() && visit.value(SHOWN).is_empty()
+}
+
+/// The tab of the posted form, or the one that the query names or fills.
+fn choose_tab(visit: &Visit) -> &'static str {
+    if visit.is_post() {
+        return if is_role_form(visit) { "access" } else { "profile" };
+    }
+    let filled = [("check", "access"), ("cursor", "security"), ("older", "history")];
+    let filled = filled.into_iter().find(|(parameter, _)| !visit.value(parameter).is_empty());
+    TABS.into_iter().find(|tab| *tab == visit.value("tab")).or(filled.map(|(_, tab)| tab)).unwrap_or(TABS[0])
+}
+
+/// The console shows a `sys:` role by its label. A plain role of that name would look the same and give no rights.
+fn refuse_role_labels(visit: &Visit, entry: &TenantEntry) -> Result<(), Error> {
+    let typed = visit.role_names("add");
+    for role in ["admin", "tenant-admin", "tenant-support", "tenant-auditor"] {
+        let label = text(visit.requester.language, &format!("console_sys_role_{}", role.replace('-', "_")));
+        if typed.contains(label) && !entry.tenant.settings.groups.contains_key(label) {
+            visit.rights().check_task(AdminTask::Manage)?;
+            let why = format!(
+                "{label} gives no rights in the console; enter sys:{role} for those, or first create a group of this name"
+            );
+            return Err(Error::invalid_field("add", "invalid", why));
+        }
+    }
+    Ok(())
+}
+
+async fn change(
+    visit: &Visit,
+    entry: &TenantEntry,
+    custom: &Map<String, Value>,
+) -> Result<ApiReply, ApiProblem> {
+    let id = visit.id.as_str();
+    if is_role_form(visit) {
+        // An old login is refused before a bad name.
+        visit.check_write(&Value::Null).await?;
+        refuse_role_labels(visit, entry)?;
+        let roles = |name| visit.parse_field(name, &json!(visit.role_names(name)));
+        let change = RoleChange {
+            add: roles("add")?,
+            remove: roles("remove")?,
+            until: read_expiry(visit, "until")?,
+            by_email: false,
+        };
+        return visit.send(ChangeUserRoles::call(id).tenant(&visit.slug).body(&change)).await;
+    }
+    let [email, given_name, family_name] = ["email", "given_name", "family_name"].map(|name| {
+        if visit.value(name) == visit.value(&format!("was.{name}")) {
+            Patch::Keep
+        } else {
+            visit.given(name).map_or(Patch::Clear, Patch::Set)
+        }
+    });
+    let custom = if custom.is_empty() { Patch::Keep } else { Patch::Set(custom.clone()) };
+    let expires_at = if changes_expiry(visit) {
+        read_expiry(visit, "expires_at")?.map_or(Patch::Clear, Patch::Set)
+    } else {
+        Patch::Keep
+    };
+    let patch = UserPatch { email, given_name, family_name, custom, expires_at, ..UserPatch::default() };
+    visit.send(EditUser::call(id).tenant(&visit.slug).body(&patch)).await
+}
+
+async fn read_page<'a>(
+    visit: &'a Visit,
+    id: &str,
+    entry: &'a TenantEntry,
+    refused: (&Map<String, Value>, &[FieldError]),
+) -> Result<UserView<'a>, ApiProblem> {
+    let mut user = UserLine::read(visit, id).await?;
+    if !user.account.has_password && user.account.last_login_at.is_none() {
+        user.summary =
+            find_user(visit, &user.account.email).await?.and_then(|found| found.summary).unwrap_or_default();
+    }
+    let (slug, active) = (&visit.slug, UserConsentFilter { active_only: Some(true.to_string()) });
+    let (sessions, links, factors, passkeys, roles, consents, events) = futures::try_join!(
+        visit.read(ListUserSessions::call(id).tenant(slug).limit(LATEST).cursor(visit.value("cursor"))),
+        visit.read(ListUserLinks::call(id).tenant(slug)),
+        visit.read(GetUserMfa::call(id).tenant(slug)),
+        visit.read(ListUserPasskeys::call(id).tenant(slug)),
+        visit.read(GetUserRoles::call(id).tenant(slug)),
+        visit.read(ListUserConsents::call(id).tenant(slug).query(&active)),
+        Box::pin(read_history(visit, id)),
+    )?;
+    let api_keys = if offers_api_keys(entry) {
+        visit.read(ListUserApiKeys::call(id).tenant(slug)).await?.items
+    } else {
+        Vec::new()
+    };
+    let mails = read_mails(visit, &entry.tenant, id).await?;
+    let terms = if entry.tenant.settings.terms.is_some() {
+        Some(visit.read(ListUserTerms::call(id).tenant(slug)).await?)
+    } else {
+        None
+    };
+    let (check, mut access, mut allowed) = (visit.value("check"), None, Vec::new());
+    if let Some(client) = entry.clients.get(check) {
+        let query = AccessQuery { client_id: client.client_id.clone() };
+        access = Some(visit.read(GetUserAccess::call(id).tenant(slug).query(&query)).await?);
+        allowed.extend(client.access.iter().flat_map(|access| &access.allow).cloned());
+    }
+    let applications = read_first_applications(visit, id).await?;
+    let organizations = if entry.tenant.settings.organizations.is_some() {
+        visit.read(ListUserOrganizations::call(id).tenant(slug).limit(MAX_LIMIT)).await?.items
+    } else {
+        Vec::new()
+    };
+    let line = |session: SessionBody| SessionLine {
+        device: device(visit.requester.language, session.user_agent.as_deref()),
+        // The client of a browser session is only where its login began.
+        application: session
+            .client_id
+            .as_deref()
+            .filter(|_| session.kind != "browser")
+            .map(|client| name_client(visit, &visit.slug, client)),
+        session,
+    };
+    let offer = |_: &str| AttributeOffer::ToAdministrator;
+    let attributes =
+        AttributeForm::new(&entry.tenant, offer, &user.account.custom, refused, visit.requester.language);
+    Ok(UserView {
+        tabs: TABS,
+        tab: choose_tab(visit),
+        is_administrator: user.account.sys_admin || roles.roles.iter().any(Role::is_system),
+        user,
+        attribute_labels: attributes.labels(),
+        attributes,
+        page: PageOf {
+            items: sessions.items.into_iter().map(line).collect(),
+            next_cursor: sessions.next_cursor,
+        },
+        factors: factors.methods,
+        passkeys: passkeys.items,
+        api_keys,
+        links: links.items,
+        mails,
+        terms,
+        roles: roles.roles,
+        roles_expire_at: roles.expires_at,
+        typed: ["add", "until", "expires_at"]
+            .map(|name| (name, if visit.is_post() { visit.value(name) } else { "" }))
+            .into(),
+        organizations,
+        has_organizations: entry.tenant.settings.organizations.is_some(),
+        consents: consents.items,
+        events,
+        check,
+        access,
+        allowed,
+        applications,
+        known: OfferedNames::of(visit, entry),
+        has_passwords: entry.tenant.settings.logins.as_ref().is_none_or(|logins| logins.password),
+        is_admin_tenant: visit.app().settings.admin.tenants.contains(&entry.tenant.slug),
+    })
+}
+
+async fn read_history(visit: &Visit, id: &str) -> Result<EventList, ApiProblem> {
+    if !visit.rights().may(AdminTask::Read) {
+        let call = ListUserHistory::call(id).tenant(&visit.slug).limit(LATEST).cursor(visit.value("older"));
+        return Ok(tell_events(visit, visit.read(call).await?).await);
+    }
+    let query = AuditListQuery {
+        tenant_id: Some(visit.slug.clone()),
+        user: Some(id.to_owned()),
+        routine: Some(false),
+        ..AuditListQuery::default()
+    };
+    read_events(visit, query, LATEST, "").await
+}
+
+fn changes_expiry(visit: &VisitParts) -> bool {
+    visit.value("expires_at") != visit.value("was.expires_at")
+}
+
+/// A `sys:` role, an expiry or another email address gives a user the rights of another, or takes them.
+pub(crate) fn changes_access(visit: &VisitParts, _: &Value) -> bool {
+    visit.role_names("add").union(&visit.role_names("remove")).any(|role| role.starts_with("sys:"))
+        || visit.value("email") != visit.value("was.email")
+        || changes_expiry(visit)
+}
