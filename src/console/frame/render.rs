@@ -4,7 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use hellojohn_http::pages::language::RequestLanguage as _;
+use hellojohn_http::pages::frame::language::RequestLanguage as _;
 use hellojohn_http::server::error::ApiError;
 use hellojohn_service::{AdminRights, AdminTask, Error};
 use hellojohn_texts::{self as texts, Language};

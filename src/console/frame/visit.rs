@@ -14,7 +14,7 @@ use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_http::CredentialFlow;
-use hellojohn_http::pages::language::console_language;
+use hellojohn_http::pages::frame::language::console_language;
 use hellojohn_http::server::cookies::value_of;
 use hellojohn_http::server::extract::{ClientInfo, Extracted};
 use hellojohn_http::server::middleware::failover::time_before;

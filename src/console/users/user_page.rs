@@ -21,7 +21,9 @@ use hellojohn_control::documents::Patch;
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_domain::accounts::terms::UserTerms;
 use hellojohn_domain::roles::role::Role;
-use hellojohn_http::pages::attribute_fields::{AttributeForm, AttributeOffer, SHOWN, read_attribute_patch};
+use hellojohn_http::pages::frame::attribute_fields::{
+    AttributeForm, AttributeOffer, SHOWN, read_attribute_patch,
+};
 use hellojohn_service::sessions::offers_api_keys;
 use hellojohn_service::{AdminTask, Error};
 use hellojohn_texts::{device, text};

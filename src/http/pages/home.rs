@@ -3,8 +3,8 @@
 use axum::response::Response;
 use hellojohn_texts::text;
 
-use super::html_page::HtmlPage;
-use super::page_request::PageRequest;
+use super::frame::html_page::HtmlPage;
+use super::frame::page_request::PageRequest;
 use super::redirect;
 use crate::ApiResult;
 use crate::server::extract::PathTenant;

@@ -6,66 +6,34 @@
 //! and pass no address with a token on to other sites. Templates escape every value.
 
 mod account;
-pub mod attribute_fields;
-mod busy_retry;
-mod consent;
-mod console_login;
-mod csrf;
-mod device;
-mod error;
-mod forgot;
-mod form_page;
-mod form_post;
+pub mod frame;
 mod home;
-mod html_page;
-mod invitation;
-mod join;
-pub mod language;
-mod last_way;
 mod login;
-mod logout;
-mod mail_code;
-mod mailed_link;
-mod mfa;
-mod organization_choice;
-mod page_request;
-mod page_route;
-mod password;
-mod password_rules;
-mod pending_login_cookie;
-mod recovery_link;
-mod register;
-mod repeated_form;
-mod reset;
-mod return_cookie;
+mod oauth;
+mod registration;
 mod saml;
 mod saml_portal;
-mod samples;
 mod setup;
-mod site_fragment;
-mod social_return;
-mod terms;
-mod verify_email;
 
 use axum::http::{HeaderMap, header};
-pub(crate) use busy_retry::keep_page_for_retry;
-pub(crate) use csrf::FormCookie;
-pub(crate) use error::{ErrorPlace, error_page, is_outage, outage_page, tenant_of_error};
-pub(crate) use form_post::post_back;
+pub(crate) use frame::busy_retry::keep_page_for_retry;
+pub(crate) use frame::csrf::FormCookie;
+pub(crate) use frame::error::{ErrorPlace, error_page, is_outage, outage_page, tenant_of_error};
+pub use frame::html_page::{brand_style, hash as hash_for_policy};
+pub(crate) use frame::language::keep_language;
+pub(crate) use frame::page_request::tenant_in_path;
+pub use frame::samples::sample_page;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::{Code, Error, Result};
-pub use html_page::{brand_style, hash as hash_for_policy};
-pub(crate) use language::keep_language;
-pub(crate) use page_request::tenant_in_path;
-pub use samples::sample_page;
-pub(crate) use site_fragment::with_site_fragment;
-pub(crate) use social_return::{
+pub(crate) use login::social_return::{
     LoginPageQuery, begin_social_login, social_login_failed, social_login_succeeded, test_login_page,
     unknown_social_login,
 };
+pub(crate) use oauth::form_post::post_back;
+pub(crate) use oauth::site_fragment::with_site_fragment;
 
-use self::page_route::PageHandler;
+use self::frame::page_route::PageHandler;
 use crate::server::error::area_of;
 use crate::server::redirect::redirect;
 use crate::server::router::{not_found, tenant_paths};
@@ -136,28 +104,69 @@ pub fn surface() -> Surface<AppState> {
         .route(Get, "/", User, Auth::ANONYMOUS, PageHandler::plain(home::show))
         .route(Get, "/t/{slug}", User, Auth::ANONYMOUS, PageHandler::plain(home::show))
         .form_page(tenant_paths!("/login"), [Auth::ANONYMOUS, logs_in], login::show, login::submit)
-        .route(Get, "/t/{slug}/login/console", User, authorizes, PageHandler::plain(console_login::hand_over))
+        .route(
+            Get,
+            "/t/{slug}/login/console",
+            User,
+            authorizes,
+            PageHandler::plain(login::console_login::hand_over),
+        )
         .form_page(
             tenant_paths!("/code"),
             [Auth::ANONYMOUS, logs_in_by_mail],
-            mail_code::show,
-            mail_code::submit,
+            login::mail_code::show,
+            login::mail_code::submit,
         )
-        .form_page(tenant_paths!("/register"), [Auth::ANONYMOUS, registers], register::show, register::submit)
-        .form_page(tenant_paths!("/mfa"), [shows_login, finishes_login], mfa::show, mfa::submit)
-        .public(Get, tenant_paths!("/recover"), keeps_recovery_link, PageHandler::plain(recovery_link::show))
-        .form_page(tenant_paths!("/password"), sets_password, password::show, password::submit)
-        .form_page(tenant_paths!("/terms"), accepts_terms, terms::show, terms::submit)
-        .public(Get, tenant_paths!("/consent"), authorizes, PageHandler::plain(consent::show))
+        .form_page(
+            tenant_paths!("/register"),
+            [Auth::ANONYMOUS, registers],
+            registration::register::show,
+            registration::register::submit,
+        )
+        .form_page(tenant_paths!("/mfa"), [shows_login, finishes_login], login::mfa::show, login::mfa::submit)
+        .public(
+            Get,
+            tenant_paths!("/recover"),
+            keeps_recovery_link,
+            PageHandler::plain(login::recovery_link::show),
+        )
+        .form_page(tenant_paths!("/password"), sets_password, login::password::show, login::password::submit)
+        .form_page(tenant_paths!("/terms"), accepts_terms, login::terms::show, login::terms::submit)
+        .public(Get, tenant_paths!("/consent"), authorizes, PageHandler::plain(oauth::consent::show))
         // A second answer gets a code of its own, because a code that comes twice revokes its tokens.
-        .public(Post, tenant_paths!("/consent"), authorizes, PageHandler::plain(consent::submit))
-        .public(Get, tenant_paths!("/device"), Auth::ANONYMOUS, PageHandler::plain(device::show))
-        .form_page(tenant_paths!("/oauth2/logout"), [logs_out, logs_out_by_form], logout::get, logout::post)
-        .form_page(tenant_paths!("/forgot"), [Auth::ANONYMOUS; 2], forgot::show, forgot::submit)
-        .form_page(tenant_paths!("/reset"), [reads_link, joins], reset::show, reset::set)
-        .form_page(tenant_paths!("/join"), [joins_organization; 2], join::show, join::submit)
-        .form_page(tenant_paths!("/verify-email"), [reads_link; 2], verify_email::show, verify_email::confirm)
-        .public(Get, tenant_paths!("/error"), Auth::ANONYMOUS, PageHandler::plain(error::show))
+        .public(Post, tenant_paths!("/consent"), authorizes, PageHandler::plain(oauth::consent::submit))
+        .public(Get, tenant_paths!("/device"), Auth::ANONYMOUS, PageHandler::plain(oauth::device::show))
+        .form_page(
+            tenant_paths!("/oauth2/logout"),
+            [logs_out, logs_out_by_form],
+            oauth::logout::get,
+            oauth::logout::post,
+        )
+        .form_page(
+            tenant_paths!("/forgot"),
+            [Auth::ANONYMOUS; 2],
+            registration::forgot::show,
+            registration::forgot::submit,
+        )
+        .form_page(
+            tenant_paths!("/reset"),
+            [reads_link, joins],
+            registration::reset::show,
+            registration::reset::set,
+        )
+        .form_page(
+            tenant_paths!("/join"),
+            [joins_organization; 2],
+            registration::join::show,
+            registration::join::submit,
+        )
+        .form_page(
+            tenant_paths!("/verify-email"),
+            [reads_link; 2],
+            registration::verify_email::show,
+            registration::verify_email::confirm,
+        )
+        .public(Get, tenant_paths!("/error"), Auth::ANONYMOUS, PageHandler::plain(frame::error::show))
         .setup(Get, "/t/{slug}/setup")
         .setup(Post, "/t/{slug}/setup")
         .merge(account::surface())

@@ -15,10 +15,10 @@ use minijinja::context;
 use serde::Deserialize;
 use url::form_urlencoded::Serializer;
 
-use super::form_post::post_form;
-use super::html_page::{HtmlPage, MESSAGE};
-use super::page_request::PageRequest;
-use super::page_route::PageHandler;
+use super::frame::html_page::{HtmlPage, MESSAGE};
+use super::frame::page_request::PageRequest;
+use super::frame::page_route::PageHandler;
+use super::oauth::form_post::post_form;
 use super::redirect;
 use super::saml_portal::{begin_login, open_application, relay_query};
 use crate::api::oauth2;
@@ -173,7 +173,7 @@ async fn go_on(
             ("login", client_id)
         }
         SsoOutcome::ChooseOrganization(ask) => {
-            return Ok(super::organization_choice::show(visit, &ask, &here?)?);
+            return Ok(super::oauth::organization_choice::show(visit, &ask, &here?)?);
         }
         SsoOutcome::NotAllowed(client_id) => ("account/denied", client_id),
         SsoOutcome::NeedsMfa(client_id) => ("account/mfa", client_id),

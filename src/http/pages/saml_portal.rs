@@ -15,7 +15,7 @@ use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::login::LoginService;
 use url::form_urlencoded::{Serializer, byte_serialize};
 
-use super::page_request::PageRequest;
+use super::frame::page_request::PageRequest;
 use super::redirect;
 use crate::ApiResult;
 use crate::api::oauth2;

@@ -26,8 +26,8 @@ use serde_json::{Value, json};
 use tower::ServiceExt as _;
 use url::form_urlencoded;
 
-use super::form_page::FormPage;
-use super::html_page::HtmlPage;
+use super::frame::form_page::FormPage;
+use super::frame::html_page::HtmlPage;
 use crate::api::admin;
 use crate::pages::PageHandler;
 use crate::server::edge::Connection;

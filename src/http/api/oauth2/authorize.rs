@@ -18,7 +18,7 @@ use url::form_urlencoded;
 
 use super::parameters;
 use super::token::tenant_hint;
-use crate::pages::language::RequestLanguage as _;
+use crate::pages::frame::language::RequestLanguage as _;
 use crate::pages::{
     ErrorPlace, FormCookie, error_page, is_outage, post_back, tenant_of_error, with_site_fragment,
 };

@@ -15,10 +15,10 @@ use hellojohn_texts::text;
 use minijinja::{Value, context};
 
 use crate::ApiError;
-use crate::pages::csrf::{allow_same_origin_referrer, check_session_form};
-use crate::pages::form_page::{FormError, locked};
-use crate::pages::html_page::{HtmlPage, alert_text, set_retry_after};
-use crate::pages::page_request::PageRequest;
+use crate::pages::frame::csrf::{allow_same_origin_referrer, check_session_form};
+use crate::pages::frame::form_page::{FormError, locked};
+use crate::pages::frame::html_page::{HtmlPage, alert_text, set_retry_after};
+use crate::pages::frame::page_request::PageRequest;
 use crate::pages::redirect;
 use crate::server::state::AppState;
 

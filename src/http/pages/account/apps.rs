@@ -13,7 +13,7 @@ use minijinja::{Value, context};
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
 use crate::ApiResult;
-use crate::pages::consent::describe_scopes;
+use crate::pages::oauth::consent::describe_scopes;
 use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_apps";

@@ -16,8 +16,8 @@ use url::Url;
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
 use crate::ApiResult;
-use crate::pages::csrf::allow_same_origin_referrer;
-use crate::pages::html_page::{HtmlPage, alert_text};
+use crate::pages::frame::csrf::allow_same_origin_referrer;
+use crate::pages::frame::html_page::{HtmlPage, alert_text};
 use crate::pages::redirect;
 use crate::server::extract::Extracted;
 

@@ -14,7 +14,7 @@ use minijinja::{Value, context};
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
 use crate::ApiResult;
-use crate::pages::html_page::HtmlPage;
+use crate::pages::frame::html_page::HtmlPage;
 use crate::pages::redirect;
 use crate::server::extract::Extracted;
 use crate::server::state::AppState;

@@ -17,7 +17,7 @@ use minijinja::{Value, context};
 use super::account_page::{AccountPage, factor_error};
 use super::nothing_to_do;
 use crate::ApiResult;
-use crate::pages::form_page::FormError;
+use crate::pages::frame::form_page::FormError;
 use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_keys";

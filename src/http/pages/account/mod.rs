@@ -35,9 +35,9 @@ use hellojohn_texts::text;
 use minijinja::{Value, context};
 
 use self::account_page::{AccountPage, HOME, NoAccountPage, account_error};
-use crate::pages::html_page::HtmlPage;
-use crate::pages::page_request::PageRequest;
-use crate::pages::page_route::PageHandler;
+use crate::pages::frame::html_page::HtmlPage;
+use crate::pages::frame::page_request::PageRequest;
+use crate::pages::frame::page_route::PageHandler;
 use crate::pages::redirect;
 use crate::server::extract::Extracted;
 use crate::server::router::tenant_paths;

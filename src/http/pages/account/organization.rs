@@ -22,7 +22,7 @@ use serde::Deserialize;
 use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
 use crate::ApiResult;
-use crate::pages::form_page::FormError;
+use crate::pages::frame::form_page::FormError;
 use crate::pages::redirect;
 use crate::server::extract::{Extracted, Query};
 use crate::server::state::AppState;

@@ -14,8 +14,8 @@ use minijinja::{Value, context};
 use super::account_page::{AccountPage, account_error};
 use super::security::{asks_for_code, parse_proof};
 use crate::ApiResult;
+use crate::pages::frame::password_rules::{describe_password_errors, describe_password_rules};
 use crate::pages::login::stay;
-use crate::pages::password_rules::{describe_password_errors, describe_password_rules};
 use crate::server::extract::Extracted;
 use crate::server::state::AppState;
 

@@ -14,7 +14,7 @@ use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, account_error};
 use crate::ApiResult;
-use crate::pages::form_page::FormError;
+use crate::pages::frame::form_page::FormError;
 use crate::server::extract::{Extracted, upload};
 use crate::server::state::AppState;
 

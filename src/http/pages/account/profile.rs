@@ -17,7 +17,7 @@ use serde_json::Map;
 
 use super::account_page::{AccountPage, account_error};
 use crate::ApiResult;
-use crate::pages::attribute_fields::{AttributeForm, AttributeOffer, read_attribute_patch};
+use crate::pages::frame::attribute_fields::{AttributeForm, AttributeOffer, read_attribute_patch};
 use crate::pages::keep_language;
 use crate::server::extract::Extracted;
 use crate::server::state::AppState;

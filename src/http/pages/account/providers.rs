@@ -15,7 +15,7 @@ use super::account_page::{AccountPage, factor_error};
 use super::nothing_to_do;
 use crate::ApiResult;
 use crate::api::social;
-use crate::pages::html_page::HtmlPage;
+use crate::pages::frame::html_page::HtmlPage;
 use crate::pages::redirect;
 use crate::server::extract::Extracted;
 

@@ -3,8 +3,8 @@
 use hellojohn_service::own_account::ApplicationTile;
 use minijinja::{Value, context};
 
-use crate::pages::html_page::logo;
-use crate::pages::page_request::PageRequest;
+use crate::pages::frame::html_page::logo;
+use crate::pages::frame::page_request::PageRequest;
 
 /// Most bytes that the logos add to the Content-Security-Policy. Proxies refuse answers with long headers.
 const MAX_ORIGINS: usize = 1024;

@@ -9,7 +9,7 @@ use hellojohn_service::request::presenter::Presenter;
 use hellojohn_texts::Language;
 
 use super::{Caller, ClientInfo, Extracted};
-use crate::pages::language::RequestLanguage as _;
+use crate::pages::frame::language::RequestLanguage as _;
 use crate::server::dpop::{presenter_of, sent_dpop_of};
 use crate::server::error::ApiError;
 use crate::server::request_id::RequestId;

@@ -15,7 +15,7 @@ use hellojohn_texts::Language;
 use super::observe::method_label;
 use super::{limit, security_headers};
 use crate::api::oauth2::forward_auth;
-use crate::pages::language::RequestLanguage as _;
+use crate::pages::frame::language::RequestLanguage as _;
 use crate::pages::{self, ErrorPlace};
 use crate::server::dpop::has_dpop_scheme;
 use crate::server::edge::Edge;

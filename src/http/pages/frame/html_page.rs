@@ -1,0 +1,336 @@
+//! Renders pages: a template with escaped values, the tenant's design and the security headers.
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse as _, Response};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use hellojohn_connectors::mail::TemplateTexts;
+use hellojohn_domain::values::color::Color;
+use hellojohn_service::oauth::PageTenant;
+use hellojohn_service::{Error, Payload, Result};
+use hellojohn_texts::{Language, duration, fill, text};
+use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value, context};
+use sha2::{Digest as _, Sha256};
+use url::{Host, Url};
+
+use super::language::RequestLanguage as _;
+
+const STYLE: &str = include_str!("../templates/style.css");
+/// The script of pages with forms.
+const SCRIPT: &str = include_str!("../templates/page.js");
+/// The same for pages with a value `passkey`.
+const PASSKEY_SCRIPT: &str =
+    concat!(include_str!("../templates/page.js"), include_str!("../templates/passkey.js"));
+/// The script of a page with the value `retries`.
+const RETRY_SCRIPT: &str = include_str!("../templates/retry.js");
+/// The script of the page that posts an answer to a client.
+const POST_AT_ONCE: &str = "document.forms[0].submit()";
+
+/// The template of pages without a form.
+pub(crate) const MESSAGE: &str = "message.html";
+
+/// The background of dark pages (`style.css`).
+const DARK_CARD: Color = Color::new([0x18, 0x19, 0x20]);
+
+macro_rules! templates {
+    ($($file:literal),+ $(,)?) => { &[$(($file, include_str!(concat!("../templates/", $file)))),+] };
+}
+
+const TEMPLATES: &[(&str, &str)] = templates![
+    "account.html",
+    "account_address.html",
+    "account_apps.html",
+    "account_delete.html",
+    "account_denied.html",
+    "account_email.html",
+    "account_keys.html",
+    "account_mfa.html",
+    "account_organization.html",
+    "account_passkeys.html",
+    "account_password.html",
+    "account_phone.html",
+    "account_picture.html",
+    "account_profile.html",
+    "account_providers.html",
+    "account_requests.html",
+    "account_security.html",
+    "account_sessions.html",
+    "attribute_fields.html",
+    "code.html",
+    "consent.html",
+    "device.html",
+    "forgot.html",
+    "form_post.html",
+    "icons.html",
+    "invitation.html",
+    "join.html",
+    "layout.html",
+    "log_in_again.html",
+    "login.html",
+    "logout.html",
+    "mailed.html",
+    "message.html",
+    "mfa.html",
+    "no_password.html",
+    "organization_choice.html",
+    "passkey_form.html",
+    "password.html",
+    "password_field.html",
+    "proof.html",
+    "provider_mark.html",
+    "providers.html",
+    "recovery_codes.html",
+    "register.html",
+    "reset.html",
+    "setup.html",
+    "terms.html",
+    "totp_secret.html",
+    "verify_email.html",
+];
+
+static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
+    let mut environment = Environment::new();
+    environment.set_undefined_behavior(UndefinedBehavior::SemiStrict);
+    environment.set_auto_escape_callback(|_| AutoEscape::Html);
+    for (name, source) in TEMPLATES {
+        if let Err(error) = environment.add_template(name, source) {
+            tracing::error!(%error, name, "cannot render the template of a page");
+        }
+    }
+    environment
+});
+
+/// A page to render.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct HtmlPage<'a> {
+    /// The language.
+    pub(crate) language: Language,
+    /// The tenant and client, if known.
+    pub(crate) hosted: Option<&'a PageTenant>,
+    /// The HTTP status.
+    pub(crate) status: StatusCode,
+    /// Its heading.
+    pub(crate) title: &'a str,
+    /// An error message.
+    pub(crate) alert: Option<&'a str>,
+    /// An address to which the browser goes by itself. After a form, browsers would apply `form-action` to a
+    /// redirect and all that follow it.
+    pub(crate) go_to: Option<&'a str>,
+    /// An address of a client to which the browser posts the form by itself.
+    pub(crate) posts_to: Option<&'a str>,
+    /// The relative address that shows this page again, for the switch of languages.
+    pub(crate) here: Option<&'a str>,
+}
+
+impl<'a> HtmlPage<'a> {
+    /// A page without an error.
+    pub(crate) fn new(language: Language, hosted: Option<&'a PageTenant>, title: &'a str) -> Self {
+        Self {
+            language,
+            hosted,
+            status: StatusCode::OK,
+            title,
+            alert: None,
+            go_to: None,
+            posts_to: None,
+            here: None,
+        }
+    }
+
+    /// Renders `template` with `values`. The value `logo_origins` lists further origins of images, separated by spaces.
+    ///
+    /// # Errors
+    /// `internal` if the template cannot be rendered.
+    pub(crate) fn show(&self, template: &str, values: Value) -> Result<Response> {
+        let branding = self.hosted.and_then(PageTenant::branding);
+        let color = branding.and_then(|branding| Color::parse(branding.primary_color.as_deref()?));
+        let brand = color.map(brand_style);
+        let own_logo = branding.and_then(|branding| branding.logo_url.as_deref()).and_then(logo);
+        let icon = branding.and_then(|branding| branding.icon_url.as_deref()).and_then(logo);
+        let client = self.hosted.and_then(PageTenant::client);
+        let client_logo = client.and_then(|client| client.logo_uri.as_deref()).and_then(logo);
+        let script = if self.posts_to.is_some() {
+            Some(POST_AT_ONCE)
+        } else if values.get_attr("passkey").is_ok_and(|options| options.is_true()) {
+            Some(PASSKEY_SCRIPT)
+        } else if values.get_attr("retries").is_ok_and(|retries| retries.is_true()) {
+            Some(RETRY_SCRIPT)
+        } else {
+            (template != MESSAGE).then_some(SCRIPT)
+        };
+        let switch = self.here.into_iter().flat_map(|here| {
+            Language::all().map(move |of| context! { tag => of.tag(), name => text(of, "own_name"), link => of.link_from(here) })
+        });
+        let own_texts = self.hosted.map(|hosted| hosted.document().settings.texts.clone());
+        let around = context! {
+            switch => switch.collect::<Vec<_>>(),
+            support => branding.and_then(|branding| branding.support_url.as_deref()),
+            lang => self.language.tag(),
+            t => Value::from_object(TemplateTexts(self.language, own_texts.unwrap_or_default())),
+            title => self.title,
+            alert => self.alert,
+            has_failed => !self.status.is_success(),
+            go => self.go_to,
+            posts_to => self.posts_to,
+            app => self.hosted.map(PageTenant::display_name),
+            logo => own_logo.as_ref().map(|(url, _)| url),
+            icon => icon.as_ref().map(|(url, _)| url),
+            client_logo => client_logo.as_ref().map(|(url, _)| url),
+            style => STYLE,
+            script,
+            brand => brand.as_deref(),
+        };
+        let logo_origins = values.get_attr("logo_origins").unwrap_or_default();
+        let template = ENVIRONMENT.get_template(template).map_err(Error::internal)?;
+        let html = template.render(context! { ..values, ..around }).map_err(Error::internal)?;
+        let mut logos: BTreeSet<&str> = [&own_logo, &icon, &client_logo]
+            .into_iter()
+            .flatten()
+            .map(|(_, origin)| origin.as_str())
+            .collect();
+        logos.extend(logo_origins.as_str().unwrap_or_default().split_whitespace());
+        let policy = policy(brand.as_deref(), &logos, script, self.posts_to.is_some());
+        let headers = [
+            (header::CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8")),
+            (header::CONTENT_SECURITY_POLICY, HeaderValue::try_from(policy).map_err(Error::internal)?),
+        ];
+        Ok((self.status, headers, html).into_response())
+    }
+
+    /// A page with a message.
+    pub(crate) fn show_message(&self, text: &str) -> Result<Response> {
+        self.show_link(text, "", "")
+    }
+
+    /// A page with a message and a link.
+    pub(crate) fn show_link(&self, text: &str, link: &str, link_text: &str) -> Result<Response> {
+        self.show(MESSAGE, context! { text, link, link_text })
+    }
+
+    /// A page with a message that ends a way. It leads to the client's own page, or else to `link`.
+    pub(crate) fn show_end(&self, words: &str, link: &str, link_text: &str) -> Result<Response> {
+        let (link, link_text) = self.client_link().unwrap_or((link, link_text.to_owned()));
+        self.show_link(words, link, &link_text)
+    }
+
+    /// Address and text of a link to the client's own page, if it has one.
+    pub(super) fn client_link(&self) -> Option<(&str, String)> {
+        let client = self.hosted?.client()?;
+        Some((client.client_uri.as_deref()?, fill(self.language, "to_client", &[("client", &client.name)])))
+    }
+}
+
+/// CSS properties for the tenant's colour, light and dark.
+pub fn brand_style(color: Color) -> String {
+    let rule = |ground| {
+        let button = color.as_button_on(ground);
+        format!("--main:{};--button:{button};--on-button:{}", color.as_text_on(ground), button.text())
+    };
+    let (light, dark) = (rule(Color::WHITE), rule(DARK_CARD));
+    format!(":root{{{light}}}@media(prefers-color-scheme:dark){{:root{{{dark}}}}}")
+}
+
+/// A logo's URL and its origin, if it may be loaded.
+pub(crate) fn logo(url: &str) -> Option<(String, String)> {
+    let is_local = |url: &Url| match url.host() {
+        Some(Host::Domain(name)) => name == "localhost",
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(_)) | None => false,
+    };
+    let url = Url::parse(url)
+        .ok()
+        .filter(|url| url.scheme() == "https" || url.scheme() == "http" && is_local(url))?;
+    let origin = url.origin().ascii_serialization();
+    Some((url.into(), origin))
+}
+
+/// The Content-Security-Policy. It allows our style, script and the tenant's colour by their hashes, the logos of tenant
+/// and client, and forms to this server. A form that posts an answer to a client may go anywhere, because browsers
+/// also apply `form-action` to the client's redirects.
+fn policy(brand: Option<&str>, logos: &BTreeSet<&str>, script: Option<&str>, posts: bool) -> String {
+    static OWN: LazyLock<String> = LazyLock::new(|| hash(STYLE));
+    let script = script.map(|script| format!(" script-src '{}';", hash(script))).unwrap_or_default();
+    let brand = brand.map(|brand| format!(" '{}'", hash(brand))).unwrap_or_default();
+    let logos = logos.iter().copied().collect::<Vec<_>>().join(" ");
+    let images = if logos.is_empty() { logos } else { format!(" img-src {logos};") };
+    let forms = if posts { "" } else { " form-action 'self';" };
+    format!(
+        "default-src 'none'; style-src '{}'{brand};{images}{script}{forms} frame-ancestors 'none'; base-uri 'none'",
+        *OWN
+    )
+}
+
+/// How a Content-Security-Policy names a style or a script.
+pub fn hash(text: &str) -> String {
+    format!("sha256-{}", STANDARD.encode(Sha256::digest(text)))
+}
+
+/// The text `name` about an error, with the time to wait if the text has a place for it.
+pub(crate) fn alert_text(language: Language, name: &str, error: Option<&Error>) -> String {
+    let wait = error.and_then(wait_of).map(|wait| duration(language, wait));
+    fill(language, name, &[("wait", wait.as_deref().unwrap_or(text(language, "minutes_few")))])
+}
+
+/// Sets `Retry-After` if the error has a time.
+pub(crate) fn set_retry_after(headers: &mut HeaderMap, error: &Error) {
+    if let Some(wait) = wait_of(error) {
+        headers.insert(header::RETRY_AFTER, HeaderValue::from(wait.as_secs().max(1)));
+    }
+}
+
+fn wait_of(error: &Error) -> Option<Duration> {
+    match error.payload() {
+        Payload::RetryAfter(after) => Some(*after),
+        Payload::RateLimited(standing) => Some(standing.reset),
+        Payload::None
+        | Payload::Fields(_)
+        | Payload::CurrentRevision(_)
+        | Payload::Leader(_)
+        | Payload::NoCredentials
+        | Payload::PasswordExpired
+        | Payload::PasswordToken(_)
+        | Payload::TermsToken(..)
+        | Payload::Organizations(_)
+        | Payload::RequiredScope(_) => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_template_is_there() {
+        for (name, _) in TEMPLATES {
+            assert!(ENVIRONMENT.get_template(name).is_ok(), "{name}");
+        }
+    }
+
+    #[test]
+    fn every_text_that_a_template_names_exists() {
+        for (name, source) in TEMPLATES {
+            for part in source.split(" t.").skip(1) {
+                let text = part.split(|c: char| !(c.is_ascii_lowercase() || c == '_')).next().unwrap();
+                assert!(Language::ENGLISH.texts().contains_key(text), "{name}: t.{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_page_loads_its_style_and_nothing_else() {
+        let policy = policy(Some("x"), &BTreeSet::from(["https://cdn.example"]), None, false);
+        assert!(
+            policy.contains("img-src https://cdn.example;") && policy.contains("form-action 'self'"),
+            "{policy}"
+        );
+        assert!(!policy.contains("unsafe") && !policy.contains("script"), "{policy}");
+        assert_eq!(logo("http://cdn.example/l.png"), None);
+        assert_eq!(logo("http://127.0.0.1:3000/l.png").unwrap().1, "http://127.0.0.1:3000");
+        assert_eq!(logo("javascript:alert(1)"), None);
+        assert_eq!(logo("https://cdn.example/a;b").unwrap().1, "https://cdn.example");
+    }
+}

@@ -1,0 +1,14 @@
+//! What every page shares: the request and its checks, rendering, languages, errors and the parts of forms.
+
+pub mod attribute_fields;
+pub(super) mod busy_retry;
+pub(super) mod csrf;
+pub(super) mod error;
+pub(super) mod form_page;
+pub(super) mod html_page;
+pub mod language;
+pub(super) mod page_request;
+pub(super) mod page_route;
+pub(super) mod password_rules;
+mod repeated_form;
+pub(super) mod samples;

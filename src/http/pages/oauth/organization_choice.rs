@@ -1,0 +1,30 @@
+//! The page on which a member of several organizations chooses one. Each link repeats the request with that choice.
+
+use axum::response::Response;
+use hellojohn_domain::login::return_to::ReturnTo;
+use hellojohn_service::Result;
+use hellojohn_service::oauth::{OrganizationPrompt, TenantHint};
+use minijinja::{Value, context};
+
+use crate::pages::frame::page_request::PageRequest;
+
+/// `request` is the authorization request, or the path that continues a SAML request.
+pub(crate) fn show(visit: PageRequest, ask: &OrganizationPrompt, request: &ReturnTo) -> Result<Response> {
+    let visit = visit.for_reader(ask.locale.as_deref()).for_tenant(&ask.tenant);
+    let hint = TenantHint { path: Some(ask.tenant.clone()), ..TenantHint::default() };
+    let hosted = visit.oauth.find_page_tenant(&hint, Some(&ask.client_id))?;
+    let choices = ask.choices.iter().map(|choice| {
+        // Customers choose the names, and only the slug is unique.
+        context! {
+            name => choice.name.as_str(),
+            slug => choice.slug.as_str(),
+            link => visit.relative(&request.with_choice(ask.user, choice.id)),
+        }
+    });
+    let values = context! {
+        email => ask.email.as_str(),
+        choices => choices.collect::<Vec<Value>>(),
+        login => visit.link_and_return("login", Some(&ask.client_id), Some(request)),
+    };
+    visit.page(Some(&hosted), "organization_choice_title").show("organization_choice.html", values)
+}

@@ -1,0 +1,149 @@
+//! `/join`: the link of an invitation to an organization. A user logs in and joins. A new user goes on to `/reset`.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_domain::login::return_to::ReturnTo;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{JoinRegistration, LoginService};
+use hellojohn_service::oauth::Params;
+use hellojohn_service::sessions::BrowserUser;
+use hellojohn_service::sources::linker::StrangerCleanup;
+use hellojohn_service::{Code, Result};
+use hellojohn_texts::{fill, text};
+use minijinja::context;
+
+use super::mailed_link::{self, MailedLinkQuery};
+use crate::ApiResult;
+use crate::pages::frame::csrf::check_session_form;
+use crate::pages::frame::html_page::HtmlPage;
+use crate::pages::frame::page_request::PageRequest;
+use crate::pages::{redirect, required_field};
+use crate::server::extract::{Extracted, PathTenant, Query};
+
+/// The alert for a session that lacks the account's second factor.
+const LOG_IN_AGAIN: &str = "join_log_in_again";
+
+pub(crate) async fn show(
+    State(login_service): State<LoginService>,
+    PathTenant(below): PathTenant,
+    visit: PageRequest,
+    Query(MailedLinkQuery { token }): Query<MailedLinkQuery>,
+) -> ApiResult<Response> {
+    Ok(match token.and_then(|token| mailed_link::parse_token(below.as_ref(), &token)) {
+        Some(token) => Box::pin(offer(&login_service, visit.for_tenant(token.tenant()), &token, None)).await,
+        None => dead_link_page(&visit),
+    }?)
+}
+
+pub(crate) async fn submit(
+    State(login_service): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
+    PathTenant(below): PathTenant,
+    visit: PageRequest,
+    Extracted(params): Extracted<Params>,
+) -> ApiResult<Response> {
+    let Some(token) = mailed_link::parse_token(below.as_ref(), &required_field(&params, "token")?) else {
+        return Ok(dead_link_page(&visit)?);
+    };
+    let visit = visit.for_tenant(token.tenant());
+    let error = match Box::pin(join(&login_service, &requester, &visit, &token, &params)).await {
+        Ok(next) => return Ok(next),
+        Err(error) => error,
+    };
+    let alert = match error.code() {
+        Code::ReauthenticationRequired => LOG_IN_AGAIN,
+        Code::EmailTaken => "email_taken",
+        Code::RegistrationClosed => "welcome_no_method",
+        Code::CsrfRefused | Code::Forbidden | Code::InvalidMailToken => "form_expired",
+        _ => return Err(error.into()),
+    };
+    Ok(Box::pin(offer(&login_service, visit, &token, Some(alert))).await?)
+}
+
+/// Returns the way to the next page.
+async fn join(
+    login_service: &LoginService,
+    requester: &Requester,
+    visit: &PageRequest,
+    token: &OpaqueToken,
+    params: &Params,
+) -> Result<Response> {
+    if params.get("do") == Some("register") {
+        Box::pin(login_service.join_organization_as_new_user(requester, token.secret())).await?;
+        return redirect(&choice_of_login_method(visit, token));
+    }
+    let (session, login) = find_login(login_service, visit, token).await?.ok_or(Code::Forbidden)?;
+    check_session_form(visit, params, &session)?;
+    let client = Box::pin(login_service.join_organization(requester, token.secret(), &login)).await?;
+    let hosted = visit.oauth.find_page_tenant(&visit.tenant_hint(), client.as_ref())?;
+    let Some(url) = visit.oauth.end_of_invitation(&hosted) else {
+        return redirect(&visit.link_to("account/organization"));
+    };
+    // After a form, browsers would apply `form-action` to a redirect.
+    let url = visit.link_to_application(url);
+    HtmlPage { go_to: Some(&url), ..visit.page(Some(&hosted), "one_moment") }.show_message("")
+}
+
+fn choice_of_login_method(visit: &PageRequest, token: &OpaqueToken) -> String {
+    visit.relative(&format!("/t/{}/reset?token={}", token.tenant(), token.expose()))
+}
+
+/// The browser's session in the invitation's tenant.
+async fn find_login(
+    login_service: &LoginService,
+    visit: &PageRequest,
+    token: &OpaqueToken,
+) -> Result<Option<(OpaqueToken, BrowserUser)>> {
+    let Some(session) = visit.sessions().of(token.tenant()).cloned() else { return Ok(None) };
+    Ok(login_service.sessions().browser_user(&session, visit.ip).await?.map(|login| (session, login)))
+}
+
+async fn offer(
+    login_service: &LoginService,
+    visit: PageRequest,
+    token: &OpaqueToken,
+    alert: Option<&str>,
+) -> Result<Response> {
+    let offer = match login_service.read_join_offer(token.secret()).await {
+        Err(error) if error.code() == Code::InvalidMailToken => return dead_link_page(&visit),
+        found => found?,
+    };
+    let Some(offer) = offer else { return redirect(&choice_of_login_method(&visit, token)) };
+    let login = find_login(login_service, &visit, token).await?;
+    let session =
+        login.filter(|(_, login)| login.user.email.key() == offer.email.key() && alert != Some(LOG_IN_AGAIN));
+    let cleanup = match &session {
+        Some((_, login)) => Box::pin(login_service.foresee_join_cleanup(token.secret(), login)).await?,
+        None => StrangerCleanup::None,
+    };
+    let (visit, here) = (visit.with_hint(Some(offer.email.as_str())), mailed_link::address_of(token));
+    let (hosted, back) = (visit.find_tenant()?, format!("/t/{}/join{here}", token.tenant()));
+    let page = HtmlPage {
+        status: if alert.is_some() { StatusCode::FORBIDDEN } else { StatusCode::OK },
+        alert: alert.map(|name| text(visit.language, name)),
+        here: Some(&here),
+        ..visit.page(Some(&hosted), "join_title")
+    };
+    let places = [("organization", offer.organization.name.as_str()), ("email", offer.email.as_str())];
+    let values = context! {
+        invited => fill(visit.language, "join_text", &places),
+        action => visit.link_to("join"),
+        token => token.expose(),
+        csrf_token => session.map(|(session, _)| visit.oauth.csrf_token(session.secret(), "")),
+        cleans_account => cleanup != StrangerCleanup::None,
+        drops_password => cleanup == StrangerCleanup::DropsPassword,
+        can_register => offer.registration == JoinRegistration::Open,
+        is_closed => offer.registration == JoinRegistration::Closed,
+        login => visit.link_and_return("login", None, back.parse::<ReturnTo>().ok().as_ref()),
+    };
+    mailed_link::with_form_cookie(&visit, page.show("join.html", values)?)
+}
+
+fn dead_link_page(visit: &PageRequest) -> Result<Response> {
+    let (language, hosted) = (visit.language, visit.find_tenant().ok());
+    let page = HtmlPage { status: StatusCode::BAD_REQUEST, ..visit.page(hosted.as_ref(), "link_dead_title") };
+    let words = format!("{} {}", text(language, "link_dead_text"), text(language, "join_ask_again"));
+    page.show_link(&words, &visit.link_to("account"), text(language, "to_account"))
+}

@@ -1,0 +1,197 @@
+//! `/register`: creates an account and logs this browser in.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+use hellojohn_crypto::secret::SecretString;
+use hellojohn_service::accounts::attributes::WritableAttributes;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{FirstSession, LoginService, Registration, RegistrationOutcome};
+use hellojohn_service::oauth::Params;
+use hellojohn_service::sessions::NewSession;
+use hellojohn_service::{Code, Error, FieldError, Payload, Result};
+use hellojohn_texts::text;
+use minijinja::value::Serde;
+use minijinja::{Value, context};
+use serde_json::Map;
+
+use crate::ApiResult;
+use crate::pages::frame::attribute_fields::{AttributeForm, AttributeOffer, read_attribute_patch};
+use crate::pages::frame::form_page::{FormPage, form_error};
+use crate::pages::frame::password_rules::{describe_password_errors, describe_password_rules};
+use crate::pages::login;
+use crate::server::extract::Extracted;
+
+pub(crate) async fn show(
+    State(login_service): State<LoginService>,
+    form_page: FormPage,
+) -> ApiResult<Response> {
+    client_of(&form_page)?;
+    if !form_page.tenant.may_register() {
+        return Ok(registration_closed(&form_page)?);
+    }
+    let typed = TypedUser { email: form_page.request.login_hint.as_deref(), ..TypedUser::default() };
+    Ok(form_page.show("register", values(&login_service, &form_page, typed, &RegisterErrors::default()))?)
+}
+
+pub(crate) async fn submit(
+    State(login_service): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
+    form_page: FormPage,
+    Extracted(params): Extracted<Params>,
+) -> ApiResult<Response> {
+    let form_page = FormPage { request: form_page.request.begin_anew(&requester), ..form_page };
+    let registration = registration(&form_page, &params)?;
+    let registered = match form_page.check(&params).and_then(|()| check_name(&params)) {
+        Ok(()) => login_service.register(&requester, &registration).await,
+        Err(error) => Err(error),
+    };
+    let shown = match registered {
+        Ok(RegistrationOutcome::Made(account)) => match &account.started {
+            Some(NewSession::Browser(start)) => login::go_to_target(&form_page, start),
+            Some(NewSession::Tokens(_)) | None => {
+                Err(Error::internal("a page has made an account without a session of the browser"))
+            }
+        },
+        Ok(RegistrationOutcome::ToldByMail) => {
+            form_page.with_typed_address(&params).show_mailed("register", "inbox_text")
+        }
+        Err(error) if error.code() == Code::TermsRequired => login::go_to_terms(&form_page, error),
+        Err(error) if error.code() == Code::RegistrationClosed => registration_closed(&form_page),
+        Err(error) => {
+            show_error(&login_service, &form_page.with_typed_address(&params), &registration, error)
+        }
+    };
+    Ok(shown?)
+}
+
+/// Nobody can register here.
+fn registration_closed(form_page: &FormPage) -> Result<Response> {
+    form_page.show_message("register_title", "register_closed")
+}
+
+fn registration(form_page: &FormPage, params: &Params) -> Result<Registration> {
+    Ok(Registration {
+        tenant: form_page.tenant.slug().clone(),
+        client_id: client_of(form_page)?,
+        email: params.get("email").unwrap_or_default().to_owned(),
+        password: params.secret("password").cloned().unwrap_or_else(|| SecretString::from("")),
+        given_name: params.get("given_name").map(str::to_owned),
+        family_name: params.get("family_name").map(str::to_owned),
+        custom: read_attribute_patch(form_page.tenant.document(), params.iter()),
+        first_session: FirstSession::Browser {
+            return_to: form_page.request.return_to.clone(),
+            sessions: form_page.request.sessions(),
+        },
+    })
+}
+
+/// A registration needs a client.
+fn client_of(form_page: &FormPage) -> Result<hellojohn_control::ClientId> {
+    let missing = || Error::bad_input(Code::InvalidParameter, "the parameter client_id is missing");
+    form_page.request.client_id.clone().ok_or_else(missing)
+}
+
+/// Applications show users by their name, so the form must have one. A page that an older release has shown has no
+/// such field.
+fn check_name(params: &Params) -> Result<()> {
+    if params.iter().any(|(name, value)| name == "given_name" && value.trim().is_empty()) {
+        return Err(Error::invalid_field("given_name", "required", "must not be empty"));
+    }
+    Ok(())
+}
+
+/// What the user has typed.
+#[derive(Clone, Copy, Default)]
+struct TypedUser<'a> {
+    given_name: Option<&'a str>,
+    family_name: Option<&'a str>,
+    email: Option<&'a str>,
+    custom: Option<&'a Map<String, serde_json::Value>>,
+}
+
+/// The texts beside the fields.
+#[derive(Default)]
+struct RegisterErrors {
+    given_name: &'static str,
+    family_name: &'static str,
+    email: &'static str,
+    password: String,
+    /// The errors from which the fields of attributes take their texts.
+    others: Vec<FieldError>,
+}
+
+fn values(
+    login_service: &LoginService,
+    form_page: &FormPage,
+    typed: TypedUser<'_>,
+    wrong: &RegisterErrors,
+) -> Value {
+    let TypedUser { given_name, family_name, email, custom } = typed;
+    let (tenant, none) = (form_page.tenant.document(), Map::new());
+    let writable = WritableAttributes::of_new_user(tenant);
+    let offer =
+        |name: &str| if writable.allows(name) { AttributeOffer::ToNewUser } else { AttributeOffer::LeftOut };
+    let refused = (custom.unwrap_or(&none), wrong.others.as_slice());
+    let attributes = AttributeForm::new(tenant, offer, &none, refused, form_page.request.language);
+    context! {
+        attributes => Serde(attributes),
+        given_name => given_name.unwrap_or_default(),
+        family_name => family_name.unwrap_or_default(),
+        email => email.unwrap_or_default(),
+        rules => describe_password_rules(form_page.request.language, &login_service.password_policy(form_page.tenant.slug())),
+        wrong => context! {
+            given_name => wrong.given_name,
+            family_name => wrong.family_name,
+            email => wrong.email,
+            password => wrong.password.as_str(),
+        },
+    }
+}
+
+/// The form after an error. A message beside a field is not repeated above the form.
+fn show_error(
+    login_service: &LoginService,
+    form_page: &FormPage,
+    sent: &Registration,
+    error: Error,
+) -> Result<Response> {
+    let language = form_page.request.language;
+    let (wrong, told) = match (error.code(), error.payload()) {
+        (_, Payload::Fields(fields)) => {
+            let (of_password, others): (Vec<FieldError>, Vec<FieldError>) =
+                fields.iter().cloned().partition(|field| field.field == "password");
+            let beside = |name: &str, words: &str| {
+                let found = others.iter().find(|field| field.field == name);
+                found.map_or("", |field| {
+                    let words = match &*field.code {
+                        "required" => "name_missing",
+                        "domain_not_allowed" => "email_domain_wrong",
+                        _ => words,
+                    };
+                    text(language, words)
+                })
+            };
+            let wrong = RegisterErrors {
+                given_name: beside("given_name", "name_wrong"),
+                family_name: beside("family_name", "name_wrong"),
+                email: beside("email", "email_wrong"),
+                password: describe_password_errors(language, &of_password),
+                others,
+            };
+            (wrong, Some((StatusCode::UNPROCESSABLE_ENTITY, "")))
+        }
+        (Code::EmailTaken, _) => {
+            let email = text(language, "email_taken");
+            (RegisterErrors { email, ..RegisterErrors::default() }, Some((StatusCode::CONFLICT, "")))
+        }
+        _ => (RegisterErrors::default(), form_error(&error)),
+    };
+    let typed = TypedUser {
+        given_name: sent.given_name.as_deref(),
+        family_name: sent.family_name.as_deref(),
+        email: Some(&sent.email),
+        custom: Some(&sent.custom),
+    };
+    form_page.show_error("register", values(login_service, form_page, typed, &wrong), error, told)
+}

@@ -1,0 +1,166 @@
+//! `/reset`: sets a new password through a mailed link, and logs in with it. `invitation` has the page of an invited user.
+
+use axum::extract::State;
+use axum::http::{StatusCode, header};
+use axum::response::Response;
+use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::{CompletedReset, LoginOutcome, LoginService, PasswordReset};
+use hellojohn_service::oauth::Params;
+use hellojohn_service::sessions::NewSession;
+use hellojohn_service::{Code, FieldError, Payload, Result};
+use hellojohn_texts::text;
+use minijinja::context;
+
+use super::invitation::InvitationPage;
+use super::mailed_link::{self, MailedLinkQuery, invalid_link_page};
+use crate::ApiResult;
+use crate::pages::frame::form_page::FormPage;
+use crate::pages::frame::html_page::HtmlPage;
+use crate::pages::frame::page_request::PageRequest;
+use crate::pages::frame::password_rules::{describe_password_errors, describe_password_rules};
+use crate::pages::{login, required_field};
+use crate::server::extract::{Extracted, PathTenant, Query};
+
+/// The page that mails a new link.
+const NEW: &str = "forgot";
+
+pub(crate) async fn show(
+    State(login_service): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
+    PathTenant(below): PathTenant,
+    visit: PageRequest,
+    Query(MailedLinkQuery { token }): Query<MailedLinkQuery>,
+) -> ApiResult<Response> {
+    Ok(match token.and_then(|token| mailed_link::parse_token(below.as_ref(), &token)) {
+        Some(token) => Box::pin(form(&login_service, &requester, visit, &token, &[])).await,
+        None => invalid_link_page(visit, None, NEW),
+    }?)
+}
+
+pub(crate) async fn set(
+    State(login_service): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
+    PathTenant(below): PathTenant,
+    visit: PageRequest,
+    Extracted(params): Extracted<Params>,
+) -> ApiResult<Response> {
+    let text_of_token = required_field(&params, "token")?;
+    let Some(token) = mailed_link::parse_token(below.as_ref(), &text_of_token) else {
+        return Ok(invalid_link_page(visit, None, NEW)?);
+    };
+    if params.get("passkey").is_some() {
+        return Ok(match login_service.check_reset_token(&requester, &text_of_token).await {
+            Ok(account) => {
+                let page = InvitationPage::new(visit, &token, &account)?;
+                Box::pin(page.take_passkey(&login_service, &requester, &params)).await
+            }
+            Err(error) if error.code() == Code::InvalidMailToken => {
+                invalid_link_page(visit, Some(&token), NEW)
+            }
+            Err(error) => Err(error),
+        }?);
+    }
+    let new_password = required_field(&params, "new_password")?;
+    let reset =
+        PasswordReset { token: text_of_token, new_password, client_id: None, log_in: false, caller: None };
+    let shown = match login_service.reset_password(&requester, &reset).await {
+        Ok(CompletedReset { account, .. }) => {
+            let visit = if account.is_newcomer {
+                InvitationPage::new(visit, &token, &account)?.form_page.request
+            } else {
+                visit
+                    .on_kept_way(token.tenant(), account.client_id.as_ref())
+                    .for_reader(account.locale.as_deref())
+            };
+            let form_page = FormPage::at(visit.begin_anew(&requester))?;
+            let mut asked = form_page.read_login(&params);
+            (asked.credentials.email, asked.credentials.password) =
+                (account.email.to_string(), reset.new_password);
+            // Without the check another site could log this browser in to an account of its own.
+            let reached = match form_page.check(&params) {
+                Ok(()) => login_service.log_in_browser(&requester, &asked).await.ok(),
+                Err(_) => None,
+            };
+            done(form_page, account.email.as_str(), account.is_newcomer, reached)
+        }
+        Err(error) if error.code() == Code::InvalidMailToken => invalid_link_page(visit, Some(&token), NEW),
+        Err(error) => match error.payload() {
+            Payload::Fields(wrong) => Box::pin(form(&login_service, &requester, visit, &token, wrong)).await,
+            _ => Err(error),
+        },
+    };
+    Ok(shown?)
+}
+
+/// What follows the new password: the application, the second factor, or a page that says it is done.
+fn done(
+    form_page: FormPage,
+    email: &str,
+    is_newcomer: bool,
+    reached: Option<LoginOutcome>,
+) -> Result<Response> {
+    let (visit, language) = (&form_page.request, form_page.request.language);
+    let page = visit
+        .page(Some(&form_page.tenant), if is_newcomer { "welcome_done_title" } else { "reset_done_title" });
+    match reached {
+        Some(LoginOutcome::Session(NewSession::Browser(start))) if visit.return_to.is_none() => {
+            let (account, to_account) =
+                (visit.link_to_with_client("account", None), text(language, "to_account"));
+            let mut response = page.show_end(text(language, "reset_done_in"), &account, to_account)?;
+            response
+                .headers_mut()
+                .append(header::SET_COOKIE, visit.rules.add_session(&visit.headers, &start.token)?);
+            Ok(response)
+        }
+        Some(reached) => {
+            form_page.request.form_cookie.add_to(visit, login::continue_login(&form_page, reached)?)
+        }
+        None => {
+            let link = form_page.request.with_hint(Some(email)).link_to("login");
+            page.show_link(text(language, "reset_done_text"), &link, text(language, "log_in"))
+        }
+    }
+}
+
+async fn form(
+    login_service: &LoginService,
+    requester: &Requester,
+    visit: PageRequest,
+    token: &OpaqueToken,
+    wrong: &[FieldError],
+) -> Result<Response> {
+    let account = match login_service.check_reset_token(requester, token.secret()).await {
+        Err(error) if error.code() == Code::InvalidMailToken => {
+            return invalid_link_page(visit, Some(token), NEW);
+        }
+        // Other errors may be gone when the form is sent.
+        found => found.ok(),
+    };
+    let status = if wrong.is_empty() { StatusCode::OK } else { StatusCode::UNPROCESSABLE_ENTITY };
+    if let Some(account) =
+        account.as_ref().filter(|account| login_service.is_invitation(token.tenant(), account))
+    {
+        let page = InvitationPage::new(visit, token, account)?;
+        let alert = describe_password_errors(page.form_page.request.language, wrong);
+        return page.show(login_service, status, &alert).await;
+    }
+    let (action, here) = (visit.link_to("reset"), mailed_link::address_of(token));
+    let locale = account.as_ref().and_then(|account| account.locale.as_deref());
+    let visit = visit.on_kept_way(token.tenant(), None).for_reader(locale);
+    let (hosted, alert) = (visit.find_tenant().ok(), describe_password_errors(visit.language, wrong));
+    let page = HtmlPage {
+        status,
+        alert: Some(alert.as_str()).filter(|alert| !alert.is_empty()),
+        here: Some(&here),
+        ..visit.page(hosted.as_ref(), "reset_title")
+    };
+    let values = context! {
+        action,
+        token => token.expose(),
+        csrf_token => visit.form_cookie.token(&visit),
+        email => account.as_ref().map(|account| account.email.as_str()),
+        rules => describe_password_rules(visit.language, &login_service.password_policy(token.tenant())),
+    };
+    mailed_link::with_form_cookie(&visit, page.show("reset.html", values)?)
+}

@@ -1,0 +1,59 @@
+//! `/verify-email`: confirms an email address with a button.
+
+use axum::extract::State;
+use axum::response::Response;
+use hellojohn_service::Code;
+use hellojohn_service::audit::Requester;
+use hellojohn_service::login::LoginService;
+use hellojohn_service::oauth::Params;
+use hellojohn_texts::text;
+use minijinja::context;
+
+use super::mailed_link::{self, MailedLinkQuery, invalid_link_page};
+use crate::ApiResult;
+use crate::pages::frame::html_page::HtmlPage;
+use crate::pages::frame::page_request::PageRequest;
+use crate::pages::required_field;
+use crate::server::extract::{Extracted, PathTenant, Query};
+
+/// The page that mails a new link.
+const NEW: &str = "account";
+
+pub(crate) async fn show(
+    PathTenant(below): PathTenant,
+    visit: PageRequest,
+    Query(MailedLinkQuery { token }): Query<MailedLinkQuery>,
+) -> ApiResult<Response> {
+    let token = token.and_then(|token| mailed_link::parse_token(below.as_ref(), &token));
+    let Some(token) = token else { return Ok(invalid_link_page(visit, None, NEW)?) };
+    let (action, here) = (visit.link_to("verify-email"), mailed_link::address_of(&token));
+    let visit = visit.on_kept_way(token.tenant(), None);
+    let hosted = visit.find_tenant().ok();
+    let page = HtmlPage { here: Some(&here), ..visit.page(hosted.as_ref(), "verify_title") };
+    Ok(page.show("verify_email.html", context! { token => token.expose(), action })?)
+}
+
+pub(crate) async fn confirm(
+    State(login_service): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
+    PathTenant(below): PathTenant,
+    visit: PageRequest,
+    Extracted(params): Extracted<Params>,
+) -> ApiResult<Response> {
+    let sent = required_field(&params, "token")?;
+    let Some(token) = mailed_link::parse_token(below.as_ref(), &sent) else {
+        return Ok(invalid_link_page(visit, None, NEW)?);
+    };
+    let shown = match login_service.verify_email(&requester, &sent, &visit.sessions()).await {
+        Ok(()) => {
+            let visit = visit.on_kept_way(token.tenant(), None);
+            let (language, hosted) = (visit.language, visit.find_tenant().ok());
+            let onward = text(language, if visit.return_to.is_some() { "go_on" } else { "to_account" });
+            let page = visit.page(hosted.as_ref(), "verify_done_title");
+            page.show_link(text(language, "verify_done_text"), &visit.target(), onward)
+        }
+        Err(error) if error.code() == Code::InvalidMailToken => invalid_link_page(visit, Some(&token), NEW),
+        Err(error) => Err(error),
+    };
+    Ok(shown?)
+}
