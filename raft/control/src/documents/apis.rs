@@ -1,9 +1,9 @@
 //! A tenant's APIs: the resource servers (RFC 8707) that have scopes and an access rule of their own.
 
-use super::declare::object;
+use super::declaration::declare::object;
+use super::declaration::value::TextRule;
 use super::resource::{is_same_resource, is_same_resource_in_format};
-use super::social::check_name;
-use super::value::TextRule;
+use super::sources::social::check_name;
 use super::{Alg, Client, LoginRequirement, TenantSettings};
 use crate::format::{ACCESS_FORMAT, CLAIMS_FORMAT, GRANTS_FORMAT};
 use crate::validate::DocumentErrors;

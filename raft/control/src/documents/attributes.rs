@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Number, Value};
 
 use super::TenantSettings;
-use super::declare::object;
-use super::value::{TextRule, choices};
+use super::declaration::declare::object;
+use super::declaration::value::{TextRule, choices};
 use crate::validate::DocumentErrors;
 
 /// Longest name of an attribute, in bytes.

@@ -1,7 +1,7 @@
 //! What a tenant's audit log keeps.
 
 use super::TenantSettings;
-use super::declare::object;
+use super::declaration::declare::object;
 
 object! {
     /// What the tenant's audit log keeps. Only `sys:admin` can change it.

@@ -1,7 +1,7 @@
 //! What a tenant may use of the installation.
 
-use super::declare::object;
-use super::value::TextRule;
+use super::declaration::declare::object;
+use super::declaration::value::TextRule;
 
 object! {
     /// Limits on the shared resources that the tenant may use. Only `sys:admin` can change them.

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::schema::{SchemaSide, Schemas};
-use super::value::{MemberValue, replaced_as_a_whole};
+use super::declaration::schema::{SchemaSide, Schemas};
+use super::declaration::value::{MemberValue, replaced_as_a_whole};
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT};
 use crate::limits;
 use crate::validate::DocumentErrors;

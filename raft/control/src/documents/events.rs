@@ -1,7 +1,7 @@
 //! The settings of a tenant's events.
 
 use super::TenantSettings;
-use super::declare::object;
+use super::declaration::declare::object;
 use super::webhooks::REFRESH_EVENT;
 use crate::format::ACCESS_FORMAT;
 

@@ -12,8 +12,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::Tenant;
-use super::declare::object;
-use super::value::TextRule;
+use super::declaration::declare::object;
+use super::declaration::value::TextRule;
 use crate::format::CLAIMS_FORMAT;
 use crate::validate::DocumentErrors;
 use crate::{Timestamp, limits};

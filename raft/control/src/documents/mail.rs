@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::SecretField;
-use super::declare::object;
-use super::value::{TextRule, choices};
+use super::declaration::declare::object;
+use super::declaration::value::{TextRule, choices};
 use crate::Sealed;
 use crate::format::APPLICATIONS_FORMAT;
 

@@ -8,45 +8,26 @@ mod audit_settings;
 mod budgets;
 mod claim_source;
 pub mod client;
-mod client_exceptions;
-pub mod client_jwks;
-mod declare;
-mod directory;
+pub mod declaration;
 mod events;
-mod field_class;
-mod field_path;
 mod groups;
 mod logins;
 pub mod mail;
-mod organization_sources;
 mod organizations;
-pub mod patch;
-mod provisioning;
-mod proxy;
 mod public_url;
 mod requirements;
 mod resource;
 mod role_references;
 mod saml;
 mod saml_source;
-mod schema;
 pub mod scopes;
-pub mod secret_hash;
 pub mod settings;
 pub mod signing_key;
-pub mod social;
-mod source_field;
-mod source_keys;
-mod source_map;
-mod sources;
+pub mod sources;
 pub mod tenant;
 mod tenant_role;
 mod terms;
-mod value;
 mod webhooks;
-mod wildcards;
-mod workload_jwks;
-mod workloads;
 
 pub use apis::{TenantApi, TenantApiPatch};
 pub use attributes::{
@@ -56,24 +37,28 @@ pub use attributes::{
 pub use audit_settings::AuditSettings;
 pub use budgets::Budgets;
 pub use claim_source::{ClaimSource, KeycloakClaim, OrganizationField, UnknownClaimSource, UserField};
+pub use client::exceptions::{ClientExceptions, ClientExceptionsPatch};
+pub use client::jwks::{ClientJwk, ClientJwks};
+pub use client::provisioning::{LeaveAction, ProvisioningTarget, ProvisioningTargetPatch, RemoteUserName};
+pub use client::proxy::{ClientProxy, ClientProxyPatch, PROXY_CALLBACK_PATH};
+pub use client::secret_hash::SecretHash;
+pub use client::wildcards::{RedirectKind, WildcardUse};
+pub use client::workload_jwks::{JWT_SVID, WorkloadJwk, WorkloadJwks};
+pub use client::workloads::{SPIFFE_SCHEME, Workload, WorkloadIssuer, WorkloadIssuerPatch, WorkloadPatch};
 pub use client::{
     AuthMethod, Client, ClientPatch, ClientSecret, ClientType, GrantType, NewClientSecret, ResponseMode,
     TokenFormat,
 };
-pub use client_exceptions::{ClientExceptions, ClientExceptionsPatch};
-pub use client_jwks::{ClientJwk, ClientJwks};
-pub use directory::{Directory, DirectoryPatch, ScimSource, ScimSourcePatch, SetupLink, SetupLinkPatch};
+pub use declaration::field_class::FieldClass;
+pub use declaration::field_path::{FieldPath, HasFields, TypedPath};
+pub use declaration::patch::Patch;
+pub use declaration::schema::{MemberSchemas, SchemaSide, Schemas};
+pub use declaration::value::{MemberValue, ShowMembers, ShownObject, TextRule};
 pub use events::EventSettings;
-pub use field_class::FieldClass;
-pub use field_path::{FieldPath, HasFields, TypedPath};
 pub use groups::{ClientAccess, ClientAccessPatch, Group, GroupPatch, RenamedGroup};
 pub use logins::{LoginRules, PasskeySettings, PasskeySettingsPatch, SmsKind, SmsSettings};
 pub use mail::{SmtpOAuth, SmtpOAuthPatch, SmtpPatch, SmtpTls, TenantSmtp};
-pub use organization_sources::NamedSources;
 pub use organizations::{ClientOrganizations, OrganizationRole, OrganizationSettings};
-pub use patch::Patch;
-pub use provisioning::{LeaveAction, ProvisioningTarget, ProvisioningTargetPatch, RemoteUserName};
-pub use proxy::{ClientProxy, ClientProxyPatch, PROXY_CALLBACK_PATH};
 pub use requirements::{LoginLevel, LoginRequirement, LoginRequirementPatch, SessionLifetimes};
 pub(crate) use resource::is_same_resource_in_format;
 pub use resource::{find_spelling, is_same_resource};
@@ -83,24 +68,22 @@ pub use saml::{
     SamlProviderPatch, SamlSettings, SamlSettingsPatch, SamlSigning, SamlValue,
 };
 pub use saml_source::SamlSource;
-pub use schema::{MemberSchemas, SchemaSide, Schemas};
 pub use scopes::{Scope, ScopeCatalogue};
-pub use secret_hash::SecretHash;
 pub use settings::{
     Branding, ClientDefaults, DiscoveryEndpoints, IssuerMode, PasswordRules, SettingsPatch, TenantSettings,
     TokenTtls, UserStore, UserStorePatch,
 };
 pub use signing_key::{Activation, Alg, KeySet, KeyState, NewKey, PublicJwk, SigningKey};
-pub use social::{ProviderMfa, SocialKind, SocialProvider, SocialProviderPatch};
-pub use source_field::SourceField;
-pub use source_keys::{IndexedSource, SourceKey};
-pub use source_map::{SourceIter, SourceMap};
+pub use sources::directory::{
+    Directory, DirectoryPatch, ScimSource, ScimSourcePatch, SetupLink, SetupLinkPatch,
+};
+pub use sources::organization_sources::NamedSources;
+pub use sources::social::{ProviderMfa, SocialKind, SocialProvider, SocialProviderPatch};
+pub use sources::source_field::SourceField;
+pub use sources::source_keys::{IndexedSource, SourceKey};
+pub use sources::source_map::{SourceIter, SourceMap};
 pub use sources::{SourceKind, SourceRevisions, source_name};
 pub use tenant::{SecretField, Tenant, TenantPatch, TenantStatus};
 pub use tenant_role::TenantRole;
 pub use terms::TenantTerms;
-pub use value::{MemberValue, ShowMembers, ShownObject, TextRule};
 pub use webhooks::{CollectorFormat, Webhook, WebhookKind};
-pub use wildcards::{RedirectKind, WildcardUse};
-pub use workload_jwks::{JWT_SVID, WorkloadJwk, WorkloadJwks};
-pub use workloads::{SPIFFE_SCHEME, Workload, WorkloadIssuer, WorkloadIssuerPatch, WorkloadPatch};

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::declare::object;
-use super::social::check_name;
-use super::value::{TextRule, choices};
+use super::declaration::declare::object;
+use super::declaration::value::{TextRule, choices};
+use super::sources::social::check_name;
 use super::{LoginRequirement, TenantSettings};
 use crate::ScopeName;
 use crate::validate::{DocumentError, DocumentErrors};

@@ -5,8 +5,8 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use super::TenantSettings;
-use super::declare::object;
-use super::value::{TextRule, choices};
+use super::declaration::declare::object;
+use super::declaration::value::{TextRule, choices};
 use crate::Network;
 use crate::validate::DocumentErrors;
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::declare::object;
-use super::value::{TextRule, choices};
+use super::declaration::declare::object;
+use super::declaration::value::{TextRule, choices};
 use super::{SamlSource, SecretField};
 use crate::Sealed;
 use crate::format::ACCESS_FORMAT;

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::schema::{SchemaSide, Schemas};
-use super::value::{MemberValue, replaced_as_a_whole};
+use super::declaration::schema::{SchemaSide, Schemas};
+use super::declaration::value::{MemberValue, replaced_as_a_whole};
 use super::{ClaimSource, UnknownClaimSource, UserField};
 use crate::format::{ACCESS_FORMAT, CLAIMS_FORMAT, FIRST_FORMAT};
 use crate::validate::DocumentErrors;

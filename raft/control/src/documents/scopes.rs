@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::claim_source::{GROUPS, check_claims};
-use super::value::MemberValue as _;
+use super::declaration::value::MemberValue as _;
 use super::{ClaimSource, SchemaSide, Schemas};
 use crate::format::FIRST_FORMAT;
 use crate::validate::{DocumentError, DocumentErrors};

@@ -7,15 +7,15 @@ use serde::{Deserialize, Serialize};
 use super::apis::TenantApi;
 use super::audit_settings::AuditSettings;
 use super::budgets::Budgets;
-use super::declare::object;
+use super::client::provisioning::ProvisioningTarget;
+use super::client::workloads::WorkloadIssuer;
+use super::declaration::declare::object;
+use super::declaration::value::{TextRule, choices};
 use super::mail::TenantSmtp;
 use super::organizations::OrganizationSettings;
-use super::provisioning::ProvisioningTarget;
 use super::requirements::{LoginLevel, LoginRequirement, SessionLifetimes};
-use super::social::{SocialProvider, check_name};
-use super::value::{TextRule, choices};
+use super::sources::social::{SocialProvider, check_name};
 use super::webhooks::Webhook;
-use super::workloads::WorkloadIssuer;
 use super::{
     Alg, Directory, EventSettings, Group, LoginRules, PasskeySettings, Patch, SamlSettings, ScimSource,
     SecretField, SetupLink, SmsSettings, SourceMap, TenantTerms, UserAttribute,

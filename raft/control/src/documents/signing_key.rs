@@ -5,7 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::value::choices;
+use super::declaration::value::choices;
 use crate::validate::DocumentErrors;
 use crate::{Kid, Sealed, Slug, Timestamp, limits};
 

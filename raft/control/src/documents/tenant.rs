@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::declare::document;
+use super::declaration::declare::document;
+use super::declaration::value::{MemberValue as _, TextRule, choices};
 use super::settings::{SettingsPatch, TenantSettings};
-use super::value::{MemberValue as _, TextRule, choices};
 use super::{Patch, RenamedGroup, SourceKey, SourceRevisions};
 use crate::validate::{DocumentError, DocumentErrors};
 use crate::{Slug, Timestamp};

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::value::choices;
+use super::declaration::value::choices;
 
 /// What a user or client may do in the administrators' API for their own tenant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,7 +1,7 @@
 //! The terms that a tenant's users accept in the login.
 
-use super::declare::object;
-use super::value::TextRule;
+use super::declaration::declare::object;
+use super::declaration::value::TextRule;
 
 object! {
     /// The terms that users must accept before a login gives them a session.

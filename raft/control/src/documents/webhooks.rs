@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::declare::object;
-use super::social::check_name;
-use super::value::{TextRule, choices};
+use super::declaration::declare::object;
+use super::declaration::value::{TextRule, choices};
+use super::sources::social::check_name;
 use super::{SecretField, Tenant};
 use crate::Sealed;
 use crate::format::CLAIMS_FORMAT;

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use serde_json::{Map, Value};
 
-use super::SourceMap;
+use crate::documents::SourceMap;
 
 /// The [`FieldPath`] of a field, by its names in Rust: `field!(Tenant.settings.webhooks[name].url)`.
 #[macro_export]

@@ -21,12 +21,12 @@ impl FieldClass {
         self >= Self::RecentLogin
     }
 
-    pub(super) fn strictest(classes: impl IntoIterator<Item = Self>) -> Self {
+    pub(crate) fn strictest(classes: impl IntoIterator<Item = Self>) -> Self {
         classes.into_iter().max().unwrap_or(Self::Harmless)
     }
 
     /// What the patch of an object needs because of one field of this class.
-    pub(super) fn of_field<T: MemberValue>(self, spellings: &[&str], patch: &Json) -> Self {
+    pub(crate) fn of_field<T: MemberValue>(self, spellings: &[&str], patch: &Json) -> Self {
         // `null` resets every field of the object.
         let values =
             spellings.iter().filter_map(|name| if patch.is_null() { Some(patch) } else { patch.get(*name) });
@@ -34,7 +34,7 @@ impl FieldClass {
     }
 
     /// The paths that need `sys:admin` in the change of one field of this class.
-    pub(super) fn sys_admin_paths<T: MemberValue>(self, name: &str, old: &T, new: &T) -> Vec<String> {
+    pub(crate) fn sys_admin_paths<T: MemberValue>(self, name: &str, old: &T, new: &T) -> Vec<String> {
         if self == Self::SysAdmin && old != new {
             return vec![name.to_owned()];
         }
@@ -43,7 +43,7 @@ impl FieldClass {
 }
 
 /// The paths that need `sys:admin` inside a field or an entry of a map.
-pub(super) fn sys_admin_paths_below<T: MemberValue>(
+pub(crate) fn sys_admin_paths_below<T: MemberValue>(
     name: &str,
     old: Option<&T>,
     new: Option<&T>,

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{
+use crate::documents::{
     Directory, IndexedSource, MemberValue as _, ScimSource, SecretHash, SetupLink, SocialProvider, SourceKey,
     SourceMap, Tenant, TenantPatch, TenantSettings,
 };
@@ -87,7 +87,7 @@ impl TenantSettings {
         (self.scim_sources, self.setup_links) = (scim_sources, links);
     }
 
-    pub(super) fn check_source_counts(&self, format: u16, errors: &mut DocumentErrors) {
+    pub(crate) fn check_source_counts(&self, format: u16, errors: &mut DocumentErrors) {
         let most = if format < CLAIMS_FORMAT { limits::LIST } else { limits::SOURCES_PER_KIND };
         for (field, count) in [
             ("settings.socialProviders", self.social_providers.len()),

@@ -18,7 +18,7 @@
 ///     stored_last {}
 /// }
 /// ```
-/// An entry begins with its [`FieldClass`](super::FieldClass), which has no default.
+/// An entry begins with its [`FieldClass`](crate::documents::FieldClass), which has no default.
 /// It then has the name, the name in camelCase if it differs, the type, in brackets what limits the value
 /// ([`MemberValue::Rule`](super::value::MemberValue::Rule)), the default, and the format that it came with, if that is not
 /// the first one. A secret also has the name under which administrators see whether it is set: `shown "passwordSet"`.
@@ -29,7 +29,7 @@ macro_rules! document {
         $(#[$meta:meta])*
         pub struct $name:ident in $case:literal, patch $patch:ident<$secret:ident> { $($members:tt)* }
     ) => {
-        $crate::documents::declare::document!(
+        $crate::documents::declaration::declare::document!(
             @declare [$(#[$meta])*] $name $case $patch [<$secret = $crate::Sealed>] [<$secret>] [$secret] $($members)*
         );
     };
@@ -37,7 +37,7 @@ macro_rules! document {
         $(#[$meta:meta])*
         pub struct $name:ident in $case:literal, patch $patch:ident { $($members:tt)* }
     ) => {
-        $crate::documents::declare::document!(
+        $crate::documents::declaration::declare::document!(
             @declare [$(#[$meta])*] $name $case $patch [] [] [$crate::Sealed] $($members)*
         );
     };
@@ -79,7 +79,7 @@ macro_rules! document {
                     $(, alias = $camel)?
                 )]
                 pub $field: $crate::documents::Patch<
-                    <$ty as $crate::documents::value::MemberValue>::Patch<$secret>
+                    <$ty as $crate::documents::declaration::value::MemberValue>::Patch<$secret>
                 >,
             )* )+
         }
@@ -92,19 +92,19 @@ macro_rules! document {
 
         impl $name {
             /// The document with the defaults of all members that can be set.
-            pub(super) fn with_defaults($( $( $stored: $stored_ty, )* )+ $( $last: $last_ty, )*) -> Self {
+            pub(crate) fn with_defaults($( $( $stored: $stored_ty, )* )+ $( $last: $last_ty, )*) -> Self {
                 Self { $( $( $stored, )* $( $field: $default, )* )+ $( $last, )* }
             }
 
             /// Merges the patch, without a check of the result.
-            pub(super) fn merge(&mut self, patch: &$patch) {
-                use $crate::documents::value::MemberValue;
+            pub(crate) fn merge(&mut self, patch: &$patch) {
+                use $crate::documents::declaration::value::{MemberValue};
                 $( $( <$ty as MemberValue>::apply(&mut self.$field, &patch.$field, || -> $ty { $default }); )* )+
             }
 
             /// The lowest format that can carry the patch.
             pub(crate) fn patch_format(patch: &$patch) -> u16 {
-                use $crate::documents::value::MemberValue;
+                use $crate::documents::declaration::value::{MemberValue};
                 let mut format = $crate::format::FIRST_FORMAT;
                 $( $(
                     $( if !patch.$field.is_keep() { format = format.max($since); } )?
@@ -128,24 +128,24 @@ macro_rules! document {
                 use $crate::documents::FieldClass;
                 let mut paths = Vec::new();
                 $( $(
-                    let name = $crate::documents::declare::document!(@name $case $field $($camel)?);
+                    let name = $crate::documents::declaration::declare::document!(@name $case $field $($camel)?);
                     paths.extend(FieldClass::$class.sys_admin_paths(name, &self.$field, &after.$field));
                 )* )+
                 paths
             }
 
             /// Checks each member by itself. `parent` is the path of the document in errors, with a dot at its end.
-            pub(super) fn check_members(&self, parent: &str, errors: &mut $crate::validate::DocumentErrors) {
-                use $crate::documents::value::MemberValue;
+            pub(crate) fn check_members(&self, parent: &str, errors: &mut $crate::validate::DocumentErrors) {
+                use $crate::documents::declaration::value::{MemberValue};
                 // One buffer for all paths: every node checks every member at each write.
                 let mut path = String::with_capacity(parent.len() + 32);
                 $( $(
                     if !<$ty as MemberValue>::is_absent(&self.$field) {
                         path.clear();
-                        path.extend([parent, $crate::documents::declare::document!(@name $case $field $($camel)?)]);
+                        path.extend([parent, $crate::documents::declaration::declare::document!(@name $case $field $($camel)?)]);
                         <$ty as MemberValue>::check(
                             &self.$field,
-                            $crate::documents::declare::document!(@or_unit $($rule)?),
+                            $crate::documents::declaration::declare::document!(@or_unit $($rule)?),
                             &path,
                             errors,
                         );
@@ -155,18 +155,18 @@ macro_rules! document {
 
             /// Adds the JSON Schemas of the members that can be set.
             pub fn describe(
-                side: $crate::documents::schema::SchemaSide,
-                schemas: &mut $crate::documents::schema::Schemas,
-            ) -> $crate::documents::schema::MemberSchemas {
-                use $crate::documents::value::{MemberValue, is_left_out};
-                let mut members = $crate::documents::schema::MemberSchemas::new(side);
+                side: $crate::documents::declaration::schema::SchemaSide,
+                schemas: &mut $crate::documents::declaration::schema::Schemas,
+            ) -> $crate::documents::declaration::schema::MemberSchemas {
+                use $crate::documents::declaration::value::{MemberValue, is_left_out};
+                let mut members = $crate::documents::declaration::schema::MemberSchemas::new(side);
                 $( $(
-                    let name = $crate::documents::declare::document!(@name $case $field $($camel)?);
-                    let shown: Option<&str> = $crate::documents::declare::document!(@option $($shown)?);
-                    let since: Option<u16> = $crate::documents::declare::document!(@option $($since)?);
+                    let name = $crate::documents::declaration::declare::document!(@name $case $field $($camel)?);
+                    let shown: Option<&str> = $crate::documents::declaration::declare::document!(@option $($shown)?);
+                    let since: Option<u16> = $crate::documents::declaration::declare::document!(@option $($since)?);
                     let default: $ty = $default;
                     let schema = <$ty as MemberValue>::schema(
-                        $crate::documents::declare::document!(@or_unit $($rule)?),
+                        $crate::documents::declaration::declare::document!(@or_unit $($rule)?),
                         side,
                         schemas,
                     );
@@ -182,14 +182,14 @@ macro_rules! document {
             $(
                 /// Writes these members for administrators, who see of secrets only whether they are set.
                 pub fn $show<M: serde::ser::SerializeMap>(&self, map: &mut M) -> Result<(), M::Error> {
-                    use $crate::documents::value::{MemberValue, is_default};
+                    use $crate::documents::declaration::value::{MemberValue, is_default};
                     $(
-                        let since: Option<u16> = $crate::documents::declare::document!(@option $($since)?);
+                        let since: Option<u16> = $crate::documents::declaration::declare::document!(@option $($since)?);
                         if !(since.is_some() && is_default(&self.$field, || -> $ty { $default }))
                             && let Some(value) = <$ty as MemberValue>::shown(&self.$field)
                         {
-                            let name = $crate::documents::declare::document!(@name $case $field $($camel)?);
-                            let shown: Option<&str> = $crate::documents::declare::document!(@option $($shown)?);
+                            let name = $crate::documents::declaration::declare::document!(@name $case $field $($camel)?);
+                            let shown: Option<&str> = $crate::documents::declaration::declare::document!(@option $($shown)?);
                             map.serialize_entry(shown.unwrap_or(name), &value)?;
                         }
                     )*
@@ -209,14 +209,14 @@ macro_rules! document {
                 let mut map = serializer.serialize_map(None)?;
                 $(
                     $(
-                        if true $( && !$crate::documents::value::is_default(&self.$stored, || -> $stored_ty { $stored_default }) )? {
+                        if true $( && !$crate::documents::declaration::value::is_default(&self.$stored, || -> $stored_ty { $stored_default }) )? {
                             map.serialize_entry(stringify!($stored), &self.$stored)?;
                         }
                     )*
                     $(
-                        let since = $crate::documents::declare::document!(@option $($since)?);
-                        if !$crate::documents::value::is_left_out(&self.$field, || -> $ty { $default }, since) {
-                            let name = $crate::documents::declare::document!(@name $case $field $($camel)?);
+                        let since = $crate::documents::declaration::declare::document!(@option $($since)?);
+                        if !$crate::documents::declaration::value::is_left_out(&self.$field, || -> $ty { $default }, since) {
+                            let name = $crate::documents::declaration::declare::document!(@name $case $field $($camel)?);
                             map.serialize_entry(name, &self.$field)?;
                         }
                     )*
@@ -237,19 +237,19 @@ macro_rules! document {
                 let found = FoundMembers::deserialize(deserializer)?;
                 Ok(Self {
                     $(
-                        $( $stored: $crate::documents::value::read_stored(
+                        $( $stored: $crate::documents::declaration::value::read_stored(
                             found.$stored,
                             stringify!($stored),
-                            $crate::documents::declare::document!(@option $($stored_default)?),
+                            $crate::documents::declaration::declare::document!(@option $($stored_default)?),
                         )?, )*
-                        $( $field: $crate::documents::value::read_member(
+                        $( $field: $crate::documents::declaration::value::read_member(
                             found.$field,
-                            $crate::documents::declare::document!(@name $case $field $($camel)?),
+                            $crate::documents::declaration::declare::document!(@name $case $field $($camel)?),
                             || -> $ty { $default },
-                            $crate::documents::declare::document!(@option $($since)?),
+                            $crate::documents::declaration::declare::document!(@option $($since)?),
                         )?, )*
                     )+
-                    $( $last: $crate::documents::value::read_stored(found.$last, stringify!($last), None)?, )*
+                    $( $last: $crate::documents::declaration::value::read_stored(found.$last, stringify!($last), None)?, )*
                 })
             }
         }
@@ -260,10 +260,10 @@ macro_rules! document {
     (@or_unit $value:expr) => { $value };
     (@name $case:literal $field:ident) => { stringify!($field) };
     (@name $case:literal $field:ident $camel:literal) => {
-        $crate::documents::value::json_name($case, stringify!($field), $camel)
+        $crate::documents::declaration::value::json_name($case, stringify!($field), $camel)
     };
 }
-pub(super) use document;
+pub(crate) use document;
 
 /// Declares an object in a document, as `document!` does. All of its members can be set.
 ///
@@ -274,7 +274,7 @@ macro_rules! object {
         pub struct $name:ident in $case:literal, patch $patch:ident $(<$secret:ident>)? { $($members:tt)* }
         $(at most $most:expr;)?
     ) => {
-        $crate::documents::declare::document! {
+        $crate::documents::declaration::declare::document! {
             $(#[$meta])*
             pub struct $name in $case, patch $patch $(<$secret>)? {
                 stored {}
@@ -282,7 +282,7 @@ macro_rules! object {
                 stored_last {}
             }
         }
-        $crate::documents::declare::object!(@value $name $patch [$(<$secret>)?] [$($most)?] $($members)*);
+        $crate::documents::declaration::declare::object!(@value $name $patch [$(<$secret>)?] [$($most)?] $($members)*);
     };
     (
         @value $name:ident $patch:ident [$($generic:tt)*] [$($most:expr)?]
@@ -298,17 +298,17 @@ macro_rules! object {
             }
         }
 
-        impl $crate::documents::value::ShowMembers for $name {
+        impl $crate::documents::declaration::value::ShowMembers for $name {
             fn show_members<M: serde::ser::SerializeMap>(&self, map: &mut M) -> Result<(), M::Error> {
                 $name::show_members(self, map)
             }
         }
 
-        impl $crate::documents::value::MemberValue for $name {
+        impl $crate::documents::declaration::value::MemberValue for $name {
             $(const MOST_IN_MAP: usize = $most;)?
             type Rule = ();
             type Patch<S> = $patch $($generic)*;
-            type Shown<'a> = $crate::documents::value::ShownObject<'a, Self>;
+            type Shown<'a> = $crate::documents::declaration::value::ShownObject<'a, Self>;
 
             fn patched(old: Option<&Self>, patch: &$patch) -> Self {
                 let mut object = old.cloned().unwrap_or_default();
@@ -322,12 +322,12 @@ macro_rules! object {
                 name: &str,
                 f: &mut impl FnMut($crate::documents::SecretField<'_>, S) -> Result<T, E>,
             ) -> Result<Self::Patch<T>, E> {
-                use $crate::documents::value::MemberValue;
+                use $crate::documents::declaration::value::{MemberValue};
                 Ok($patch {
                     $( $field: patch.$field.try_map(|value| {
                         <$ty as MemberValue>::map_secrets(
                             value,
-                            $crate::documents::declare::document!(@or_unit $($rule)?),
+                            $crate::documents::declaration::declare::document!(@or_unit $($rule)?),
                             name,
                             f,
                         )
@@ -341,16 +341,16 @@ macro_rules! object {
                 name: &'a str,
                 found: &mut impl Extend<($crate::documents::SecretField<'a>, &'a $crate::Sealed)>,
             ) {
-                $( <$ty as $crate::documents::value::MemberValue>::find_secrets(
+                $( <$ty as $crate::documents::declaration::value::MemberValue>::find_secrets(
                     &self.$field,
-                    $crate::documents::declare::document!(@or_unit $($rule)?),
+                    $crate::documents::declaration::declare::document!(@or_unit $($rule)?),
                     name,
                     found,
                 ); )*
             }
 
             fn change_secrets(&mut self, f: &mut impl FnMut(&mut $crate::Sealed)) {
-                $( <$ty as $crate::documents::value::MemberValue>::change_secrets(&mut self.$field, f); )*
+                $( <$ty as $crate::documents::declaration::value::MemberValue>::change_secrets(&mut self.$field, f); )*
             }
 
             fn patch_format(patch: &$patch) -> u16 {
@@ -371,17 +371,17 @@ macro_rules! object {
             }
 
             fn shown(&self) -> Option<Self::Shown<'_>> {
-                Some($crate::documents::value::ShownObject(self))
+                Some($crate::documents::declaration::value::ShownObject(self))
             }
 
             fn schema(
                 (): (),
-                side: $crate::documents::schema::SchemaSide,
-                schemas: &mut $crate::documents::schema::Schemas,
+                side: $crate::documents::declaration::schema::SchemaSide,
+                schemas: &mut $crate::documents::declaration::schema::Schemas,
             ) -> serde_json::Value {
                 let name = match side {
-                    $crate::documents::schema::SchemaSide::Answer => stringify!($name),
-                    $crate::documents::schema::SchemaSide::Patch => stringify!($patch),
+                    $crate::documents::declaration::schema::SchemaSide::Answer => stringify!($name),
+                    $crate::documents::declaration::schema::SchemaSide::Patch => stringify!($patch),
                 };
                 let members = Self::describe(side, schemas);
                 schemas.object(name, members)
@@ -389,4 +389,4 @@ macro_rules! object {
         }
     };
 }
-pub(super) use object;
+pub(crate) use object;

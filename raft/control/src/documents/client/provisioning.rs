@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::declare::object;
-use super::value::{TextRule, choices};
-use super::{ClaimSource, SecretField};
+use crate::documents::declaration::declare::object;
+use crate::documents::declaration::value::{TextRule, choices};
+use crate::documents::{ClaimSource, SecretField};
 use crate::validate::DocumentErrors;
 use crate::{ClientId, Sealed};
 
@@ -71,7 +71,7 @@ impl ProvisioningTarget {
     pub const ENTERPRISE_ATTRIBUTES: [&'static str; 5] =
         ["employeeNumber", "costCenter", "organization", "division", "department"];
 
-    pub(super) fn check_rules(&self, client_id: &str, errors: &mut DocumentErrors) {
+    pub(crate) fn check_rules(&self, client_id: &str, errors: &mut DocumentErrors) {
         let field = format!("settings.provisioning.{client_id}");
         if let Err(error) = ClientId::parse(client_id) {
             errors.add(field.clone(), "invalid_name", error.to_string());

@@ -10,9 +10,9 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::{Map, Value, json};
 
-use super::schema::{SchemaSide, Schemas};
-use super::value::{MemberValue, replaced_as_a_whole};
-use super::{Alg, PublicJwk};
+use crate::documents::declaration::schema::{SchemaSide, Schemas};
+use crate::documents::declaration::value::{MemberValue, replaced_as_a_whole};
+use crate::documents::{Alg, PublicJwk};
 use crate::limits;
 use crate::validate::DocumentErrors;
 
@@ -144,7 +144,7 @@ pub(super) fn check_key_ids(kids: &[Option<&str>], field: &str, errors: &mut Doc
 }
 
 /// Refuses private and unknown members.
-pub(super) fn check_members(members: &Map<String, Value>) -> Result<(), String> {
+pub(crate) fn check_members(members: &Map<String, Value>) -> Result<(), String> {
     if let Some(name) = PRIVATE.into_iter().find(|name| members.contains_key(*name)) {
         return Err(format!("{name} is a private member; send public keys alone, and make a new key"));
     }

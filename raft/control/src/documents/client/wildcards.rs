@@ -1,6 +1,6 @@
 //! The wildcards among a client's exceptions: which URIs need one, and how exact URIs replace them.
 
-use super::{Client, ClientExceptions, ClientExceptionsPatch, ClientPatch, ClientType, Patch};
+use crate::documents::{Client, ClientExceptions, ClientExceptionsPatch, ClientPatch, ClientType, Patch};
 use crate::format::CLAIMS_FORMAT;
 use crate::redirect_uri_matches;
 use crate::validate::{DocumentErrors, matches_redirect_pattern};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::WorkloadJwks;
-use super::declare::object;
-use super::value::TextRule;
+use crate::documents::WorkloadJwks;
+use crate::documents::declaration::declare::object;
+use crate::documents::declaration::value::TextRule;
 use crate::format::CLAIMS_FORMAT;
 use crate::validate::DocumentErrors;
 
@@ -60,7 +60,7 @@ impl WorkloadIssuer {
         self.bundle_url.is_some() || self.trust_domain().is_none()
     }
 
-    pub(super) fn check_rules(&self, name: &str, errors: &mut DocumentErrors) {
+    pub(crate) fn check_rules(&self, name: &str, errors: &mut DocumentErrors) {
         let Some(domain) = self.trust_domain() else { return };
         let field = format!("settings.workloadIssuers.{name}.url");
         let is_allowed = |sign: u8| matches!(sign, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-' | b'_');
@@ -76,7 +76,7 @@ impl WorkloadIssuer {
 }
 
 impl Workload {
-    pub(super) fn check_rules(&self, errors: &mut DocumentErrors) {
+    pub(crate) fn check_rules(&self, errors: &mut DocumentErrors) {
         for name in self.claims.keys() {
             errors.text("workload.claims", name);
         }

@@ -8,10 +8,10 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::{Map, Value, json};
 
-use super::client_jwks::{EXAMPLE_X, check_key_ids, check_members, read_public_members};
-use super::schema::{SchemaSide, Schemas};
-use super::value::{MemberValue, replaced_as_a_whole};
-use super::{ClientJwk, PublicJwk};
+use super::jwks::{EXAMPLE_X, check_key_ids, check_members, read_public_members};
+use crate::documents::declaration::schema::{SchemaSide, Schemas};
+use crate::documents::declaration::value::{MemberValue, replaced_as_a_whole};
+use crate::documents::{ClientJwk, PublicJwk};
 use crate::format::{CLAIMS_FORMAT, FIRST_FORMAT};
 use crate::limits;
 use crate::validate::DocumentErrors;

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::declare::object;
-use super::value::{TextRule, choices};
-use super::{Patch, SamlProvider, SecretField, SourceMap};
+use crate::documents::declaration::declare::object;
+use crate::documents::declaration::value::{TextRule, choices};
+use crate::documents::{Patch, SamlProvider, SecretField, SourceMap};
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, FIRST_FORMAT, OIDC_FORMAT};
 use crate::validate::DocumentErrors;
 use crate::{ClientId, Sealed};
@@ -155,7 +155,7 @@ impl SocialProvider {
     }
 
     /// Checks what the merged providers no longer show: whether a provider is new, and whether its kind was given.
-    pub(super) fn check_patches(
+    pub(crate) fn check_patches(
         existing: &SocialProviders,
         patches: &BTreeMap<String, Patch<SocialProviderPatch>>,
         format: u16,
@@ -185,7 +185,7 @@ impl SocialProvider {
         }
     }
 
-    pub(super) fn check_all(providers: &SocialProviders, errors: &mut DocumentErrors) {
+    pub(crate) fn check_all(providers: &SocialProviders, errors: &mut DocumentErrors) {
         for (name, provider) in providers {
             let field = format!("settings.socialProviders.{name}");
             if !check_name(name, &field, errors) {
@@ -238,7 +238,7 @@ impl SocialProvider {
 }
 
 /// Whether a name can stand in paths.
-pub(super) fn check_name(name: &str, field: &str, errors: &mut DocumentErrors) -> bool {
+pub(crate) fn check_name(name: &str, field: &str, errors: &mut DocumentErrors) -> bool {
     let plain = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-';
     let is_valid = (1..=32).contains(&name.len()) && name.bytes().all(plain);
     if !is_valid {

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::SecretField;
-use super::declare::object;
-use super::value::TextRule;
 use crate::Sealed;
+use crate::documents::SecretField;
+use crate::documents::declaration::declare::object;
+use crate::documents::declaration::value::TextRule;
 use crate::format::{ACCESS_FORMAT, CLAIMS_FORMAT, ORIGINS_FORMAT};
 
 object! {

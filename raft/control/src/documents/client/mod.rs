@@ -1,18 +1,27 @@
 //! The client document, and when it is valid.
 
+pub(super) mod exceptions;
+pub mod jwks;
+pub(super) mod provisioning;
+pub(super) mod proxy;
+pub mod secret_hash;
+pub(super) mod wildcards;
+pub(super) mod workload_jwks;
+pub(super) mod workloads;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use self::proxy::ClientProxy;
+use self::workloads::Workload;
 use super::claim_source::check_claims;
-use super::declare::document;
+use super::declaration::declare::document;
+use super::declaration::value::{TextRule, choices};
 use super::organizations::ClientOrganizations;
-use super::proxy::ClientProxy;
 use super::requirements::LoginRequirement;
 use super::saml::SamlApplication;
-use super::value::{TextRule, choices};
-use super::workloads::Workload;
 use super::{
     Alg, ClaimSource, ClientAccess, ClientExceptions, ClientJwks, Patch, RedirectKind, Scope, SecretHash,
     TenantRole,

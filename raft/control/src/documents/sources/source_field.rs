@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde_json::{Map, Value, json};
 
-use super::{MemberValue, SourceKey, TenantSettings};
+use crate::documents::{MemberValue, SourceKey, TenantSettings};
 
 /// A field of the settings that holds sources by name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,7 +43,7 @@ impl SourceField {
         }
     }
 
-    /// See [`SourceMap::page`](super::SourceMap::page).
+    /// See [`SourceMap::page`](crate::documents::SourceMap::page).
     pub fn page<'a>(
         self,
         settings: &'a TenantSettings,

@@ -23,7 +23,7 @@ impl Schemas {
         Self(Map::new(), true)
     }
 
-    pub(super) fn add_default(&self, mut schema: Json, default: &impl Serialize) -> Json {
+    pub(crate) fn add_default(&self, mut schema: Json, default: &impl Serialize) -> Json {
         if self.1 {
             schema["default"] = serde_json::to_value(default).unwrap_or_default();
         }
@@ -31,13 +31,13 @@ impl Schemas {
     }
 
     /// Adds the schema of an enum, and returns a reference to it.
-    pub(super) fn choice<T: Serialize>(&mut self, name: &str, values: &[T]) -> Json {
+    pub(crate) fn choice<T: Serialize>(&mut self, name: &str, values: &[T]) -> Json {
         self.0.insert(name.to_owned(), json!({"type": "string", "enum": values}));
         reference(name)
     }
 
     /// Adds the schema of an object, and returns a reference to it.
-    pub(super) fn object(&mut self, name: &str, members: MemberSchemas) -> Json {
+    pub(crate) fn object(&mut self, name: &str, members: MemberSchemas) -> Json {
         let mut schema = json!({"type": "object"});
         members.extend(&mut schema);
         self.0.insert(name.to_owned(), schema);
@@ -69,12 +69,12 @@ pub struct MemberSchemas {
 }
 
 impl MemberSchemas {
-    pub(super) fn new(side: SchemaSide) -> Self {
+    pub(crate) fn new(side: SchemaSide) -> Self {
         Self { side, properties: Map::new(), required: Vec::new() }
     }
 
     /// Adds a member. `shown` is its name in answers, if that is another one because it is a secret.
-    pub(super) fn add(
+    pub(crate) fn add(
         &mut self,
         name: &str,
         shown: Option<&str>,

@@ -1,11 +1,13 @@
-//! The keys by which a [`SourceMap`](super::SourceMap) finds its sources.
+//! The keys by which a [`SourceMap`](crate::documents::SourceMap) finds its sources.
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::{Directory, MemberValue, ScimSource, SecretField, SecretHash, SetupLink, SocialProvider};
 use crate::Sealed;
+use crate::documents::{
+    Directory, MemberValue, ScimSource, SecretField, SecretHash, SetupLink, SocialProvider,
+};
 
 /// Something that a source has. A disabled source keeps its keys, unless a variant says otherwise.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,7 +48,7 @@ impl SourceKey {
         Self::domain(address.trim().rsplit('@').next().unwrap_or_default())
     }
 
-    pub(super) fn secret(digest: SecretHash) -> Self {
+    pub(crate) fn secret(digest: SecretHash) -> Self {
         Self::Secret(digest.into())
     }
 

@@ -1,8 +1,8 @@
 //! What a client may do against the advice of RFC 9700, so that an application can move here unchanged.
 
-use super::Client;
-use super::declare::object;
-use super::value::TextRule;
+use crate::documents::Client;
+use crate::documents::declaration::declare::object;
+use crate::documents::declaration::value::TextRule;
 use crate::format::CLAIMS_FORMAT;
 
 object! {

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::ClaimSource;
-use super::declare::object;
-use super::value::TextRule;
+use crate::documents::ClaimSource;
+use crate::documents::declaration::declare::object;
+use crate::documents::declaration::value::TextRule;
 use crate::format::CLAIMS_FORMAT;
 use crate::validate::{DocumentErrors, is_application_origin, is_below_localhost};
 
@@ -102,7 +102,7 @@ impl ClientProxy {
     }
 
     /// An origin receives codes and the cookie, so it needs what a redirect URI of a web site needs.
-    pub(super) fn check_rules(&self, errors: &mut DocumentErrors) {
+    pub(crate) fn check_rules(&self, errors: &mut DocumentErrors) {
         for (index, origin) in self.origins.iter().enumerate() {
             let field = format!("proxy.origins[{index}]");
             if is_application_origin(origin) || origin.starts_with("http:") && !is_below_localhost(origin) {

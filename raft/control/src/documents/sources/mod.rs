@@ -4,6 +4,13 @@
 //! and inherits nothing. The id is the name and the tenant's revision at the creation, such as `corp#17`. A source from before
 //! format 6 has its name as its id, which is what its rows have.
 
+pub(super) mod directory;
+pub(super) mod organization_sources;
+pub mod social;
+pub(super) mod source_field;
+pub(super) mod source_keys;
+pub(super) mod source_map;
+
 use std::collections::BTreeMap;
 
 use imbl::OrdMap;

@@ -15,10 +15,10 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value as Json;
 use sha2::{Digest as _, Sha256};
 
-use super::field_class::sys_admin_paths_below;
-use super::schema::{SchemaSide, Schemas};
 use super::source_keys::{IndexedSource, SourceKey};
-use super::{FieldClass, MemberValue, Patch, SecretField};
+use crate::documents::declaration::field_class::sys_admin_paths_below;
+use crate::documents::declaration::schema::{SchemaSide, Schemas};
+use crate::documents::{FieldClass, MemberValue, Patch, SecretField};
 use crate::state::json_bytes;
 use crate::validate::DocumentErrors;
 use crate::{OrganizationId, Sealed, limits};
@@ -199,7 +199,7 @@ impl<T: IndexedSource> SourceMap<T> {
     }
 
     /// The sources without an organization, and those with these names.
-    pub(super) fn narrowed<'a>(&self, names: impl IntoIterator<Item = &'a String>) -> Self {
+    pub(crate) fn narrowed<'a>(&self, names: impl IntoIterator<Item = &'a String>) -> Self {
         let own = &self.0.own;
         let mut narrowed =
             Self(Arc::new(SourceTables { all: own.clone(), own: own.clone(), ..SourceTables::default() }));
@@ -212,7 +212,7 @@ impl<T: IndexedSource> SourceMap<T> {
     }
 
     /// Lets `change` edit the sources with this key.
-    pub(super) fn change(&mut self, key: SourceKey, mut change: impl FnMut(&mut T)) {
+    pub(crate) fn change(&mut self, key: SourceKey, mut change: impl FnMut(&mut T)) {
         let mut found: Vec<(String, T)> =
             self.find(key).map(|(name, source)| (name.clone(), source.clone())).collect();
         for (_, source) in &mut found {

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 
 use super::field_class::{FieldClass, sys_admin_paths_below};
 use super::schema::{SchemaSide, Schemas, nullable};
-use super::{Patch, SPIFFE_SCHEME, SecretField};
+use crate::documents::{Patch, SPIFFE_SCHEME, SecretField};
 use crate::format::FIRST_FORMAT;
 use crate::validate::DocumentErrors;
 use crate::{ClientId, ScopeName, Sealed, limits};
@@ -126,7 +126,7 @@ macro_rules! replaced_as_a_whole {
         }
     };
 }
-pub(super) use replaced_as_a_whole;
+pub(crate) use replaced_as_a_whole;
 
 /// What a text may be. The value is an example.
 #[derive(Debug, Clone, Copy)]
@@ -247,9 +247,9 @@ numbers!(u16, u32);
 /// came with a later format says `since` which.
 macro_rules! choices {
     ($($name:ident { $($variant:ident $(since $since:expr)?),+ })+) => { $(
-        impl $crate::documents::value::MemberValue for $name {
+        impl $crate::documents::declaration::value::MemberValue for $name {
             type Rule = ();
-            $crate::documents::value::replaced_as_a_whole!();
+            $crate::documents::declaration::value::replaced_as_a_whole!();
 
             fn patch_format(patch: &Self) -> u16 {
                 match patch { $(Self::$variant => $crate::format::FIRST_FORMAT $(.max($since))?),+ }
@@ -259,8 +259,8 @@ macro_rules! choices {
 
             fn schema(
                 (): (),
-                _: $crate::documents::schema::SchemaSide,
-                schemas: &mut $crate::documents::schema::Schemas,
+                _: $crate::documents::declaration::schema::SchemaSide,
+                schemas: &mut $crate::documents::declaration::schema::Schemas,
             ) -> serde_json::Value {
                 schemas.choice(stringify!($name), &[$(Self::$variant),+])
             }
@@ -277,7 +277,7 @@ macro_rules! choices {
         }
     )+ };
 }
-pub(super) use choices;
+pub(crate) use choices;
 
 /// Values whose schemas are in the API description itself.
 macro_rules! described_elsewhere {
@@ -554,17 +554,17 @@ impl<T: ShowMembers> Serialize for ShownObject<'_, T> {
 /// its default, so that older releases can read documents without it.
 ///
 /// Defaults are function pointers, so that these functions are compiled once for each type and not for each field.
-pub(super) fn is_left_out<T: MemberValue>(value: &T, default: fn() -> T, since: Option<u16>) -> bool {
+pub(crate) fn is_left_out<T: MemberValue>(value: &T, default: fn() -> T, since: Option<u16>) -> bool {
     value.is_absent() || (since.is_some() && *value == default())
 }
 
 /// Whether a value is the default.
-pub(super) fn is_default<T: PartialEq>(value: &T, default: fn() -> T) -> bool {
+pub(crate) fn is_default<T: PartialEq>(value: &T, default: fn() -> T) -> bool {
     *value == default()
 }
 
 /// The value of a stored member that was read.
-pub(super) fn read_stored<T, E: de::Error>(
+pub(crate) fn read_stored<T, E: de::Error>(
     found: Option<T>,
     name: &'static str,
     default: Option<T>,
@@ -573,7 +573,7 @@ pub(super) fn read_stored<T, E: de::Error>(
 }
 
 /// The value of a member that was read: its default if it may be left out.
-pub(super) fn read_member<T: MemberValue, E: de::Error>(
+pub(crate) fn read_member<T: MemberValue, E: de::Error>(
     found: Option<T>,
     name: &'static str,
     default: fn() -> T,
@@ -587,6 +587,6 @@ pub(super) fn read_member<T: MemberValue, E: de::Error>(
 }
 
 /// The name of a member in JSON and YAML.
-pub(super) fn json_name(case: &str, snake: &'static str, camel: &'static str) -> &'static str {
+pub(crate) fn json_name(case: &str, snake: &'static str, camel: &'static str) -> &'static str {
     if case == "camelCase" { camel } else { snake }
 }
